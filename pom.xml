@@ -26,6 +26,9 @@
     <module>nokv.protocol.resp</module>
     <module>nokv.config</module>
     <module>packaging/embedded</module>
+    <module>integrations/kafka-streams</module>
+    <module>integrations/micrometer</module>
+    <module>integrations/spring-boot</module>
     <module>packaging/bom</module>
     <module>nokv.launcher</module>
     <module>packaging</module>
@@ -35,6 +38,9 @@
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-24T00:00:00Z</project.build.outputTimestamp>
+    <kafka.version>4.4.0</kafka.version>
+    <micrometer.version>1.18.0</micrometer.version>
+    <spring-boot.version>4.2.0</spring-boot.version>
     <luajava.version>4.0.2</luajava.version>
     <metrics.version>4.2.40</metrics.version>
     <jline.version>4.6.0</jline.version>
@@ -94,6 +100,9 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv-kafka-streams</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv-micrometer</artifactId><version>${project.version}</version></dependency>
 
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.1</version></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>${slf4j.version}</version></dependency>
