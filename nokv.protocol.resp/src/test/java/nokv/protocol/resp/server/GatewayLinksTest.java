@@ -23,7 +23,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** Two gateways on one store behave like one server to clients that wait for something. */
+/**
+ * Two gateways on one store behave like one server to clients that wait for something. The tests share the gateways, so
+ * none may add or break a link: see {@link BrokenGatewayLinksTest}.
+ */
 @Isolated("a link breaks if it gets no processor for some seconds")
 final class GatewayLinksTest {
   private static final String OK = "+OK\r\n";
@@ -36,12 +39,18 @@ final class GatewayLinksTest {
   private static TestServer other;
 
   @BeforeAll
-  static void start() {
+  static void start() throws IOException {
     one = TestServer.gateway(countReads(NoKV.options().vfs("mem").set("engine.sync", "none")
         .set("txn.keep_versions", "1m").open()));
     other = one.startAnother("output_limit", MAX_UNSENT_MIB + "MiB");
     for (TestServer each : List.of(other, one)) each.frontend().ready().toCompletableFuture().join();
     Await.until("both gateways are linked", () -> links(one).isComplete() && links(other).isComplete());
+    // A new link invalidates all cached keys. These confirmations arrive after both of its halves have done so.
+    for (TestServer each : List.of(other, one)) {
+      try (var client = each.client()) {
+        client.call("SUBSCRIBE linked");
+      }
+    }
   }
 
   @AfterAll
@@ -50,7 +59,7 @@ final class GatewayLinksTest {
     one.close();
   }
 
-  private static nokv.protocol.resp.server.gateways.GatewayLinks links(TestServer server) {
+  static nokv.protocol.resp.server.gateways.GatewayLinks links(TestServer server) {
     return ((RespFrontend) server.frontend()).links();
   }
 
@@ -67,7 +76,7 @@ final class GatewayLinksTest {
         });
   }
 
-  private static void awaitBlocked(TestServer server, int count) {
+  static void awaitBlocked(TestServer server, int count) {
     Await.until(count + " clients are blocked", () -> ((RespFrontend) server.frontend()).blocked().count() == count);
   }
 
@@ -242,43 +251,5 @@ final class GatewayLinksTest {
           "set __keyspace@0__:event2"), events.stream().sorted().toList());
       assertEquals(OK, here.call("CONFIG SET notify-keyspace-events ''"));
     }
-  }
-
-  /** An import writes to the store and reports nothing, so that gateways have to look themselves while it runs. */
-  @Test
-  void duringAnImportClientsStillNoticeChanges() throws IOException {
-    try (var importing = one.startImport(); var cache = other.client()) {
-      Await.until("the importing gateway is not linked", () -> !links(other).isComplete());
-      cache.call("HELLO 3");
-      cache.call("CLIENT TRACKING ON");
-      cache.send("GET imported\r\n");
-      while (!cache.reply().equals("_\r\n")) continue; // an invalidation may come before the reply
-      importing.frontend().close();
-      assertEquals(">2\r\n$10\r\ninvalidate\r\n_\r\n", cache.reply());
-      assertTrue(links(other).isComplete());
-    }
-  }
-
-  /** Goal: a lost link makes gateways slower, not wrong. Method: cut one off that goes on serving clients. */
-  @Test
-  void withoutALinkClientsStillNoticeChanges() throws IOException {
-    try (var third = one.startAnother();
-        var waiting = one.client();
-        var cache = one.client();
-        var writer = third.client()) {
-      third.frontend().ready().toCompletableFuture().join();
-      waiting.send("BLPOP unlinked 0\r\n");
-      awaitBlocked(one, 1);
-      // Until then, all keys are invalidated repeatedly.
-      Await.until("the gateway is linked", () -> links(one).isComplete());
-      cache.call("HELLO 3");
-      cache.call("CLIENT TRACKING ON");
-      cache.call("GET unlinked2");
-      links(third).close();
-      assertEquals(">2\r\n$10\r\ninvalidate\r\n_\r\n", cache.reply());
-      writer.call("RPUSH unlinked x");
-      assertEquals("*2\r\n$8\r\nunlinked\r\n$1\r\nx\r\n", waiting.reply());
-    }
-    Await.until("both gateways are linked", () -> links(one).isComplete() && links(other).isComplete());
   }
 }

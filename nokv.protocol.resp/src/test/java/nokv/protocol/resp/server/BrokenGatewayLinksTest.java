@@ -1,0 +1,73 @@
+package nokv.protocol.resp.server;
+
+import static nokv.protocol.resp.server.GatewayLinksTest.awaitBlocked;
+import static nokv.protocol.resp.server.GatewayLinksTest.links;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import nokv.api.NoKV;
+import nokv.protocol.resp.TestServer;
+import nokv.testkit.Await;
+import nokv.testkit.RawClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+
+/** Goal: a missing link makes gateways slower, not wrong. */
+@Isolated("a link breaks if it gets no processor for some seconds")
+final class BrokenGatewayLinksTest {
+  private static final String INVALIDATE_ALL = ">2\r\n$10\r\ninvalidate\r\n_\r\n";
+
+  private TestServer gateway;
+
+  @BeforeEach
+  void start() {
+    gateway = TestServer.gateway(NoKV.options().vfs("mem").set("engine.sync", "none").open());
+    gateway.frontend().ready().toCompletableFuture().join();
+  }
+
+  @AfterEach
+  void close() {
+    gateway.close();
+  }
+
+  private static void cacheAbsentKey(RawClient cache, String key) throws IOException {
+    cache.call("HELLO 3");
+    cache.send("CLIENT TRACKING ON\r\nGET " + key + "\r\n");
+    while (!cache.reply().equals("_\r\n")) continue; // an invalidation may come before the replies
+  }
+
+  /** An import writes to the store and reports nothing, so that gateways have to look themselves while it runs. */
+  @Test
+  void duringAnImportClientsStillNoticeChanges() throws IOException {
+    try (var importing = gateway.startImport(); var cache = gateway.client()) {
+      Await.until("the importing gateway is not linked", () -> !links(gateway).isComplete());
+      cacheAbsentKey(cache, "imported");
+      importing.frontend().close();
+      assertEquals(INVALIDATE_ALL, cache.reply());
+      Await.until("no link is missing", () -> links(gateway).isComplete());
+    }
+  }
+
+  /** Method: cut off a gateway that goes on serving clients. */
+  @Test
+  void withoutALinkClientsStillNoticeChanges() throws IOException {
+    try (var other = gateway.startAnother();
+        var waiting = gateway.client();
+        var cache = gateway.client();
+        var writer = other.client()) {
+      other.frontend().ready().toCompletableFuture().join();
+      waiting.send("BLPOP unlinked 0\r\n");
+      awaitBlocked(gateway, 1);
+      // Until then, all keys are invalidated repeatedly.
+      Await.until("the gateway is linked", () -> links(gateway).isComplete());
+      cacheAbsentKey(cache, "cached");
+      links(other).close();
+      assertEquals(INVALIDATE_ALL, cache.reply());
+      writer.call("RPUSH unlinked x");
+      assertEquals("*2\r\n$8\r\nunlinked\r\n$1\r\nx\r\n", waiting.reply());
+    }
+    Await.until("no link is missing", () -> links(gateway).isComplete());
+  }
+}
