@@ -319,15 +319,16 @@ final class HostileClientsTest {
   void clientsWithUnreadLargeRepliesAreClosedWhenMemoryRunsOut() throws Exception {
     var deaf = new ArrayList<RawClient>();
     try (var served = TestServer.inMemory(); var other = served.client()) {
-      String large = "x".repeat(8 << 20);
+      // The kernel takes about 4 MiB of each reply, which the server does not hold: at most two of the rests fit.
+      String large = "x".repeat(16 << 20);
       assertEquals("+OK\r\n", other.call("SET large " + large));
-      assertEquals("+OK\r\n", other.call("CONFIG SET maxmemory-clients 16mb"));
+      assertEquals("+OK\r\n", other.call("CONFIG SET maxmemory-clients 24mb"));
       for (int i = 0; i < 8; i++) {
         var client = served.client();
         deaf.add(client);
         client.send("GET large\r\n".repeat(50));
       }
-      for (int i = 0; i < 5; i++) assertEquals(large.length() + 12, other.call("GET large").length());
+      for (int i = 0; i < 5; i++) assertEquals(large.length() + 13, other.call("GET large").length());
       Await.result("five clients are closed while another one is served", () -> {
         isServed(other, 1);
         return served.figure("connections_evicted");
