@@ -28,6 +28,24 @@ final class KeyChangeGroupsTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  void noCommandOverwritesMovesOrExpiresTheGroups(boolean shared) throws IOException {
+    try (var served = TestServer.inMemory(shared); var client = served.client()) {
+      client.call("XGROUP CREATE " + STREAM + " g $");
+      assertEquals("+OK\r\n", client.call("SET k " + STREAM), "a value may look like the name");
+      for (String command : List.of("SET @ x", "MSET k 2 @ x", "RENAME k @", "RENAME @ k", "COPY k @ REPLACE",
+          "EXPIRE @ 0", "MOVE @ 1", "SUNIONSTORE @ none", "SORT none STORE @", "HSET __keychanges@1__:* a b",
+          "EVAL \"return redis.call('SET', KEYS[1], 1)\" 1 @")) {
+        String reply = client.call(command.replace(" @", " " + STREAM));
+        assertTrue(reply.startsWith("-ERR this command does not apply to the changes"), command + ": " + reply);
+      }
+      assertEquals(List.of("set k=" + STREAM),
+          KeyChangesTest.entries(client.call(read("a", "", ">"))).stream().map(KeyChangesTest.Entry::text).toList());
+      assertEquals(":1\r\n", client.call("DEL " + STREAM));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
   void consumersShareTheChangesAndAcknowledgeThem(boolean shared) throws IOException {
     try (var served = TestServer.inMemory(shared); var client = served.client(); var other = served.client()) {
       client.call("SET k0 before");

@@ -3,13 +3,9 @@ package nokv.protocol.resp.commands;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.ChangesName;
-import nokv.protocol.resp.wire.RedisError;
 
 /** The handlers of the commands on data, by type. */
 public final class DataCommands {
-  private static final RedisError IS_CHANGES = new RedisError(
-      "ERR this command does not apply to the changes of keys; read them with XREAD or XREADGROUP");
-
   private DataCommands() {}
 
   public static void addTo(CommandTableBuilder commands) {
@@ -232,7 +228,7 @@ public final class DataCommands {
   /** Refuses the streams of changes. */
   private static RedisCommand.Handler withoutChanges(int key, RedisCommand.Handler handler) {
     return call -> {
-      if (ChangesName.isOne(call.arg(key))) throw IS_CHANGES;
+      if (ChangesName.isOne(call.arg(key))) throw ChangesName.NOT_APPLICABLE;
       handler.run(call);
     };
   }

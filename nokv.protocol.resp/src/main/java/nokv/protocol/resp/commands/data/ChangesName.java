@@ -12,6 +12,10 @@ import nokv.protocol.resp.wire.RedisError;
  * the stream has consumer groups.
  */
 public record ChangesName(int database, Glob pattern) {
+  /** The reply to a command that would treat such a stream as a stored value. */
+  public static final RedisError NOT_APPLICABLE = new RedisError(
+      "ERR this command does not apply to the changes of keys; read them with XREAD or XREADGROUP");
+
   private static final byte[] START = "__keychanges@".getBytes(StandardCharsets.ISO_8859_1);
   private static final byte[] END = "__:".getBytes(StandardCharsets.ISO_8859_1);
   private static final int MAX_DATABASE = 15;

@@ -7,6 +7,7 @@ import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.events.ClientSubscriptions;
@@ -146,6 +147,17 @@ public final class CommandRunner {
     }
   }
 
+  /** Refuses to overwrite, move or expire a stream of changes, whose consumer groups would lose their positions. */
+  private static void protectChangeGroups(RedisCommand command, byte[][] args) {
+    for (byte[] argument : args) {
+      // Finding the keys allocates, and hardly any argument has such a name.
+      if (!ChangesName.isOne(argument)) continue;
+      if (command.group().equals("stream") || command.name().equals("del") || command.name().equals("unlink")) return;
+      for (int key : command.keys(args)) if (ChangesName.isOne(args[key])) throw ChangesName.NOT_APPLICABLE;
+      return;
+    }
+  }
+
   /**
    * Runs a command's handler and records its duration, unless the command blocks.
    *
@@ -157,6 +169,7 @@ public final class CommandRunner {
     if (settings.refusesWrites() && command.has(Flag.WRITE) && call.client() instanceof Session) {
       throw RedisError.READ_ONLY_REPLICA;
     }
+    if (command.has(Flag.WRITE)) protectChangeGroups(command, call.args());
     long start = clock.nanos();
     long mark = call.reply().mark();
     boolean failed = true;
