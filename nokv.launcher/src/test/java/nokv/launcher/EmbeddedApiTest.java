@@ -9,16 +9,22 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.LongStream;
 import java.util.stream.StreamSupport;
 import nokv.api.ChangeBatch;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
+import nokv.api.Direction;
 import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
@@ -29,6 +35,8 @@ import nokv.api.Tuple;
 import nokv.api.TypedMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the API offers beside reads and writes of bytes, on a complete embedded store in memory. */
 class EmbeddedApiTest {
@@ -74,7 +82,7 @@ class EmbeddedApiTest {
     assertEquals(1, attempts.size());
     assertArrayEquals(new byte[] {2}, store.get(KEY));
     assertThrows(ConflictException.class, () -> store.transact(transaction -> {
-      store.put(KEY, new byte[1]);
+      CompletableFuture.runAsync(() -> store.put(KEY, new byte[1])).join();
       transaction.put(KEY, new byte[1]);
     }));
   }
@@ -117,6 +125,101 @@ class EmbeddedApiTest {
     }
     store.deleteRange(FAMILY, KeyRange.ALL);
     assertEquals(List.of(), store.stream(FAMILY, KeyRange.ALL).toList());
+  }
+
+  /** Method: random ranges, directions and page lengths, compared with a sorted map. */
+  @Test
+  void pagesInBothDirectionsMatchASortedMap() {
+    var random = new SplittableRandom(1);
+    var map = new TypedMap<>(FAMILY, Codec.LONG, Codec.LONG);
+    var model = new TreeMap<Long, Long>();
+    for (int i = 0; i < 300; i++) model.put(random.nextLong(-500, 500), random.nextLong());
+    assertEquals(model.size(), map.load(store, model.entrySet()));
+    for (int round = 0; round < 200; round++) {
+      long start = random.nextLong(-600, 600);
+      long end = start + random.nextLong(random.nextBoolean() ? 5 : 600);
+      KeyRange range = map.range(start, end);
+      var part = model.subMap(start, true, end, false);
+      assertEquals(part.size(), map.count(store, range));
+      assertEquals(part.firstEntry(), map.first(store, range));
+      assertEquals(part.lastEntry(), map.last(store, range));
+      assertEquals(model.containsKey(start), map.contains(store, start));
+      long any = random.nextLong(-700, 700);
+      assertEquals(part.keySet().stream().filter(key -> key > any).count(), map.count(store, map.after(range, any)));
+      assertEquals(part.keySet().stream().filter(key -> key < any).count(), map.count(store, map.before(range, any)));
+      boolean forward = random.nextBoolean();
+      var found = new ArrayList<Map.Entry<Long, Long>>();
+      while (found.addAll(map.stream(store, range, forward ? Direction.FORWARD : Direction.REVERSE)
+          .limit(random.nextInt(1, 80)).toList())) {
+        long last = found.getLast().getKey();
+        range = forward ? map.after(range, last) : map.before(range, last);
+      }
+      assertEquals(List.copyOf((forward ? part : part.descendingMap()).entrySet()), found);
+    }
+  }
+
+  @Test
+  void aCounterKeepsItsLifetime() {
+    var visits = new TypedMap<>(FAMILY, Codec.BYTES, Codec.LONG);
+    visits.put(store, KEY, 1L, Duration.ofHours(1));
+    long expiry = store.getEntry(FAMILY, KEY).expiryMillis();
+    assertTrue(expiry > store.now() && expiry <= store.now() + Duration.ofHours(1).toMillis());
+    assertEquals(3, visits.increment(store, KEY, 2));
+    assertEquals(2, (long) store.compute(transaction -> visits.increment(transaction, KEY, -1)));
+    assertEquals(expiry, store.getEntry(FAMILY, KEY).expiryMillis());
+    store.transact(transaction -> visits.put(transaction, KEY, 0L, Duration.ofHours(2)));
+    assertTrue(store.getEntry(FAMILY, KEY).expiryMillis() > expiry);
+    var prices = new TypedMap<>(FAMILY, Codec.BYTES, Codec.DOUBLE);
+    assertThrows(InvalidArgumentException.class, () -> prices.increment(store, KEY, 1));
+  }
+
+  @Test
+  void aLoadThatFailsHasWrittenTheEntriesUpToSomePoint() {
+    var map = new TypedMap<>(FAMILY, Codec.LONG, Codec.BYTES);
+    var reused = new byte[1000];
+    Iterable<Map.Entry<Long, byte[]>> source = () -> LongStream.range(0, 10_000).mapToObj(i -> {
+      if (i == 5000) throw new IllegalStateException("the source fails");
+      reused[0] = (byte) i;
+      return Map.entry(i, reused);
+    }).iterator();
+    assertThrows(IllegalStateException.class, () -> map.load(store, source));
+    long next = 0;
+    for (var entry : map.entries(store, KeyRange.ALL)) {
+      assertEquals(next, entry.getKey());
+      assertEquals((byte) next++, entry.getValue()[0]);
+    }
+    assertTrue(next > 3000 && next <= 5000, next + " entries");
+  }
+
+  @Test
+  void aLoadTakesValuesAboveTheLimitOfTransactionsAndKeepsTheLastOfEqualKeys() {
+    try (KvStore small = NoKV.options().vfs("mem").set("txn.max_transaction_size", "2MiB").open()) {
+      byte[] other = {2};
+      assertEquals(4, small.load(FAMILY, List.of(Map.entry(KEY, new byte[3 << 20]), Map.entry(other, KEY),
+          Map.entry(other, new byte[3 << 20]), Map.entry(KEY, other))));
+      assertArrayEquals(other, small.get(KEY));
+      assertEquals(3 << 20, small.get(other).length);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"100,100", "100,60000", "50000,200"})
+  void theSizeOfARangeIsThatOfItsEntriesInMemtablesTablesAndTheValueLog(int valueBytes, long count) {
+    try (KvStore small = NoKV.options().vfs("mem").set("engine.memtable_size", "1MiB").open()) {
+      var random = new SplittableRandom(1);
+      var map = new TypedMap<>(FAMILY, Codec.LONG, Codec.BYTES);
+      var value = new byte[valueBytes];
+      for (var each : List.of(map, new TypedMap<>(ColumnFamily.of(20, "other"), Codec.LONG, Codec.BYTES))) {
+        each.load(small, () -> LongStream.range(0, count).mapToObj(i -> {
+          random.nextBytes(value);
+          return Map.entry(i, value);
+        }).iterator());
+      }
+      double all = count * (valueBytes + 8.0);
+      assertEquals(all, small.approximateBytes(FAMILY, KeyRange.ALL), all / 3);
+      assertEquals(all / 2, small.approximateBytes(FAMILY, map.range(count / 4, 3 * count / 4)), all / 6);
+      assertEquals(0, small.approximateBytes(ColumnFamily.of(21, "empty"), KeyRange.ALL));
+    }
   }
 
   @Test

@@ -70,6 +70,29 @@ public record KeyRange(byte[] start, byte @Nullable [] end) {
   }
 
   /**
+   * Returns the part of this range after a key: the rest of an ascending scan that has read it.
+   *
+   * @param key the key, which is not part of the result
+   * @return the range, which may be empty
+   */
+  public KeyRange after(byte[] key) {
+    byte[] next = key.length < KvStore.MAX_KEY_BYTES ? Arrays.copyOf(key, key.length + 1) : prefixEnd(key);
+    if (next == null || (end != null && Arrays.compareUnsigned(next, end) >= 0)) return new KeyRange(start, start);
+    return Arrays.compareUnsigned(next, start) <= 0 ? this : new KeyRange(next, end);
+  }
+
+  /**
+   * Returns the part of this range before a key: the rest of a descending scan that has read it.
+   *
+   * @param key the key, which is not part of the result
+   * @return the range, which may be empty
+   */
+  public KeyRange before(byte[] key) {
+    if (Arrays.compareUnsigned(key, start) <= 0) return new KeyRange(start, start);
+    return end != null && Arrays.compareUnsigned(key, end) >= 0 ? this : new KeyRange(start, key.clone());
+  }
+
+  /**
    * Returns true if the key is in this range.
    *
    * @param key the key

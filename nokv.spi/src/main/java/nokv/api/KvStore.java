@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -39,7 +40,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @param value the value, at most {@value #MAX_VALUE_BYTES} bytes
    * @param expiryMillis expiry time in milliseconds of the store's time, see {@link #now}; 0 = never
    * @return the version of the entry
-   * @throws InvalidArgumentException if the key or value exceeds its limit or the expiry time is negative
+   * @throws InvalidArgumentException if the key or value exceeds its limit, or the expiry time is more than a year ago
    * @throws DiskFullException if the disk is full; nothing was written, and writes resume when space is available
    * @throws ReadOnlyException if the log failed; the store takes no writes until it is reopened
    * @throws OutcomeUnknownException if the acknowledgement was lost; the write may have taken effect
@@ -164,8 +165,8 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Adds to a counter, whose value has the form of {@link Codec#LONG}. An absent key counts as 0. Throws like
-   * {@link #transact}.
+   * Adds to a counter, whose value has the form of {@link Codec#LONG}. An absent key counts as 0; an existing one keeps
+   * its expiry time. Throws like {@link #transact}.
    *
    * @param family the column family
    * @param key the key
@@ -174,17 +175,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @throws InvalidArgumentException if the value is not a number, or would exceed the range of {@code long}
    */
   default long increment(ColumnFamily family, byte[] key, long delta) {
-    return compute(transaction -> {
-      byte[] stored = transaction.get(family, key);
-      long before = stored == null ? 0 : Codec.LONG.decode(stored);
-      try {
-        long after = Math.addExact(before, delta);
-        transaction.put(family, key, Codec.LONG.encode(after));
-        return after;
-      } catch (ArithmeticException e) {
-        throw new InvalidArgumentException(before + " + " + delta + " exceeds the range of a counter", e);
-      }
-    });
+    return compute(transaction -> transaction.increment(family, key, delta));
   }
 
   /**
@@ -193,11 +184,14 @@ public interface KvStore extends Reader, AutoCloseable {
    *
    * @param work reads and writes through the transaction it receives, and does not commit it. It may run several times,
    *     so it should have no other effects. An exception that it throws rolls the transaction back
+   * @throws InvalidArgumentException if {@code work} commits the transaction, which is refused; or if it conflicts with
+   *     itself, by writing a key both through the transaction and through the store. The write through the store has
+   *     then taken effect once
    * @throws ConflictException if the last attempt failed with it; nothing was written
    * @throws OutcomeUnknownException if a connection or the log failed during commit; never repeated
    */
   default void transact(Consumer<? super Transaction> work) {
-    TransactionRetry.<@Nullable Object>run(this, transaction -> {
+    this.<@Nullable Object>compute(transaction -> {
       work.accept(transaction);
       return null;
     });
@@ -232,6 +226,33 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return completes with the version, or fails like {@link #write}
    */
   CompletionStage<Long> writeAsync(WriteBatch batch);
+
+  /**
+   * Writes any number of entries that never expire, in batches of about 1 MiB. Each batch is written while the next is
+   * collected. Keys in ascending order are fastest, because their tables need no merging. The load is not atomic: readers
+   * and feeds see it batch by batch, and after a failure or a crash the store has the entries up to some point; load them
+   * again. Of entries with equal keys the last one counts. Blocks, and throws like {@link #write}.
+   *
+   * @param family the column family
+   * @param entries keys and values, iterated once; the arrays are copied
+   * @return the number of entries
+   */
+  default long load(ColumnFamily family, Iterable<? extends Map.Entry<byte[], byte[]>> entries) {
+    return BulkLoad.run(this, family, entries, Codec.BYTES, Codec.BYTES);
+  }
+
+  /**
+   * Estimates the space that a range takes in one replica, from the indexes of its tables and from the memtables. It
+   * counts compressed sizes, and overwritten and deleted versions until compaction has dropped them. The error is one or
+   * two blocks for each table. Blocks, in a cluster for one request to each region.
+   *
+   * @param family the column family
+   * @param range the keys
+   * @return bytes
+   */
+  default long approximateBytes(ColumnFamily family, KeyRange range) {
+    return stream(family, range).mapToLong(entry -> (long) entry.key().length + entry.value().length).sum();
+  }
 
   /**
    * Returns the newest version of a key at or below {@code version}.

@@ -1,11 +1,9 @@
 package nokv.api;
 
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The entries of a range, read in pages. No cursor stays open between pages, so a loop that is left early leaks
@@ -19,17 +17,17 @@ final class PagedEntries implements Iterator<Entry> {
 
   private final Reader reader;
   private final ColumnFamily family;
+  private final Direction direction;
   private final Deque<Entry> page = new ArrayDeque<>();
-  /** Begins with the last key that was read, because the next possible key may exceed the limit for keys. */
   private KeyRange rest;
-  private byte @Nullable [] lastKey;
   private int pageEntries = FIRST_ENTRIES;
   private boolean exhausted;
 
-  PagedEntries(Reader reader, ColumnFamily family, KeyRange range) {
+  PagedEntries(Reader reader, ColumnFamily family, KeyRange range, Direction direction) {
     this.reader = reader;
     this.family = family;
     this.rest = range;
+    this.direction = direction;
   }
 
   @Override
@@ -45,21 +43,20 @@ final class PagedEntries implements Iterator<Entry> {
   }
 
   private void readPage() {
-    try (Cursor cursor = reader.scan(family, rest, Direction.FORWARD)) {
+    try (Cursor cursor = reader.scan(family, rest, direction)) {
       long bytes = 0;
       while (page.size() < pageEntries && bytes < MAX_BYTES) {
         if (!cursor.next()) {
           exhausted = true;
           return;
         }
-        if (Arrays.equals(cursor.key(), lastKey)) continue;
         Entry entry = cursor.entry();
         bytes += entry.key().length + entry.value().length;
         page.add(entry);
       }
     }
-    lastKey = page.getLast().key();
-    rest = new KeyRange(lastKey, rest.end());
+    byte[] last = page.getLast().key();
+    rest = direction == Direction.FORWARD ? rest.after(last) : rest.before(last);
     pageEntries = Math.min(MAX_ENTRIES, 2 * pageEntries);
   }
 }

@@ -2,7 +2,10 @@ package nokv.api;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Spliterator;
+import java.util.Spliterators;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -120,7 +123,19 @@ public interface Reader {
    * @return the entries; each iterator begins anew
    */
   default Iterable<Entry> entries(ColumnFamily family, KeyRange range) {
-    return () -> new PagedEntries(this, family, range);
+    return entries(family, range, Direction.FORWARD);
+  }
+
+  /**
+   * Returns the entries of a range in either order. Reads like {@link #entries(ColumnFamily, KeyRange)}.
+   *
+   * @param family the column family
+   * @param range the keys; {@link KeyRange#after} and {@link KeyRange#before} continue an earlier loop
+   * @param direction ascending or descending
+   * @return the entries; each iterator begins anew
+   */
+  default Iterable<Entry> entries(ColumnFamily family, KeyRange range, Direction direction) {
+    return () -> new PagedEntries(this, family, range, direction);
   }
 
   /**
@@ -131,7 +146,21 @@ public interface Reader {
    * @return a sequential stream in ascending order of the keys
    */
   default Stream<Entry> stream(ColumnFamily family, KeyRange range) {
-    return StreamSupport.stream(entries(family, range).spliterator(), false);
+    return stream(family, range, Direction.FORWARD);
+  }
+
+  /**
+   * Returns the entries of a range in either order, as a stream. Reads like {@link #entries}. The 20 entries before a
+   * key are {@code stream(family, range.before(key), Direction.REVERSE).limit(20)}.
+   *
+   * @param family the column family
+   * @param range the keys
+   * @param direction ascending or descending
+   * @return a sequential stream, which need not be closed
+   */
+  default Stream<Entry> stream(ColumnFamily family, KeyRange range, Direction direction) {
+    Iterator<Entry> entries = entries(family, range, direction).iterator();
+    return StreamSupport.stream(Spliterators.spliteratorUnknownSize(entries, Spliterator.ORDERED), false);
   }
 
   /**
@@ -162,8 +191,8 @@ public interface Reader {
   CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys);
 
   /**
-   * Returns the first entries of a range without blocking. For the following entries, call it again with a range that
-   * begins after the last key.
+   * Returns the first entries of a range without blocking. For the following entries, call it again with
+   * {@link KeyRange#after} or {@link KeyRange#before} the last key.
    *
    * @param family the column family
    * @param range the keys

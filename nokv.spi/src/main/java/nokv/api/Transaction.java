@@ -28,7 +28,8 @@ public interface Transaction extends Reader, AutoCloseable {
    * @param key the key; copied
    * @param value the value; copied
    * @param expiryMillis expiry time in milliseconds of the store's time, see {@link KvStore#now}; 0 = never
-   * @throws InvalidArgumentException if the key or value exceeds its limit, or the transaction is read-only
+   * @throws InvalidArgumentException if the key or value exceeds its limit, the expiry time is more than a year ago, or
+   *     the transaction is read-only
    * @throws TransactionTooLargeException if the transaction exceeds the store's limit
    */
   void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis);
@@ -65,6 +66,28 @@ public interface Transaction extends Reader, AutoCloseable {
    */
   default void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     put(family, key, value, Timestamp.physicalMillis(startTimestamp()) + ttl.toMillis());
+  }
+
+  /**
+   * Adds to a counter, whose value has the form of {@link Codec#LONG}. An absent key counts as 0; an existing one keeps
+   * its expiry time.
+   *
+   * @param family the column family
+   * @param key the key
+   * @param delta the number to add
+   * @return the new value
+   * @throws InvalidArgumentException if the value is not a number, or would exceed the range of {@code long}
+   */
+  default long increment(ColumnFamily family, byte[] key, long delta) {
+    Entry stored = getEntry(family, key);
+    long before = stored == null ? 0 : Codec.LONG.decode(stored.value());
+    try {
+      long after = Math.addExact(before, delta);
+      put(family, key, Codec.LONG.encode(after), stored == null ? 0 : stored.expiryMillis());
+      return after;
+    } catch (ArithmeticException e) {
+      throw new InvalidArgumentException(before + " + " + delta + " exceeds the range of a counter", e);
+    }
   }
 
   /**

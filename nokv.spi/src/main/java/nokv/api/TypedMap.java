@@ -1,6 +1,8 @@
 package nokv.api;
 
+import java.time.Duration;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +37,28 @@ public record TypedMap<K, V>(ColumnFamily family, Codec<K> keys, Codec<V> values
   }
 
   /**
+   * Returns true if a key exists.
+   *
+   * @param reader a store, snapshot or transaction
+   * @param key the key
+   * @return false if the key is absent, deleted or expired
+   */
+  public boolean contains(Reader reader, K key) {
+    return reader.contains(family, keys.encode(key));
+  }
+
+  /**
+   * Counts the keys of a range one by one, without reading their values.
+   *
+   * @param reader a store, snapshot or transaction
+   * @param range the keys
+   * @return the number of keys
+   */
+  public long count(Reader reader, KeyRange range) {
+    return reader.count(family, range);
+  }
+
+  /**
    * Writes an entry that never expires.
    *
    * @param store the store
@@ -54,6 +78,75 @@ public record TypedMap<K, V>(ColumnFamily family, Codec<K> keys, Codec<V> values
    */
   public void put(Transaction transaction, K key, V value) {
     transaction.put(family, keys.encode(key), values.encode(value));
+  }
+
+  /**
+   * Writes an entry with a limited lifetime.
+   *
+   * @param store the store
+   * @param key the key
+   * @param value the value
+   * @param ttl the lifetime, above 0
+   */
+  public void put(KvStore store, K key, V value, Duration ttl) {
+    store.put(family, keys.encode(key), values.encode(value), ttl);
+  }
+
+  /**
+   * Writes an entry with a limited lifetime.
+   *
+   * @param transaction the transaction
+   * @param key the key
+   * @param value the value
+   * @param ttl the lifetime, above 0, from the start of the transaction
+   */
+  public void put(Transaction transaction, K key, V value, Duration ttl) {
+    transaction.put(family, keys.encode(key), values.encode(value), ttl);
+  }
+
+  /**
+   * Writes any number of entries, see {@link KvStore#load}.
+   *
+   * @param store the store
+   * @param entries the entries, fastest in ascending order of their keys
+   * @return the number of entries
+   */
+  public long load(KvStore store, Iterable<? extends Map.Entry<K, V>> entries) {
+    return BulkLoad.run(store, family, entries, keys, values);
+  }
+
+  /**
+   * Adds to a counter, see {@link KvStore#increment}.
+   *
+   * @param store the store
+   * @param key the key
+   * @param delta the number to add
+   * @return the new value
+   * @throws InvalidArgumentException if the codec of the values is not {@link Codec#LONG}
+   */
+  public long increment(KvStore store, K key, long delta) {
+    return store.increment(family, counterKey(key), delta);
+  }
+
+  /**
+   * Adds to a counter, see {@link Transaction#increment}.
+   *
+   * @param transaction the transaction
+   * @param key the key
+   * @param delta the number to add
+   * @return the new value
+   * @throws InvalidArgumentException if the codec of the values is not {@link Codec#LONG}
+   */
+  public long increment(Transaction transaction, K key, long delta) {
+    return transaction.increment(family, counterKey(key), delta);
+  }
+
+  private byte[] counterKey(K key) {
+    if (!Codec.LONG.equals(values)) {
+      throw new InvalidArgumentException("increment needs a map whose values have Codec.LONG; with another codec, get "
+          + "and put the value in a transaction");
+    }
+    return keys.encode(key);
   }
 
   /**
@@ -84,8 +177,65 @@ public record TypedMap<K, V>(ColumnFamily family, Codec<K> keys, Codec<V> values
    * @return the entries in ascending order of their keys
    */
   public Iterable<Map.Entry<K, V>> entries(Reader reader, KeyRange range) {
-    return () -> reader.stream(family, range)
-        .map(entry -> Map.entry(keys.decode(entry.key()), values.decode(entry.value()))).iterator();
+    return entries(reader, range, Direction.FORWARD);
+  }
+
+  /**
+   * Returns the entries of a range in either order, for a {@code for} loop; see {@link Reader#entries}.
+   *
+   * @param reader a store, snapshot or transaction
+   * @param range the keys
+   * @param direction ascending or descending
+   * @return the entries
+   */
+  public Iterable<Map.Entry<K, V>> entries(Reader reader, KeyRange range, Direction direction) {
+    return () -> stream(reader, range, direction).iterator();
+  }
+
+  /**
+   * Returns the entries of a range as a stream; see {@link Reader#entries}. The 20 entries before a key are
+   * {@code stream(store, before(range, key), Direction.REVERSE).limit(20)}.
+   *
+   * @param reader a store, snapshot or transaction
+   * @param range the keys
+   * @param direction ascending or descending
+   * @return a sequential stream, which need not be closed
+   */
+  public Stream<Map.Entry<K, V>> stream(Reader reader, KeyRange range, Direction direction) {
+    return reader.stream(family, range, direction).map(entry -> decode(entry.key(), entry.value()));
+  }
+
+  /**
+   * Returns the entry with the lowest key of a range.
+   *
+   * @param reader a store, snapshot or transaction
+   * @param range the keys
+   * @return the entry; null if the range has none
+   */
+  public Map.@Nullable Entry<K, V> first(Reader reader, KeyRange range) {
+    return first(reader, range, Direction.FORWARD);
+  }
+
+  /**
+   * Returns the entry with the highest key of a range.
+   *
+   * @param reader a store, snapshot or transaction
+   * @param range the keys
+   * @return the entry; null if the range has none
+   */
+  public Map.@Nullable Entry<K, V> last(Reader reader, KeyRange range) {
+    return first(reader, range, Direction.REVERSE);
+  }
+
+  /** Reads no page, because a serializable transaction conflicts with writes of all that it has read. */
+  private Map.@Nullable Entry<K, V> first(Reader reader, KeyRange range, Direction direction) {
+    try (Cursor cursor = reader.scan(family, range, direction)) {
+      return cursor.next() ? decode(cursor.key(), cursor.value()) : null;
+    }
+  }
+
+  private Map.Entry<K, V> decode(byte[] key, byte[] value) {
+    return Map.entry(keys.decode(key), values.decode(value));
   }
 
   /**
@@ -97,5 +247,27 @@ public record TypedMap<K, V>(ColumnFamily family, Codec<K> keys, Codec<V> values
    */
   public KeyRange range(K start, K end) {
     return new KeyRange(keys.encode(start), keys.encode(end));
+  }
+
+  /**
+   * Returns the part of a range after a key, which continues an ascending loop.
+   *
+   * @param range the range
+   * @param key the key, which is not part of the result
+   * @return the range, which may be empty
+   */
+  public KeyRange after(KeyRange range, K key) {
+    return range.after(keys.encode(key));
+  }
+
+  /**
+   * Returns the part of a range before a key, which continues a descending loop.
+   *
+   * @param range the range
+   * @param key the key, which is not part of the result
+   * @return the range, which may be empty
+   */
+  public KeyRange before(KeyRange range, K key) {
+    return range.before(keys.encode(key));
   }
 }

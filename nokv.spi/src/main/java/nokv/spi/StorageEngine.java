@@ -250,6 +250,18 @@ public interface StorageEngine extends AutoCloseable {
   long approximateBytes(KeyRange range);
 
   /**
+   * Estimates the space of a range of one family, including what is not flushed yet. May take as long as a scan of that
+   * part.
+   *
+   * @param family ID of the column family
+   * @param range the user keys
+   * @return bytes; by default those of all families
+   */
+  default long approximateBytes(int family, KeyRange range) {
+    return approximateBytes(range);
+  }
+
+  /**
    * Returns the file system of the engine's files.
    *
    * @return the file system

@@ -308,6 +308,22 @@ final class LsmEngine implements StorageEngine {
     }
   }
 
+  @Override
+  public long approximateBytes(int family, KeyRange range) {
+    int stripe = SuperVersion.stripe();
+    SuperVersion superVersion = versions.enter(stripe);
+    try {
+      long bytes = superVersion.active.bytes(family, range);
+      for (var memtable : superVersion.sealed) bytes += memtable.bytes(family, range);
+      for (int level = 0; level < LevelLayout.LEVELS; level++) {
+        for (TableFile table : superVersion.levels.level(level)) bytes += table.approximateBytes(family, family, range);
+      }
+      return bytes;
+    } finally {
+      superVersion.leave(stripe);
+    }
+  }
+
   // Writes
 
   @Override

@@ -165,6 +165,13 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     return Stages.on(io, () -> getAt(family, copy, version));
   }
 
+  @Override
+  public long approximateBytes(ColumnFamily family, KeyRange range) {
+    check();
+    Limits.checkRange(range);
+    return engine.approximateBytes(family.id(), range);
+  }
+
   private long readTimestamp() {
     return Math.max(sequencer.visible(), Timestamp.endOf(now()));
   }

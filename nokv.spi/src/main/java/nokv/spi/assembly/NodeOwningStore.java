@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
@@ -23,20 +24,24 @@ import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.Node;
-import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
-/** A store that owns its node and threads. Closing the store closes the node, then stops the threads. */
+/**
+ * The store of an application, which owns its node and threads. Closing the store closes the node, then stops the
+ * threads. Its writes pass the {@link WriteChecks}.
+ */
 final class NodeOwningStore implements KvStore {
   private final KvStore store;
   private final Node node;
   private final Environment.Owned threads;
+  private final WriteChecks checks;
   private boolean closed;
 
   NodeOwningStore(KvStore store, Node node, Environment.Owned threads) {
     this.store = store;
     this.node = node;
     this.threads = threads;
+    checks = new WriteChecks(node.environment().clock(), node.oracle());
   }
 
   @Override
@@ -92,34 +97,41 @@ final class NodeOwningStore implements KvStore {
 
   @Override
   public long put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
-    Limits.checkFamily(family.id());
+    checks.checkWrite(null, family, key, expiryMillis);
     return store.put(family, key, value, expiryMillis);
   }
 
   @Override
   public long put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    Limits.checkFamily(family.id());
+    checks.checkWrite(null, family, key, 0);
     return store.put(family, key, value, ttl);
   }
 
   @Override
   public long write(WriteBatch batch) {
-    checkFamilies(batch);
+    checks.checkBatch(batch);
     return store.write(batch);
   }
 
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     try {
-      checkFamilies(batch);
+      checks.checkBatch(batch);
     } catch (InvalidArgumentException e) {
       return CompletableFuture.failedFuture(e);
     }
     return store.writeAsync(batch);
   }
 
-  private static void checkFamilies(WriteBatch batch) {
-    for (WriteBatch.Write write : batch.writes()) Limits.checkFamily(write.family().id());
+  @Override
+  public <T extends @Nullable Object> T compute(Function<? super Transaction, ? extends T> work) {
+    WriteChecks.Work attempts = checks.new Work();
+    return KvStore.super.compute(transaction -> ((CheckedTransaction) transaction).attempt(attempts, work));
+  }
+
+  @Override
+  public long approximateBytes(ColumnFamily family, KeyRange range) {
+    return store.approximateBytes(family, range);
   }
 
   @Override
@@ -144,12 +156,12 @@ final class NodeOwningStore implements KvStore {
 
   @Override
   public Transaction begin(TransactionOptions options) {
-    return store.begin(options);
+    return new CheckedTransaction(store.begin(options), checks);
   }
 
   @Override
   public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
-    return store.beginAsync(options);
+    return store.beginAsync(options).thenApply(transaction -> new CheckedTransaction(transaction, checks));
   }
 
   @Override

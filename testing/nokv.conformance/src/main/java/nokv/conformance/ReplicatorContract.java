@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.Function;
@@ -349,6 +350,14 @@ public abstract class ReplicatorContract extends ProviderContract<ReplicatorProv
     }
     assertTrue(store.dropFeed("copy"));
     assertEquals(List.of(), store.feeds());
+  }
+
+  @Test
+  void theSizeOfARangeIncludesWhatWasJustWritten() {
+    store.load(OTHER, List.of(Map.entry(bytes("a"), new byte[1000]), Map.entry(bytes("b"), new byte[3000])));
+    long all = store.approximateBytes(OTHER, KeyRange.ALL);
+    long first = store.approximateBytes(OTHER, KeyRange.ALL.before(bytes("b")));
+    assertTrue(0 < first && first < all, first + " of " + all + " bytes");
   }
 
   @Test

@@ -78,10 +78,15 @@ public final class TableFile extends RefCounted {
    * share of the data blocks, and on what the table knows about its values.
    */
   public long approximateBytes(KeyRange range) {
+    return approximateBytes(0, 255, range);
+  }
+
+  /** Like {@link #approximateBytes(KeyRange)}, for the families from one ID to another, both included. */
+  public long approximateBytes(int firstFamily, int lastFamily, KeyRange range) {
     long inside = 0;
     long values = 0;
-    KeyBound last = meta.span().end();
-    for (int family = meta.span().start().family(); family <= last.family() && family < 256; family++) {
+    int last = Math.min(lastFamily, meta.span().end().family());
+    for (int family = Math.max(firstFamily, meta.span().start().family()); family <= last; family++) {
       var start = new KeyBound(family, range.start());
       KeyBound end = KeyBound.endOf(family, range.end());
       inside += bytesBefore(end) - bytesBefore(start);

@@ -3,8 +3,10 @@ package nokv.engine.lsm.memtable;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.KeyRange;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.InternalKey;
+import nokv.engine.lsm.table.IteratorEntry;
 import nokv.engine.lsm.table.PointLookup;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
@@ -184,6 +186,23 @@ public final class Memtable implements AutoCloseable {
   /** Bytes of keys, values and value headers: about the size of the table that a flush will write. */
   public long bytes() {
     return bytes.getAcquire();
+  }
+
+  /** Bytes of the keys and values in a range, including values in the value store. Visits each entry. */
+  public long bytes(int family, KeyRange range) {
+    byte[] end = range.end() == null ? null : InternalKey.of(family, range.end(), Long.MAX_VALUE, Long.MAX_VALUE);
+    var header = new ValueHeader();
+    long sum = 0;
+    try (InternalIterator entries = iterator()) {
+      for (entries.seek(InternalKey.of(family, range.start(), Long.MAX_VALUE, Long.MAX_VALUE)); entries.valid(); entries
+          .next()) {
+        IteratorEntry entry = entries.entry();
+        if (entry.family() != family || (end != null && entry.compareTo(end, end.length) >= 0)) break;
+        sum += (long) entry.keyLength() + entry.valueLength();
+        if (entry.header(header).isPointer()) sum += header.pointer().length();
+      }
+    }
+    return sum;
   }
 
   /** Bytes of memory used by entries, range tombstones and index. */

@@ -3,6 +3,7 @@ package nokv.engine.lsm.read;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import nokv.api.KeyRange;
 import nokv.engine.lsm.level.RefCounted;
 import nokv.engine.lsm.level.ValueSegmentRefCounts;
 import nokv.engine.lsm.manifest.SegmentId;
@@ -197,6 +198,11 @@ public final class FlushableMemtable extends RefCounted {
   /** Memory in use, in bytes. */
   public long bytes() {
     return memtable.usedBytes();
+  }
+
+  /** See {@link Memtable#bytes(int, KeyRange)}. */
+  public long bytes(int family, KeyRange range) {
+    return memtable.bytes(family, range);
   }
 
   public boolean isEmpty() {

@@ -39,6 +39,7 @@ import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
+import nokv.raftstore.proto.RangeSize;
 import nokv.raftstore.proto.Refresh;
 import nokv.raftstore.proto.Request;
 import nokv.spi.Backup;
@@ -169,6 +170,24 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
       return timestamp().thenCompose(
           RequestDeadline.inherit(now -> clusterReader.get(family.id(), keyCopy, Math.min(version, now))));
     });
+  }
+
+  @Override
+  public long approximateBytes(ColumnFamily family, KeyRange range) {
+    check();
+    Limits.checkRange(range);
+    if (range.isEmpty()) return 0;
+    long bytes = 0;
+    for (byte[] start = range.start(); start != null && range.contains(start);) {
+      var size = RangeSize.newBuilder().setFamily(family.id()).setStartKey(ProtoConversions.bytes(start))
+          .setEndKey(ProtoConversions.end(range.end()));
+      var answer = Stages.await(
+          router.sendEach(List.of(start), key -> key, (region, one) -> Request.newBuilder().setRangeSize(size)))
+          .getFirst();
+      bytes += answer.response().getRangeSize().getBytes();
+      start = RegionRange.end(answer.region().getEndKey());
+    }
+    return bytes;
   }
 
   // Writes

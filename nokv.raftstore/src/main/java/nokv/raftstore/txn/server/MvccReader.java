@@ -15,6 +15,8 @@ import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.KeyResult;
 import nokv.raftstore.proto.Mutation.Op;
+import nokv.raftstore.proto.RangeSize;
+import nokv.raftstore.proto.RangeSizeResult;
 import nokv.raftstore.proto.ReadIndex;
 import nokv.raftstore.proto.Refresh;
 import nokv.raftstore.proto.Region;
@@ -304,6 +306,11 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       }
     }
     return KeyResult.getDefaultInstance();
+  }
+
+  RangeSizeResult rangeSize(RangeSize size, Region region) {
+    KeyRange range = RegionRange.clip(size.getStartKey().toByteArray(), RegionRange.end(size.getEndKey()), region);
+    return RangeSizeResult.newBuilder().setBytes(records.engine.approximateBytes(size.getFamily(), range)).build();
   }
 
   ScanLocksResult scanLocks(ScanLocks scan, Region region) {

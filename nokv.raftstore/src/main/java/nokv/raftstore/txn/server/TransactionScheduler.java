@@ -155,6 +155,9 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       case SCAN_LOCKS ->
         read(request, (lead, now) -> Response.newBuilder()
             .setScanLocks(mvccReader.scanLocks(request.getScanLocks(), lead.region())).build());
+      case RANGE_SIZE ->
+        read(request, (lead, now) -> Response.newBuilder()
+            .setRangeSize(mvccReader.rangeSize(request.getRangeSize(), lead.region())).build());
       case READ_INDEX ->
         read(request, (lead, now) -> Response.newBuilder()
             .setReadIndex(ReadIndexResult.newBuilder().setIndex(lead.applied())).build());
@@ -179,6 +182,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
         request.getBatchGet().getKeysList().stream().map(key -> new RegionOrderedKey(0, key.toByteArray()))
             .toList();
       case SCAN -> List.of(new RegionOrderedKey(0, request.getScan().getStartKey().toByteArray()));
+      case RANGE_SIZE -> List.of(new RegionOrderedKey(0, request.getRangeSize().getStartKey().toByteArray()));
       case REFRESH -> keys(request.getRefresh().getKeysList());
       case PREWRITE -> request.getPrewrite().getMutationsList().stream()
           .map(mutation -> RegionOrderedKey.of(mutation.getKey())).toList();
