@@ -43,7 +43,8 @@ final class ClusterBench implements Callable<Integer> {
 
   @Option(
       names = "--engines", split = ",", defaultValue = "nokv,etcd",
-      description = "nokv, etcd, nokv-N = with N regions (default: ${DEFAULT-VALUE})")
+      description = "nokv, etcd, nokv-N = with N regions, nokv-feed = with a reader of all changes "
+          + "(default: ${DEFAULT-VALUE})")
   private List<String> engines = List.of();
 
   @Option(names = "--rows", split = ",", defaultValue = "put:1,put:64,put:512,get:1,get:64,get:512,regions,idle",
@@ -162,12 +163,14 @@ final class ClusterBench implements Callable<Integer> {
     int first = port + PORTS_EACH * loads.size();
     return switch (engine) {
       case "etcd" -> new EtcdCluster(directory, first);
-      case "nokv" -> new NoKvCluster(runs.home.toAbsolutePath(), directory, first, 1);
+      case "nokv", "nokv-feed" ->
+        new NoKvCluster(runs.home.toAbsolutePath(), directory, first, 1, engine.equals("nokv-feed"));
       default -> {
         if (!engine.matches("nokv-\\d+"))
-          throw new IllegalStateException("no engine named " + engine + "; available: nokv, nokv-N and etcd");
+          throw new IllegalStateException(
+              "no engine named " + engine + "; available: nokv, nokv-N, nokv-feed and etcd");
         yield new NoKvCluster(
-            runs.home.toAbsolutePath(), directory, first, Integer.parseInt(engine.substring("nokv-".length())));
+            runs.home.toAbsolutePath(), directory, first, Integer.parseInt(engine.substring("nokv-".length())), false);
       }
     };
   }

@@ -22,6 +22,7 @@ final class NoKvCluster implements Cluster {
 
   private final ServerProcesses servers;
   private final KvStore store;
+  private final @Nullable FeedFollower follower;
 
   /**
    * Starts the cluster.
@@ -30,8 +31,10 @@ final class NoKvCluster implements Cluster {
    * @param firstPort first of eight free ports
    * @param regions number of regions; the first four digits of the keys divide them evenly, and the stores lead them in
    *     turn
+   * @param followed true to read a feed of all changes meanwhile
    */
-  NoKvCluster(Path home, Path directory, int firstPort, int regions) throws IOException, InterruptedException {
+  NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed)
+      throws IOException, InterruptedException {
     servers = new ServerProcesses(directory);
     Path file = Files.writeString(Files.createDirectories(directory).resolve("raft_config.json"),
         config(firstPort, regions));
@@ -44,6 +47,7 @@ final class NoKvCluster implements Cluster {
       for (int id = 1; id <= STORES; id++) servers.await("store-" + id, "nokv: ready");
       servers.await("tso", "nokv: ready");
       store = NoKV.fromConfig(file);
+      follower = followed ? new FeedFollower(store) : null;
     } catch (Throwable e) {
       servers.close();
       throw e;
@@ -104,8 +108,8 @@ final class NoKvCluster implements Cluster {
 
   @Override
   public void close() {
-    try (servers; store) {
-      // Closes the client first, then its servers.
+    try (servers; store; follower) {
+      // Closes them from right to left.
     }
   }
 }

@@ -26,13 +26,15 @@ final class NoKvEngine implements Engine {
   private final Environment.Owned threads;
   private final Node node;
   private final KvStore store;
+  private final @Nullable FeedFollower follower;
 
   /**
    * Opens the engine.
    *
    * @param memtable value of the option {@code engine.memtable}
+   * @param followed true to read a feed of all changes meanwhile
    */
-  NoKvEngine(Path directory, boolean sync, String memtable) {
+  NoKvEngine(Path directory, boolean sync, String memtable, boolean followed) {
     long memory = Engines.CACHE_BYTES + 3 * Engines.WRITE_BUFFER_BYTES + (64L << 20);
     var config = NodeConfig.embedded(directory.toString()).with("engine", "sync", sync ? "always" : "none")
         .with("engine", "memory_budget", memory)
@@ -42,6 +44,7 @@ final class NoKvEngine implements Engine {
     threads = Environment.system(2, memory, new com.codahale.metrics.MetricRegistry());
     node = Node.assemble(config, threads.environment(), PluginRegistry.installed());
     store = node.store();
+    follower = followed ? new FeedFollower(store) : null;
   }
 
   @Override
@@ -85,8 +88,8 @@ final class NoKvEngine implements Engine {
 
   @Override
   public void close() {
-    try (threads; node) {
-      // Closes the node first, then its threads.
+    try (threads; node; follower) {
+      // Closes them from right to left.
     }
   }
 }
