@@ -206,6 +206,34 @@ groups:
           summary: "{{ $labels.instance }} has no current copy of the Redis that it follows"
           description: >-
             This server has no current copy of the Redis that it follows; /health and INFO replication say why.
+      - alert: StandbyLags
+        expr: nokv_standby_lag_millis > 60 * 1000 and nokv_standby_loading == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the standby {{ $labels.instance }} is more than a minute behind its source"
+          description: >-
+            This standby is behind its source, so a promotion would lose the writes since. /health says why if the
+            source does not answer; otherwise the source is written faster than the standby can follow.
+      - alert: StandbyLinkDown
+        expr: nokv_standby_link_down == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the standby {{ $labels.instance }} does not reach its source"
+          description: >-
+            This standby gets no changes: its source is down or refuses it. /health says why.
+      - alert: StandbyFeedEnded
+        expr: nokv_standby_feed_ended == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "the standby {{ $labels.instance }} cannot continue"
+          description: >-
+            The source no longer has the changes that this standby needs. Drop its feed there, and start it anew with an
+            empty directory.
       - alert: GarbageCollection
         expr: rate(nokv_jvm_gc_seconds_total[10m]) > 0.1
         for: 10m

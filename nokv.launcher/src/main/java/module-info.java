@@ -15,6 +15,7 @@ module nokv.launcher {
   opens nokv.launcher.cli to info.picocli;
   opens nokv.launcher.data to info.picocli;
   opens nokv.launcher.help to info.picocli;
+  opens nokv.launcher.standby to info.picocli;
 
   uses nokv.spi.TopologyReader;
 }

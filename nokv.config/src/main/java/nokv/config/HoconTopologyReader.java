@@ -67,6 +67,11 @@ public final class HoconTopologyReader implements TopologyReader {
     this.variables = variables;
   }
 
+  /** Returns a reader for the file of another node, to which this process's properties and variables do not apply. */
+  public static HoconTopologyReader ofOtherNodes() {
+    return new HoconTopologyReader(name -> null, name -> null);
+  }
+
   @Override
   public NodeConfig read(Path file, Map<String, String> overrides, PluginRegistry plugins) {
     var problems = new ConfigErrors(file.toString());
@@ -139,6 +144,7 @@ public final class HoconTopologyReader implements TopologyReader {
       this.plugins = plugins;
       blocks = plugins.options();
       blocks.put(MetricsOptions.BLOCK, MetricsOptions.ALL);
+      blocks.put(StandbyOptions.BLOCK, StandbyOptions.ALL);
     }
 
     NodeConfig parseNode(@Nullable Path file, Map<String, String> overrides) {

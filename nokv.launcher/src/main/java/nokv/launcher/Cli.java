@@ -13,6 +13,7 @@ import nokv.launcher.drill.DrillCommand;
 import nokv.launcher.help.CompletionCommand;
 import nokv.launcher.help.HelpCommand;
 import nokv.launcher.help.ManCommand;
+import nokv.launcher.standby.PromoteCommand;
 import nokv.spi.Command;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
@@ -58,6 +59,7 @@ public final class Cli {
     commands.put("checkpoint", () -> new CheckpointCommand(plugins));
     commands.put("backup", () -> new BackupCommand(plugins));
     commands.put("restore", () -> new RestoreCommand(plugins));
+    commands.put("standby", () -> PromoteCommand.group(plugins));
     commands.put("config", () -> ConfigCommand.create(plugins));
     commands.put("rehearse", () -> new AotTrainingCommand(plugins));
     DataCommands.add(commands, plugins);

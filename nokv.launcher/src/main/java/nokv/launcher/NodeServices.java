@@ -22,6 +22,8 @@ import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.metrics.CertificateMonitor;
 import nokv.launcher.metrics.MetricsReporters;
 import nokv.launcher.metrics.ReadinessGauge;
+import nokv.launcher.standby.SourceRoutes;
+import nokv.launcher.standby.Standby;
 import nokv.spi.Environment;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -63,8 +65,11 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
    */
   static String openNode(ServiceLifecycle service, NodeConfig config, PluginRegistry plugins, List<String> frontends,
       Consumer<KvStore> beforeReady) {
+    Standby.checkConfig(config);
     var base = open(service, config, plugins);
     var node = service.register(Node.assemble(config, base.environment, plugins));
+    Standby standby = Standby.open(node);
+    if (standby != null) service.register(standby);
     var store = node.store();
     service.exitOnFailure(node.failure());
     base.admin.enableTimestamps(node.oracle());
@@ -83,6 +88,7 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
         request -> AdminResponse.json(200, NodeDescription.of(node, addresses)));
     var commands = new ArrayList<>(NodeCommands.of(node));
     for (ProtocolFrontend frontend : opened) commands.addAll(frontend.operatorCommands());
+    if (standby != null) commands.add(standby.command());
     CommandRoutes.add(base.admin, config, base.environment, plugins, commands);
     beforeReady.accept(store);
     for (ProtocolFrontend frontend : opened) Stages.await(frontend.ready());
@@ -97,7 +103,8 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     }
     service.register(new DataRoutes(store, base.environment).register(base.admin));
     service.register(new ChangeRoutes(store, base.environment).register(base.admin));
-    base.admin.markOpen(node::stats,
+    service.register(new SourceRoutes(store, base.environment).register(base.admin));
+    base.admin.markOpen(standby == null ? node::stats : () -> standby.addTo(node.stats()),
         () -> RequestDeadline.run(base.environment.clock(), PROBE_LIMIT, () -> store.get(new byte[0])));
     listening.add("admin on http://" + base.admin.address());
     return String.join(", ", listening);

@@ -12,6 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import nokv.config.MetricsOptions;
+import nokv.config.StandbyOptions;
 import nokv.spi.Option;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
@@ -55,6 +56,8 @@ final class ConfigurationPageTest {
     var commands = new TreeMap<String, String>();
     blocks.put(MetricsOptions.BLOCK, new ArrayList<>(MetricsOptions.ALL));
     readers.put(MetricsOptions.BLOCK, List.of("the launcher"));
+    blocks.put(StandbyOptions.BLOCK, new ArrayList<>(StandbyOptions.ALL));
+    readers.put(StandbyOptions.BLOCK, List.of("the launcher"));
     blocks.put(Security.BLOCK, new ArrayList<>(Security.OPTIONS));
     readers.put(Security.BLOCK, List.of("every plugin with connections between processes"));
     for (Provider provider : PluginRegistry.installed().all()) {

@@ -19,10 +19,18 @@ public final class RunningNode implements AutoCloseable {
   private final HttpClient client = HttpClient.newHttpClient();
 
   public RunningNode(Path directory) {
-    NodeConfig config = NodeConfig.embedded(directory.toString()).with("metrics", "listen_addr", "127.0.0.1:0");
-    String where = NodeServices.openNode(service, config, PluginRegistry.installed(), List.of(),
-        store -> opened[0] = store);
-    address = where.replaceFirst("(?s).*admin on http://", "");
+    this(NodeConfig.embedded(directory.toString()).with("metrics", "listen_addr", "127.0.0.1:0"));
+  }
+
+  public RunningNode(NodeConfig config) {
+    try {
+      String where = NodeServices.openNode(service, config, PluginRegistry.installed(), List.of(),
+          store -> opened[0] = store);
+      address = where.replaceFirst("(?s).*admin on http://", "");
+    } catch (RuntimeException e) {
+      close();
+      throw e;
+    }
   }
 
   public KvStore store() {

@@ -9,6 +9,9 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.api.Timestamp;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -101,7 +104,8 @@ public final class Node implements AutoCloseable {
   }
 
   /**
-   * Returns the store that the replicator provides over the engine, with timestamps from the oracle.
+   * Returns the store that the replicator provides over the engine, with timestamps from the oracle. That of a
+   * standby is a {@link StandbyStore}, whatever the configuration says.
    *
    * @return the store
    */
@@ -118,9 +122,31 @@ public final class Node implements AutoCloseable {
       }
       var clock = closeWithNode(oracleProvider.open(environment, config.options(oracleProvider), config, opened));
       oracle = clock;
-      store = closeWithNode(opened.store(clock));
+      store = guardIfStandby(closeWithNode(opened.store(clock)));
     }
     return store;
+  }
+
+  private KvStore guardIfStandby(KvStore opened) {
+    if (engine == null || !config.topology().embedded()) return opened;
+    // From the engine, because a read of the store may wait for its oracle.
+    byte[] stored = engine.get(StandbyRecord.FAMILY.id(), StandbyRecord.key(), Timestamp.MAX);
+    if (stored == null) return opened;
+    StandbyRecord record = StandbyRecord.decode(stored);
+    return record.phase() == StandbyRecord.Phase.PROMOTED ? opened : new StandbyStore(opened, record);
+  }
+
+  /**
+   * Makes an embedded store a standby, durably. Call it before the store is passed to any part.
+   *
+   * @param record the first state of the standby
+   * @return what {@link #store} returns from now on
+   */
+  public synchronized StandbyStore makeStandby(StandbyRecord record) {
+    store().put(StandbyRecord.FAMILY, StandbyRecord.key(), record.encode());
+    var standby = new StandbyStore(store(), record);
+    store = standby;
+    return standby;
   }
 
   /**

@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConflictException;
@@ -56,6 +57,15 @@ public final class AdminClient {
     this.password = password;
     this.reason = reason;
     this.readTimeoutMillis = readTimeoutMillis;
+  }
+
+  /**
+   * Returns a client of another node than that of the options.
+   *
+   * @param password empty = none
+   */
+  public static AdminClient of(String address, String password, Duration readTimeout) {
+    return new AdminClient(address, password, "", Math.toIntExact(readTimeout.toMillis()));
   }
 
   /** Returns the address of the endpoint as {@code host:port}. */
@@ -135,24 +145,13 @@ public final class AdminClient {
   Config find(String method, String page, @Nullable String body) {
     boolean sent = false;
     try {
-      var connection = (HttpURLConnection) URI.create("http://" + address + page).toURL().openConnection();
-      connection.setRequestMethod(method);
-      connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
-      connection.setReadTimeout(readTimeoutMillis);
-      if (!password.isEmpty()) connection.setRequestProperty("Authorization", "Bearer " + password);
-      if (method.equals("POST")) connection.setRequestProperty("Content-Type", "application/json");
-      if (body != null) connection.setDoOutput(true);
-      connection.connect();
+      HttpURLConnection connection = connect(method, page, body != null);
       sent = body != null;
-      if (body != null) connection.getOutputStream().write(body.getBytes(StandardCharsets.UTF_8));
-      int status = connection.getResponseCode();
-      boolean good = status < HttpURLConnection.HTTP_BAD_REQUEST;
-      try (InputStream answer = good ? connection.getInputStream() : connection.getErrorStream()) {
-        String text = answer == null ? "" : new String(answer.readAllBytes(), StandardCharsets.UTF_8);
-        if (good) return ConfigFactory.parseString(text);
-        if (status == HttpURLConnection.HTTP_NOT_FOUND && !text.startsWith("unknown path")) return null;
-        throw failure(status, page, text.strip());
-      }
+      AdminResponse answer = exchange(connection, body);
+      String text = new String(answer.body(), StandardCharsets.UTF_8);
+      if (answer.status() < HttpURLConnection.HTTP_BAD_REQUEST) return ConfigFactory.parseString(text);
+      if (answer.status() == HttpURLConnection.HTTP_NOT_FOUND && !text.startsWith("unknown path")) return null;
+      throw failure(answer.status(), page, text.strip());
     } catch (IOException | IllegalArgumentException | ConfigException e) {
       if (sent) {
         throw new OutcomeUnknownException("the connection to the running node (" + address
@@ -161,6 +160,33 @@ public final class AdminClient {
       throw new UnavailableException(reason + "no node responds on " + address + " (" + e.getMessage()
           + "); give the address of a running node with -Dmetrics.listen_addr=HOST:PORT, or the directory of a stopped "
           + "one with --workdir DIR");
+    }
+  }
+
+  /** Sends JSON, and returns the response as it is. */
+  public AdminResponse post(String page, String body) throws IOException {
+    return exchange(connect("POST", page, true), body);
+  }
+
+  private HttpURLConnection connect(String method, String page, boolean hasBody) throws IOException {
+    var connection = (HttpURLConnection) URI.create("http://" + address + page).toURL().openConnection();
+    connection.setRequestMethod(method);
+    connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
+    connection.setReadTimeout(readTimeoutMillis);
+    if (!password.isEmpty()) connection.setRequestProperty("Authorization", "Bearer " + password);
+    if (method.equals("POST")) connection.setRequestProperty("Content-Type", "application/json");
+    connection.setDoOutput(hasBody);
+    connection.connect();
+    return connection;
+  }
+
+  private static AdminResponse exchange(HttpURLConnection connection, @Nullable String body) throws IOException {
+    if (body != null) connection.getOutputStream().write(body.getBytes(StandardCharsets.UTF_8));
+    int status = connection.getResponseCode();
+    boolean good = status < HttpURLConnection.HTTP_BAD_REQUEST;
+    try (InputStream answer = good ? connection.getInputStream() : connection.getErrorStream()) {
+      return new AdminResponse(status, String.valueOf(connection.getContentType()),
+          answer == null ? new byte[0] : answer.readAllBytes());
     }
   }
 

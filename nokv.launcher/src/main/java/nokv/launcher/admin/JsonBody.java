@@ -9,7 +9,7 @@ import java.util.Map;
 import nokv.api.InvalidArgumentException;
 
 /** Reads the body of a request as a JSON object. */
-final class JsonBody {
+public final class JsonBody {
   private static final ConfigParseOptions JSON = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.JSON);
 
   private JsonBody() {}
@@ -19,7 +19,7 @@ final class JsonBody {
    *
    * @throws InvalidArgumentException if the body is not a JSON object
    */
-  static Map<String, Object> read(AdminRequest request) {
+  public static Map<String, Object> read(AdminRequest request) {
     String text = new String(request.body(), StandardCharsets.UTF_8);
     if (text.isBlank()) return Map.of();
     try {

@@ -10,7 +10,7 @@ import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 
 /** Resources that stay open between the requests of a client, which names them by a number. Thread-safe. */
-final class OpenResources<T> implements AutoCloseable {
+public final class OpenResources<T> implements AutoCloseable {
   /** A resource is closed if no request has used it for this long. */
   private static final Duration IDLE = Duration.ofMinutes(5);
   /** Beyond this number, the least recently used resource is closed. */
@@ -33,13 +33,13 @@ final class OpenResources<T> implements AutoCloseable {
   }
 
   /** @param closer closes a resource */
-  OpenResources(Environment environment, Consumer<T> closer) {
+  public OpenResources(Environment environment, Consumer<T> closer) {
     this.environment = environment;
     this.closer = closer;
   }
 
   /** Keeps a resource open, instead of the one with the same number, and closes it when its time is over. */
-  void keep(long number, T resource) {
+  public void keep(long number, T resource) {
     T dropped = null;
     synchronized (this) {
       if (closed) {
@@ -55,7 +55,7 @@ final class OpenResources<T> implements AutoCloseable {
   }
 
   /** Returns a resource, or null if it is not kept. */
-  synchronized @Nullable T get(long number) {
+  public synchronized @Nullable T get(long number) {
     Used<T> used = open.get(number);
     if (used == null) return null;
     used.usedNanos = environment.clock().nanos();
@@ -63,7 +63,7 @@ final class OpenResources<T> implements AutoCloseable {
   }
 
   /** Closes a resource, if it is kept. */
-  void close(long number) {
+  public void close(long number) {
     Used<T> removed;
     synchronized (this) {
       removed = open.remove(number);

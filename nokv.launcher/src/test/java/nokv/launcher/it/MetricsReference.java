@@ -16,7 +16,6 @@ import java.util.regex.Pattern;
  */
 final class MetricsReference {
   private static final Path PAGE = Path.of("..", "docs", "reference", "metrics.md");
-  private static final String CLUSTERS = "\n## Clusters\n";
   private static final Pattern ROW = Pattern
       .compile("(?m)^\\| `(\\w+\\.\\w+)` \\| (?:counter|gauge|timer|histogram) \\| ");
   private static final Pattern REPORTED = Pattern.compile("(?m)^# HELP \\S+ (\\S+)$");
@@ -24,14 +23,23 @@ final class MetricsReference {
   private MetricsReference() {}
 
   static Set<String> ofSingleNodes() throws IOException {
-    String page = Files.readString(PAGE);
-    int from = page.indexOf(CLUSTERS);
-    return names(ROW, page.substring(0, from) + page.substring(page.indexOf("\n## ", from + 1)));
+    Set<String> names = names(ROW, Files.readString(PAGE));
+    names.removeAll(ofClusters());
+    names.removeAll(ofStandbys());
+    return names;
   }
 
   static Set<String> ofClusters() throws IOException {
+    return ofSection("Clusters");
+  }
+
+  static Set<String> ofStandbys() throws IOException {
+    return ofSection("Standbys");
+  }
+
+  private static Set<String> ofSection(String title) throws IOException {
     String page = Files.readString(PAGE);
-    int from = page.indexOf(CLUSTERS);
+    int from = page.indexOf("\n## " + title + "\n");
     return names(ROW, page.substring(from, page.indexOf("\n## ", from + 1)));
   }
 

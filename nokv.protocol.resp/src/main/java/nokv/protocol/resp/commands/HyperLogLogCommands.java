@@ -51,7 +51,7 @@ final class HyperLogLogCommands {
     var log = HyperLogLog.of(old.value());
     if (log.count < 0) {
       log.count = log.estimate();
-      put(call, call.arg(1), old, log);
+      if (!call.context.settings().isStandby()) put(call, call.arg(1), old, log);
     }
     call.reply().integer(log.count);
   }

@@ -78,6 +78,7 @@ import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontend;
+import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -206,18 +207,36 @@ public final class RespFrontend implements ProtocolFrontend {
 
     SocketTransport sockets = SocketTransport.open(options.ioThreads());
     this.loops = sockets.loops();
-    replication.resume();
+    StandbyStore standby = store instanceof StandbyStore copy ? copy : null;
+    var remote = new RemoteChanges(components, acl, evictor);
+    if (standby == null) replication.resume();
+    else followSource(standby, remote, primaryExpiry);
     this.listening = listens ? sockets.listen(config.source(), descriptors, connectionContext) : null;
     links.announceEvents(settings.ownKeyspaceEvents());
-    links.start(new RemoteChanges(components, acl, evictor), sockets);
+    links.start(remote, sockets);
     gateways.start(listening == null ? null : listening.localAddress());
     this.idleClients = new IdleClientReaper(connections, memory, descriptors, settings, environment);
-    if (!config.readOnly()) reclaim.start();
-    if (listening != null) replication.start(((InetSocketAddress) address()).getPort());
+    if (standby == null) startWriters(!config.readOnly());
     if (local || listening != null) evictor.start();
     load.start();
     idleClients.start();
     expiries.scanStore();
+  }
+
+  /** Starts the parts that write to the store by themselves. */
+  private void startWriters(boolean reclaims) {
+    if (reclaims) reclaim.start();
+    if (listening != null) components.replication().start(((InetSocketAddress) address()).getPort());
+  }
+
+  /** Until its promotion, a standby does not act on the records of its source. Then it continues as after a crash. */
+  private void followSource(StandbyStore standby, RemoteChanges remote, PrimaryExpiry primaryExpiry) {
+    components.context().settings().setStandby(true);
+    primaryExpiry.setExists(true); // the source may follow a Redis
+    standby.listen(new SourceChanges(remote, () -> {
+      components.replication().resume();
+      startWriters(true);
+    }));
   }
 
   private void warnOfFewDescriptors(ServerSettings settings) {

@@ -170,6 +170,7 @@ public final class ServerSettings {
   private volatile long maxClients;
   private volatile boolean readOnlyReplica;
   private volatile boolean replica;
+  private volatile boolean standby;
   private final ClusterMode clusterMode;
   private final boolean clusterNode;
   private volatile boolean loading;
@@ -387,12 +388,26 @@ public final class ServerSettings {
 
   /** Returns true if this server follows another one, which then decides what is deleted. */
   public boolean isReplica() {
-    return replica;
+    return replica || standby;
   }
 
   /** Returns true if clients may not write, because this server follows another one. */
   public boolean refusesWrites() {
-    return replica && readOnlyReplica;
+    return standby || replica && readOnlyReplica;
+  }
+
+  /** Sets whether the store is the copy of another one, whose changes bypass this server. */
+  public void setStandby(boolean is) {
+    standby = is;
+  }
+
+  public boolean isStandby() {
+    return standby;
+  }
+
+  /** Returns the reply to a write while {@link #refusesWrites}. */
+  public RedisError readOnlyError() {
+    return standby ? RedisError.READ_ONLY_STANDBY : RedisError.READ_ONLY_REPLICA;
   }
 
   /** How this server answers cluster clients; never AUTO on an embedded node. */

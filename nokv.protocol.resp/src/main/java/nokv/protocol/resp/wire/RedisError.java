@@ -24,6 +24,8 @@ public final class RedisError extends RuntimeException {
   public static final RedisError LOADING = new RedisError("LOADING Redis is loading the dataset in memory");
   public static final RedisError READ_ONLY_REPLICA = new RedisError(
       "READONLY You can't write against a read only replica.");
+  public static final RedisError READ_ONLY_STANDBY = new RedisError("READONLY You can't write against a read only "
+      + "replica. This node is a standby: write to its source, or run nokv-launcher standby promote");
   public static final RedisError NO_REPLICAS = new RedisError("NOREPLICAS Not enough good replicas to write.");
   public static final RedisError INVALID_CURSOR = new RedisError("ERR invalid cursor");
 

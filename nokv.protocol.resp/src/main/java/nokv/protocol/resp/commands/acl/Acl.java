@@ -141,7 +141,8 @@ public final class Acl {
     });
   }
 
-  private void reloadIfChanged() {
+  /** Reads the users again if their generation has changed. Blocks. */
+  public void reloadIfChanged() {
     outdated = false;
     try {
       if (!loaded.isDone() || storedGeneration(keys()) != generation) reload();

@@ -420,7 +420,7 @@ public final class ScriptExecutor {
     if (run.call.client() instanceof Principal user) {
       AclDenial denial = user.check(command, args, AclLog.Context.LUA);
       if (denial != null) throw denial.toScriptError();
-      if (command.has(Flag.WRITE) && shared.settings().refusesWrites()) throw RedisError.READ_ONLY_REPLICA;
+      if (command.has(Flag.WRITE) && shared.settings().refusesWrites()) throw shared.settings().readOnlyError();
     }
     if (usesBlockOption(command, args)) {
       throw new RedisError("ERR " + command.name() + " command is not allowed with BLOCK option from scripts");

@@ -79,6 +79,9 @@ record ReplicationCommands(ReplicationServer server) {
   private void attach(Call call, boolean knowsOffsets, String id, long offset) {
     ReplicaOptions options = options(call);
     if (options.isKeyDb) throw KEYDB; // it would delete its data and crash
+    if (call.context.settings().isStandby() && !options.fileOnly) {
+      throw new RedisError("ERR a standby sends no changes to replicas; follow its source");
+    }
     options.knowsOffsets = knowsOffsets;
     options.id = id;
     options.offset = offset;

@@ -60,7 +60,7 @@ final class InfoReply {
     if (section("memory", "Memory")) memory();
     if (section("persistence", "Persistence")) persistence();
     if (section("stats", "Stats")) statistics();
-    if (section("replication", "Replication")) server.replication().info().forEach(this::field);
+    if (section("replication", "Replication")) replication();
     if (section("cpu", "CPU")) cpu();
     if (section("commandstats", "Commandstats")) server.commandStats().commands().forEach(this::commandStatistics);
     if (section("errorstats", "Errorstats")) {
@@ -212,7 +212,14 @@ final class InfoReply {
     field("latency_percentiles_usec_" + command.name(), shown);
   }
 
+  private void replication() {
+    // Proxies choose the server for writes by its role.
+    server.replication().info()
+        .forEach((name, value) -> field(name, name.equals("role") && settings.isStandby() ? "slave" : value));
+  }
+
   private void keyspace() {
+    if (settings.isStandby() && settings.isLoading()) return;
     for (KeyCountCache.DatabaseKeyCount count : server.keyCounts().recent()) {
       field("db" + count.database(), "keys=" + count.keys() + ",expires=" + count.expiring() + ",avg_ttl="
           + count.ttlMillis() / Math.max(1, count.expiring()));

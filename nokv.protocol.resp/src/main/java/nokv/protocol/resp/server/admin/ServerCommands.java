@@ -184,7 +184,17 @@ final class ServerCommands {
   }
 
   void role(Call call) {
-    server.replication().role(call.reply());
+    if (!call.context.settings().isStandby()) {
+      server.replication().role(call.reply());
+      return;
+    }
+    // The address of the source's Redis front is not known here.
+    call.reply().array(5);
+    call.reply().bulk("slave");
+    call.reply().bulk("?");
+    call.reply().integer(0);
+    call.reply().bulk(call.context.settings().isLoading() ? "sync" : "connected");
+    call.reply().integer(-1);
   }
 
   static void lolwut(Call call) {

@@ -189,7 +189,7 @@ public final class CommandPreprocessor implements RequestFactory {
   private void checkReplica(Session session, RedisCommand command) {
     if (context.settings().refusesWrites() && (command.has(Flag.WRITE)
         || session.inMulti && command.name().equals("exec") && session.transaction().writes())) {
-      throw RedisError.READ_ONLY_REPLICA;
+      throw context.settings().readOnlyError();
     }
     boolean escapes = command.name().equals("replicaof") || command.name().equals("slaveof");
     if (context.settings().isLoading() && !command.has(Flag.LOADING) && !escapes) throw RedisError.LOADING;

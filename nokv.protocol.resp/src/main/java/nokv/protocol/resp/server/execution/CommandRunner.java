@@ -155,7 +155,7 @@ public final class CommandRunner {
     RedisCommand command = java.util.Objects.requireNonNull(call.request().command());
     // checked on arrival, too, but this server may have become a replica since
     if (settings.refusesWrites() && command.has(Flag.WRITE) && call.client() instanceof Session) {
-      throw RedisError.READ_ONLY_REPLICA;
+      throw settings.readOnlyError();
     }
     long start = clock.nanos();
     long mark = call.reply().mark();

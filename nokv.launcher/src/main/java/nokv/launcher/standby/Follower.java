@@ -1,0 +1,219 @@
+package nokv.launcher.standby;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import nokv.api.ConfigException;
+import nokv.api.FeedEndedException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.NoKVException;
+import nokv.api.Timestamp;
+import nokv.launcher.cli.Logging;
+import nokv.spi.Environment;
+import nokv.spi.EventLog;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyStore;
+import org.jspecify.annotations.Nullable;
+
+/** Requests pages from a source and applies them, until it is stopped. Repeats after any failure. Thread-safe. */
+final class Follower {
+  /**
+   * A position is acknowledged when it has been stored for this long. So the feed of an idle source is seldom written,
+   * and a standby without synced writes can continue after it has lost its last commits.
+   */
+  private static final long ACKNOWLEDGE_NANOS = Duration.ofSeconds(5).toNanos();
+  /** Time without an answer after which the source counts as unreachable. */
+  private static final Duration SILENCE = Duration.ofSeconds(10);
+  private static final long MIN_RETRY_MILLIS = 100;
+  /** Above a second, so that a wrong password does not lock other clients on this machine out of the source. */
+  private static final long MAX_RETRY_MILLIS = 3_000;
+  private static final String PART = "standby";
+
+  private final StandbyStore standby;
+  private final Applier applier;
+  private final Source source;
+  private final String name;
+  private final Environment environment;
+  private final CompletableFuture<@Nullable Void> stopped = new CompletableFuture<>();
+  private final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
+  private final CompletableFuture<@Nullable Throwable> firstAnswer = new CompletableFuture<>();
+  /** Completed by the next round that begins, if it reaches the present or fails. */
+  private volatile @Nullable CompletableFuture<@Nullable Throwable> catchingUp;
+  private volatile CompletableFuture<@Nullable Void> pause = new CompletableFuture<>();
+  /** Of the last request; null = it has succeeded. */
+  private volatile @Nullable Throwable failure;
+  private volatile boolean requesting;
+  private volatile long requestedNanos;
+  private volatile long pages;
+  /** How far the source's time is ahead of the standby's. */
+  private volatile long offsetMillis;
+
+  // Used by the running task only
+  private long acknowledged;
+  private long nextAcknowledged;
+  private long acknowledgedNanos;
+  private @Nullable CompletableFuture<@Nullable Throwable> awaitsRound;
+
+  Follower(StandbyStore standby, Applier applier, Source source, String name, Environment environment) {
+    this.standby = standby;
+    this.applier = applier;
+    this.source = source;
+    this.name = name;
+    this.environment = environment;
+    acknowledgedNanos = environment.clock().nanos();
+  }
+
+  /** Starts to follow. Returns a stage that completes with the failure of the first request, or with null. */
+  CompletableFuture<@Nullable Throwable> start() {
+    environment.io().execute(this::run);
+    return firstAnswer.copy();
+  }
+
+  private void run() {
+    try {
+      for (long retryMillis = MIN_RETRY_MILLIS; !stopped.isDone();) {
+        var retry = new CompletableFuture<@Nullable Void>();
+        pause = retry;
+        if (stopped.isDone()) return;
+        try {
+          step();
+          retryMillis = MIN_RETRY_MILLIS;
+        } catch (RuntimeException | OutOfMemoryError e) {
+          if (stopped.isDone() || standby.record().phase() == Phase.PROMOTED) return;
+          onFailure(e);
+          var timer = environment.timer().schedule(Duration.ofMillis(retryMillis), () -> retry.complete(null));
+          retry.join();
+          timer.cancel();
+          retryMillis = Math.min(2 * retryMillis, MAX_RETRY_MILLIS);
+        }
+      }
+    } finally {
+      ended.complete(null);
+    }
+  }
+
+  private void step() {
+    if (failure != null || pages == 0) applier.recover();
+    StandbyRecord before = standby.record();
+    if (environment.clock().nanos() - acknowledgedNanos >= ACKNOWLEDGE_NANOS) {
+      acknowledgedNanos = environment.clock().nanos();
+      acknowledged = nextAcknowledged;
+      nextAcknowledged = before.position().version();
+    }
+    if (applier.pages() == 0) awaitsRound = catchingUp;
+    boolean waits = firstAnswer.isDone() && (awaitsRound == null || awaitsRound.isDone());
+    Page page = request(new Source.Request(before, applier.pages(), acknowledged, waits));
+    offsetMillis = page.sourceMillis() - standby.now();
+    firstAnswer.complete(null);
+    applier.apply(page);
+    failure = null;
+    environment.events().solved(PART, "standby-follows", "following " + name + " again");
+    if (before.phase() == Phase.COPYING && page.kind() != Page.Kind.PART) {
+      environment.events().report(EventLog.Level.INFO, "standby-follows",
+          "the first copy of " + name + " is complete; clients may read");
+    }
+    if (awaitsRound != null && page.kind() == Page.Kind.CURRENT) awaitsRound.complete(null);
+  }
+
+  @SuppressWarnings("NonAtomicOperationOnVolatileField") // only the running task writes
+  private Page request(Source.Request request) {
+    requestedNanos = environment.clock().nanos();
+    requesting = true;
+    var silence = environment.timer().schedule(SILENCE, () -> report("standby-link-down", silenceText()));
+    try {
+      Page page = source.read(request);
+      pages++;
+      return page;
+    } finally {
+      silence.cancel();
+      requesting = false;
+    }
+  }
+
+  private void onFailure(Throwable error) {
+    boolean isNew = failure == null || !String.valueOf(failure.getMessage()).equals(error.getMessage());
+    failure = error;
+    String kind = switch (error) {
+      case FeedEndedException _ -> "standby-feed-ended";
+      case ConfigException _,InvalidArgumentException _ -> "standby-refused";
+      default -> "standby-link-down";
+    };
+    // A defect is logged with its stack trace.
+    if (isNew && !(error instanceof NoKVException)) {
+      environment.events().report(EventLog.Level.ERROR, kind, "cannot follow " + name, error);
+    }
+    report(kind, describe(error));
+    firstAnswer.complete(error);
+    if (awaitsRound != null) awaitsRound.complete(error);
+  }
+
+  private void report(String kind, String text) {
+    environment.events().problem(PART, hasEnded() ? EventLog.Level.ERROR : EventLog.Level.WARNING, kind, text);
+  }
+
+  String describe(Throwable error) {
+    return "cannot follow " + name + ": " + Logging.describe(error);
+  }
+
+  private String silenceText() {
+    return "cannot follow " + name + ": it has not answered for " + SILENCE.toSeconds() + " s";
+  }
+
+  /** Returns why no changes arrive, or null if they do. */
+  @Nullable
+  String problem() {
+    if (failure instanceof Throwable error) return describe(error);
+    return requesting && environment.clock().nanos() - requestedNanos > SILENCE.toNanos() ? silenceText() : null;
+  }
+
+  /** Returns true if the source no longer has the changes that this standby needs. */
+  boolean hasEnded() {
+    return failure instanceof FeedEndedException;
+  }
+
+  /** Returns how far the source's time is ahead of the standby's. */
+  long offsetMillis() {
+    return offsetMillis;
+  }
+
+  /**
+   * Waits until everything is applied that the source has committed before this call.
+   *
+   * @return null if it is, otherwise why the source did not deliver it
+   * @throws NoKVException if the source answers, but has more changes than arrive within the limit
+   */
+  @Nullable
+  String catchUp(Duration limit) {
+    var result = new CompletableFuture<@Nullable Throwable>();
+    catchingUp = result;
+    pause.complete(null);
+    // The page in progress may be the last one before the source died.
+    long pagesBefore = pages + 1;
+    if (!await(result, limit)) {
+      if (pages <= pagesBefore) return name + " did not answer within " + limit.toSeconds() + " s";
+      long version = standby.record().position().version();
+      throw new NoKVException("not promoted: " + name + " answers, but this standby is still "
+          + (standby.now() + offsetMillis - Timestamp.physicalMillis(version)) / 1000 + " s behind it. Repeat this "
+          + "when the standby has caught up, or stop the source to go on without its last writes");
+    }
+    return result.join() instanceof Throwable error ? describe(error) : null;
+  }
+
+  /** Returns true if a future completes within a time. */
+  static boolean await(CompletableFuture<?> future, Duration limit) {
+    return future.handle((result, error) -> true).completeOnTimeout(false, limit.toNanos(), TimeUnit.NANOSECONDS)
+        .join();
+  }
+
+  /** Requests no further page. */
+  void stop() {
+    stopped.complete(null);
+    pause.complete(null);
+  }
+
+  /** Waits for the end after {@link #stop} and the closing of the source. */
+  void awaitEnd() {
+    ended.join();
+  }
+}

@@ -1,0 +1,74 @@
+package nokv.launcher.standby;
+
+import java.util.Map;
+import java.util.concurrent.Callable;
+import nokv.api.InvalidArgumentException;
+import nokv.launcher.admin.AdminClient;
+import nokv.launcher.cli.NodeOptions;
+import nokv.launcher.cli.ProcessEnvironment;
+import nokv.launcher.cli.ResultPrinter;
+import nokv.launcher.cli.StoreAccess;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.PluginRegistry;
+import nokv.spi.standby.StandbyStore;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Promotes a standby, whether it is running or stopped. */
+@Command(name = "promote", description = Standby.PROMOTE_DOC)
+public final class PromoteCommand implements Callable<Integer> {
+  private final PluginRegistry plugins;
+  @Mixin
+  private final NodeOptions options = new NodeOptions();
+  @Option(names = "--json", description = "Prints JSON.")
+  private boolean json;
+  @Spec
+  private CommandSpec spec;
+
+  @SuppressWarnings("NullAway.Init")
+  private PromoteCommand(PluginRegistry plugins) {
+    this.plugins = plugins;
+  }
+
+  /** Returns the group {@code standby} with this command. */
+  public static CommandLine group(PluginRegistry plugins) {
+    var group = new CommandLine(CommandSpec.create().name("standby"));
+    group.getCommandSpec().usageMessage().description("Manages a read-only copy of another store, which serve starts "
+        + "with -Dstandby.source=HOST:PORT. Commands, each with --help: promote.");
+    return group.addSubcommand(new PromoteCommand(plugins));
+  }
+
+  @Override
+  public Integer call() {
+    var access = new StoreAccess(options, plugins);
+    if (!access.config().topology().embedded()) throw noStandby("the cluster in " + access.config().source());
+    return ResultPrinter.print(spec.commandLine(), access.run(true, this::promote, PromoteCommand::promote), json);
+  }
+
+  private Map<String, Object> promote(NodeConfig config) {
+    try (var threads = ProcessEnvironment.ofCommand(config, plugins);
+        var node = Node.assemble(config, threads.environment(), plugins)) {
+      NodeOptions.requireDirectory(node);
+      try (Standby standby = node.store() instanceof StandbyStore ? Standby.open(node) : null) {
+        if (standby == null) throw noStandby("the store in " + config.directory());
+        return standby.promote();
+      }
+    }
+  }
+
+  private static Map<String, Object> promote(AdminClient node) {
+    Map<String, Object> result = node.runCommand(Standby.PROMOTE, Map.of());
+    if (result == null) throw noStandby("the node on " + node.address());
+    return result;
+  }
+
+  private static InvalidArgumentException noStandby(String store) {
+    return new InvalidArgumentException(store + " is no standby, or was promoted already; name the standby with "
+        + "--workdir DIR or -Dmetrics.listen_addr=HOST:PORT");
+  }
+}

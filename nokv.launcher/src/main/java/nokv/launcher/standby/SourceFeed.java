@@ -1,0 +1,111 @@
+package nokv.launcher.standby;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
+import nokv.api.FeedEndedException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.Reader;
+import nokv.spi.feed.FeedRecord;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyRecord.Position;
+
+/**
+ * The records of a source for one standby: the source's ID, and a feed. The feed only keeps old versions, which it does
+ * for all column families; the standby has the position.
+ */
+record SourceFeed(KvStore store, StandbyRecord standby) {
+  private static final byte[] SOURCE_ID = {1};
+
+  private byte[] key() {
+    return standby.feed().getBytes(StandardCharsets.UTF_8);
+  }
+
+  private static byte[] keeping(long version) {
+    return FeedRecord.keeping(ColumnFamily.DEFAULT, KeyRange.ALL, version).encode();
+  }
+
+  /**
+   * Creates the feed, and returns the position at which the first copy begins.
+   *
+   * @param random becomes the ID of a store that has none
+   */
+  Position create(long random) {
+    byte[] own = store.get(StandbyRecord.FAMILY, StandbyRecord.key());
+    if (own != null && StandbyRecord.decode(own).phase() != Phase.PROMOTED) {
+      throw new InvalidArgumentException("it is a standby itself; follow its source, "
+          + StandbyRecord.decode(own).source());
+    }
+    byte[] id = encode(random);
+    byte[] existing = store.putIfAbsent(StandbyRecord.FAMILY, SOURCE_ID, id);
+    long sourceId = decode(existing == null ? id : existing);
+    try (var transaction = store.begin()) {
+      long version = transaction.startTimestamp();
+      transaction.put(ColumnFamily.FEED, key(), keeping(version));
+      return new Position(sourceId, version, transaction.commit(), CopiedData.FAMILIES.getFirst().id(), new byte[0]);
+    }
+  }
+
+  private static byte[] encode(long id) {
+    return ByteBuffer.allocate(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN).putLong(id).array();
+  }
+
+  private static long decode(byte[] id) {
+    return ByteBuffer.wrap(id).order(ByteOrder.LITTLE_ENDIAN).getLong();
+  }
+
+  private void checkSource() {
+    byte[] id = store.get(StandbyRecord.FAMILY, SOURCE_ID);
+    if (id != null && decode(id) == standby.position().sourceId()) return;
+    throw new InvalidArgumentException("it is not the store of which this standby is a copy; name that one in "
+        + "standby.source, remove the option, or begin anew with an empty directory");
+  }
+
+  /** Checks that the standby is a copy of this store and can continue. Returns the version that the feed holds. */
+  long check() {
+    checkSource();
+    return held(store);
+  }
+
+  private long held(Reader reader) {
+    Entry entry = reader.getEntry(ColumnFamily.FEED, key());
+    if (entry == null) throw ended("was dropped", 0);
+    FeedRecord feed = FeedRecord.decode(entry.value());
+    if (feed.oldest() != 0) {
+      throw ended("has ended, because it exceeded feed_history or feed_history_size, or the source was restored from "
+          + "a backup", feed.oldest());
+    }
+    if (feed.held() > standby.position().version()) throw ended("is ahead of this copy of its data", feed.held());
+    if (entry.version() < standby.position().confirmed()) {
+      throw ended("is older than this standby, so the source may have lost writes that the standby has", 0);
+    }
+    return feed.held();
+  }
+
+  FeedEndedException ended(String reason, long oldest) {
+    return new FeedEndedException("feed " + standby.feed() + " " + reason
+        + "; drop it at the source, and begin anew with an empty directory", oldest);
+  }
+
+  /**
+   * Writes the feed's record, and releases the versions up to the acknowledged one.
+   *
+   * @return the version of this write
+   */
+  long confirm(long acknowledged) {
+    try (var transaction = store.begin()) {
+      transaction.put(ColumnFamily.FEED, key(), keeping(Math.max(held(transaction), acknowledged)));
+      return transaction.commit();
+    }
+  }
+
+  void drop() {
+    if (standby.position().version() != 0) checkSource();
+    store.dropFeed(standby.feed());
+  }
+}

@@ -1,0 +1,92 @@
+package nokv.launcher.standby;
+
+import java.util.Base64;
+import java.util.Map;
+import nokv.api.CorruptException;
+import nokv.api.FeedEndedException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.launcher.admin.AdminEndpoint;
+import nokv.launcher.admin.AdminRequest;
+import nokv.launcher.admin.AdminResponse;
+import nokv.launcher.admin.AdminRoute.Access;
+import nokv.launcher.admin.JsonBody;
+import nokv.launcher.admin.JsonWriter;
+import nokv.launcher.admin.OpenResources;
+import nokv.spi.Environment;
+import nokv.spi.standby.StandbyRecord;
+
+/** The routes by which standbys read this store, see {@code docs/reference/formats/standby.md}. */
+public final class SourceRoutes implements AutoCloseable {
+  static final String READ = "/standby/read";
+  static final String DROP_FEED = "/standby/drop-feed";
+  static final int ENDED = 410;
+
+  private final KvStore store;
+  private final Environment environment;
+  /** By the ID of the standby. */
+  private final OpenResources<Sender> senders;
+
+  public SourceRoutes(KvStore store, Environment environment) {
+    this.store = store;
+    this.environment = environment;
+    senders = new OpenResources<>(environment, Sender::close);
+  }
+
+  /** Adds the routes to an endpoint. */
+  public SourceRoutes register(AdminEndpoint admin) {
+    admin.addRoute("POST", READ, Access.OPERATOR, request -> read(parse(request)));
+    admin.addRoute("POST", DROP_FEED, Access.OPERATOR, request -> {
+      StandbyRecord standby = parse(request).standby();
+      new SourceFeed(store, standby).drop();
+      senders.close(standby.id());
+      return AdminResponse.json(200, Map.of("dropped", standby.feed()));
+    });
+    return this;
+  }
+
+  private AdminResponse read(Source.Request request) {
+    try {
+      return new AdminResponse(200, "application/octet-stream", sender(request.standby().id()).read(request).encode());
+    } catch (FeedEndedException e) {
+      return AdminResponse.text(ENDED, e.getMessage() + "\n");
+    }
+  }
+
+  private synchronized Sender sender(long standby) {
+    Sender sender = senders.get(standby);
+    if (sender != null) return sender;
+    sender = new Sender(store, environment, Sender.PAGE_BYTES);
+    senders.keep(standby, sender);
+    return sender;
+  }
+
+  /** Returns the body of a request. */
+  static String format(Source.Request request) {
+    return JsonWriter.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
+        "page", request.page(), "acknowledged", request.acknowledged(), "waits", request.waits()));
+  }
+
+  private static Source.Request parse(AdminRequest request) {
+    Map<String, Object> body = JsonBody.read(request);
+    if (!(body.get("standby") instanceof String standby && body.get("page") instanceof Integer page
+        && body.get("acknowledged") instanceof Number acknowledged && body.get("waits") instanceof Boolean waits)) {
+      throw notOfAStandby(request);
+    }
+    try {
+      return new Source.Request(StandbyRecord.decode(Base64.getDecoder().decode(standby)), page,
+          acknowledged.longValue(), waits);
+    } catch (IllegalArgumentException | CorruptException e) {
+      throw notOfAStandby(request);
+    }
+  }
+
+  private static InvalidArgumentException notOfAStandby(AdminRequest request) {
+    return new InvalidArgumentException(request.path() + " is for standbys; start one with the option standby.source");
+  }
+
+  @Override
+  public void close() {
+    senders.close();
+  }
+}

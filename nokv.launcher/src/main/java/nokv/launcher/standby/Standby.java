@@ -1,0 +1,233 @@
+package nokv.launcher.standby;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import nokv.api.ConfigException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.api.Timestamp;
+import nokv.config.HoconTopologyReader;
+import nokv.config.MetricsOptions;
+import nokv.config.StandbyOptions;
+import nokv.launcher.cli.Logging;
+import nokv.spi.Command;
+import nokv.spi.Environment;
+import nokv.spi.EventLog;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.OwnMetrics;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyRecord.Position;
+import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The role of a node as a standby: its start, its state for operators, and its promotion. Thread-safe. */
+public final class Standby implements AutoCloseable {
+  static final String PROMOTE = "standby promote";
+  static final String PROMOTE_DOC = "Makes a standby a store of its own, which takes writes and never follows again. "
+      + "First gets the last changes, if the source answers.";
+  private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
+  private static final Pattern ADDRESS = Pattern.compile("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):\\d{1,5}");
+  /** A start waits this long to find out if the source is the right one. */
+  private static final Duration START_LIMIT = Duration.ofSeconds(5);
+  private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(10);
+  private static final Duration DROP_LIMIT = Duration.ofSeconds(5);
+
+  private final Node node;
+  private final Environment environment;
+  private final StandbyStore store;
+  private final Applier applier;
+  private final OwnMetrics gauges;
+  /** Both null without the option {@code standby.source}. */
+  private final @Nullable Source source;
+  private final @Nullable Follower follower;
+
+  private Standby(Node node, StandbyStore store, @Nullable Source source, String name) {
+    this.node = node;
+    this.environment = node.environment();
+    this.store = store;
+    this.source = source;
+    applier = new Applier(store, name);
+    follower = source == null ? null : new Follower(store, applier, source, name, environment);
+    gauges = new OwnMetrics(environment.metrics());
+  }
+
+  /**
+   * Checks the options before anything is opened.
+   *
+   * @throws ConfigException if they name a source, but are not those of a single node
+   */
+  public static void checkConfig(NodeConfig config) {
+    if (config.topology().embedded() || StandbyOptions.of(config).source().isEmpty()) return;
+    throw new ConfigException(config.source() + ": standby.source is set, but only a single node can be a standby, "
+        + "not a cluster; remove the option, or the stores");
+  }
+
+  /**
+   * Begins to follow the source that the options name. Call it before the node's store is passed to any part.
+   *
+   * @return null if the node is no standby
+   * @throws ConfigException if the directory has other data, or is the copy of another source
+   */
+  public static @Nullable Standby open(Node node) {
+    String name = StandbyOptions.of(node.config()).source();
+    KvStore opened = node.store();
+    if (!(opened instanceof StandbyStore) && (name.isEmpty() || !isNew(node))) return null;
+    Source source = name.isEmpty() ? null : connect(name, node);
+    Standby standby = null;
+    try {
+      StandbyStore store = opened instanceof StandbyStore known
+          ? known
+          : node.makeStandby(
+              new StandbyRecord(Phase.COPYING, node.environment().random().getAsLong(), name, Position.NONE));
+      standby = new Standby(node, store, source, name);
+      standby.start(name);
+      return standby;
+    } catch (RuntimeException e) {
+      if (standby != null) standby.close();
+      else if (source != null) source.close();
+      throw e;
+    }
+  }
+
+  /** Returns true if a store that is no standby can become one, and false if it was one. */
+  private static boolean isNew(Node node) {
+    if (node.store().get(StandbyRecord.FAMILY, StandbyRecord.key()) != null) {
+      LOG.warn("standby.source is ignored, because the store in {} was promoted; remove the option",
+          node.config().directory());
+      return false;
+    }
+    if (CopiedData.isEmpty(node.store())) return true;
+    throw new ConfigException("standby.source is set, but " + node.config().directory() + " has data of its own; start "
+        + "the standby with an empty directory (--workdir DIR), or remove the option");
+  }
+
+  private static Source connect(String name, Node node) {
+    String password = StandbyOptions.of(node.config()).password();
+    if (ADDRESS.matcher(name).matches()) return new AdminSource(name, password, node.environment().io());
+    if (!Files.isRegularFile(Path.of(name))) {
+      throw new ConfigException("standby.source is \"" + name + "\", expected HOST:PORT of an admin endpoint, such as "
+          + "10.0.0.1:9100, or the config file of a node or cluster");
+    }
+    NodeConfig config = HoconTopologyReader.ofOtherNodes().read(Path.of(name), Map.of(), node.plugins());
+    if (!config.topology().embedded()) return new ClusterSource(config, node.environment(), node.plugins());
+    return new AdminSource(MetricsOptions.of(config).text("listen_addr"),
+        password.isEmpty() ? MetricsOptions.operatorPassword(config) : password, node.environment().io());
+  }
+
+  private void start(String name) {
+    if (follower == null) {
+      applier.recover();
+      environment.events().report(EventLog.Level.WARNING, "standby-link-down", notFollowing());
+    } else {
+      var first = follower.start();
+      if (Follower.await(first, START_LIMIT) && first.join() instanceof InvalidArgumentException refusal) {
+        throw new ConfigException(node.config().directory() + " cannot follow " + name + ": " + refusal.getMessage());
+      }
+    }
+    gauges.gauge("standby.lag_millis", this::lagMillis);
+    gauges.gauge("standby.loading", () -> store.record().phase() == Phase.FOLLOWING ? 0 : 1);
+    gauges.gauge("standby.link_down", () -> problem() == null ? 0 : 1);
+    gauges.gauge("standby.feed_ended", () -> follower != null && follower.hasEnded() ? 1 : 0);
+  }
+
+  private String notFollowing() {
+    return "this standby does not follow " + store.record().source() + ", because standby.source is not set; set it, "
+        + "or run nokv-launcher standby promote";
+  }
+
+  private @Nullable String problem() {
+    return follower == null ? notFollowing() : follower.problem();
+  }
+
+  /** Returns the age of the source's state that the standby has or is loading; 0 before the first answer. */
+  private long lagMillis() {
+    long version = store.record().position().version();
+    long now = store.now() + (follower == null ? 0 : follower.offsetMillis());
+    return version == 0 ? 0 : Math.max(0, now - Timestamp.physicalMillis(version));
+  }
+
+  /** Returns statistics of the node with the group {@code standby}, by which {@code /health} answers. */
+  public Map<String, Object> addTo(Map<String, Object> stats) {
+    StandbyRecord record = store.record();
+    if (record.phase() == Phase.PROMOTED) return stats;
+    var own = new LinkedHashMap<String, Object>();
+    own.put("source", record.source());
+    own.put("feed", record.feed());
+    own.put("version", String.valueOf(record.position().version()));
+    own.putAll(gauges.stats("standby"));
+    String problem = problem();
+    if (problem != null) own.put("warning", problem);
+    if (record.phase() != Phase.FOLLOWING) {
+      own.put("waits_for", (record.phase() == Phase.COPYING ? "the first copy of " : "the rest of a backlog of ")
+          + record.source() + (problem == null ? "" : "; " + problem));
+    }
+    var all = new LinkedHashMap<String, Object>(Map.of("standby", own));
+    all.putAll(stats);
+    return all;
+  }
+
+  /** Returns the command that promotes this standby while it runs. */
+  public Command command() {
+    return new Command(PROMOTE, PROMOTE_DOC, false, List.of(), context -> promote());
+  }
+
+  /** Promotes the standby, and describes what it has of the source. */
+  synchronized Map<String, Object> promote() {
+    if (store.record().phase() == Phase.PROMOTED) throw new InvalidArgumentException("this node was promoted already");
+    applier.checkPromotable();
+    String missing = follower == null ? "standby.source is not set" : follower.catchUp(CATCH_UP_LIMIT);
+    applier.promote(() -> Stages.await(node.engine().flush()));
+    if (follower != null) follower.stop();
+    StandbyRecord record = store.record();
+    Instant time = Instant.ofEpochMilli(Timestamp.physicalMillis(record.position().version()));
+    environment.events().report(EventLog.Level.INFO, "standby-promoted",
+        "promoted with the state of " + record.source() + " at " + time + "; clients may write");
+    String kept = dropFeed(record);
+    close();
+    var result = new LinkedHashMap<String, Object>();
+    result.put("promoted", true);
+    result.put("version", String.valueOf(record.position().version()));
+    result.put("state_of", time.toString());
+    result.put("caught_up", missing == null);
+    if (missing != null) result.put("warning", "later writes of the source are missing: " + missing);
+    result.put("feed_dropped", kept == null);
+    if (kept != null) {
+      result.put("next", "if the source runs again, run nokv-launcher feed drop " + record.feed() + " there: " + kept);
+    }
+    return result;
+  }
+
+  /** Returns null if the feed is gone, otherwise why it may not be. */
+  private @Nullable String dropFeed(StandbyRecord record) {
+    try (Source stored = source == null ? connect(record.source(), node) : null) {
+      Source used = stored == null ? Objects.requireNonNull(source) : stored;
+      var dropped = CompletableFuture.runAsync(() -> used.dropFeed(record), environment.io());
+      if (!Follower.await(dropped, DROP_LIMIT)) return "it did not answer within " + DROP_LIMIT.toSeconds() + " s";
+      Stages.await(dropped);
+      return null;
+    } catch (RuntimeException e) {
+      return Logging.describe(e);
+    }
+  }
+
+  @Override
+  public void close() {
+    gauges.close();
+    if (follower != null) follower.stop();
+    if (source != null) source.close();
+    if (follower != null) follower.awaitEnd();
+  }
+}

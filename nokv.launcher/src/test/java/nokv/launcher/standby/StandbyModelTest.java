@@ -1,0 +1,279 @@
+package nokv.launcher.standby;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
+import nokv.api.FeedEndedException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.NoKVException;
+import nokv.api.ReadOnlyException;
+import nokv.api.Reader;
+import nokv.api.Timestamp;
+import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
+import nokv.spi.NodeConfig;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyRecord.Position;
+import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.Stages;
+import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Goal: a standby shows the state that its source had at the standby's version, or refuses to be read. Method: random
+ * commits over several column families, lost answers, and power cuts of both sides at any file operation, with pages
+ * and commits so small that a round takes many. After each step the standby is compared with a model.
+ */
+final class StandbyModelTest {
+  private static final List<ColumnFamily> FAMILIES = List.of(ColumnFamily.DEFAULT, ColumnFamily.REDIS,
+      ColumnFamily.REDIS_SYSTEM, ColumnFamily.of(16, "first"), ColumnFamily.of(255, "last"));
+  private static final NodeConfig CONFIG = NodeConfig.embedded("db");
+  private static final long FAR_FUTURE_MILLIS = 1L << 44;
+
+  @ParameterizedTest
+  @ValueSource(longs = {0, 1, 2, 3})
+  void aStandbyShowsAStateOfItsSourceOrNothing(long seed) {
+    try (var pair = new Pair(seed, CONFIG)) {
+      pair.run(150);
+    } catch (RuntimeException | AssertionError e) {
+      throw new AssertionError("seed " + seed, e);
+    }
+  }
+
+  @Tag("long")
+  @Test
+  void aStandbyShowsAStateOfItsSourceForManySeeds() {
+    new SplittableRandom().longs(Long.getLong("nokv.seeds", 300))
+        .forEach(this::aStandbyShowsAStateOfItsSourceOrNothing);
+  }
+
+  @Test
+  void aSourceThatHasLostWritesOfItsStandbyIsNotFollowed() {
+    try (var pair = new Pair(0, CONFIG.with("engine", "sync", "none"))) {
+      pair.catchUp();
+      Stages.await(pair.source.engine.flush());
+      pair.source.store.put(new byte[] {1}, new byte[] {1});
+      pair.catchUp();
+      pair.crashSource(0);
+      assertEquals(null, pair.source.store.get(new byte[] {1}));
+      String message = assertThrows(FeedEndedException.class, pair::read).getMessage();
+      assertTrue(String.valueOf(message).contains("may have lost writes"), message);
+    }
+  }
+
+  @Test
+  void aPartOfTheFirstCopyIsNotPromoted() {
+    try (var pair = new Pair(0, CONFIG)) {
+      pair.applier.apply(pair.read());
+      assertThrows(InvalidArgumentException.class, () -> pair.applier.promote(() -> {}));
+    }
+  }
+
+  @Test
+  void versionsAfterThePromotionAreAboveThoseOfASourceWhoseClockIsAhead() {
+    try (var pair = new Pair(0, CONFIG)) {
+      long ahead = Timestamp.of(pair.standby.now() + 3_600_000, 0);
+      pair.applier.apply(new Page(new Position(1, ahead, 1, 0, new byte[0]), Page.Kind.LAST, 0, List.of()));
+      pair.applier.promote(() -> {});
+      try (var transaction = pair.standby.begin()) {
+        assertTrue(transaction.startTimestamp() > ahead);
+      }
+    }
+  }
+
+  /** A source and its standby. */
+  private static final class Pair implements AutoCloseable {
+    private final SplittableRandom random;
+    /** With large values, a stream returns several batches for a round. */
+    private final boolean large;
+    /** The states of the source by version. */
+    private final TreeMap<Long, Map<String, String>> history = new TreeMap<>(Map.of(0L, Map.of()));
+    CrashingStore source;
+    private Sender sender;
+    private CrashingStore copy;
+    StandbyStore standby;
+    Applier applier;
+    /** The newest version of the standby that survives a power loss. */
+    private long durable;
+
+    Pair(long seed, NodeConfig sourceConfig) {
+      random = new SplittableRandom(seed);
+      large = seed % 4 == 3;
+      source = new CrashingStore(MemVfs.strict(seed), sourceConfig);
+      sender = newSender();
+      copy = new CrashingStore(MemVfs.strict(seed),
+          CONFIG.with("txn", "max_transaction_size", seed % 2 == 0 ? "2KiB" : "64MiB"));
+      copy.store.put(StandbyRecord.FAMILY, StandbyRecord.key(),
+          new StandbyRecord(Phase.COPYING, seed, "source", Position.NONE).encode());
+      standby = stored();
+      applier = new Applier(standby, "source");
+    }
+
+    private Sender newSender() {
+      return new Sender(source.store, source.environment, large ? 2 << 20 : 100 + random.nextInt(2_000));
+    }
+
+    private StandbyStore stored() {
+      byte[] record = Objects.requireNonNull(copy.store.get(StandbyRecord.FAMILY, StandbyRecord.key()));
+      return new StandbyStore(copy.store, StandbyRecord.decode(record));
+    }
+
+    void run(int steps) {
+      for (int i = 0; i < 20; i++) write();
+      for (int step = 0; step < steps; step++) {
+        switch (random.nextInt(24)) {
+          case 0 -> crashSource(random.nextDouble());
+          case 1, 2 -> crashStandbyWithin(1 + random.nextInt(30));
+          case 3 -> {
+            read();
+            applier.recover();
+          }
+          case 4 -> Stages.await(source.engine.flush());
+          case 5, 6 -> {
+            for (int i = 0; i < 20; i++) write();
+          }
+          case 7, 8, 9, 10 -> write();
+          default -> applier.apply(read());
+        }
+        check();
+      }
+      catchUp();
+      assertEquals(history.lastEntry().getValue(), contents(standby));
+      promoteInTheMiddleOfABacklog();
+    }
+
+    private void promoteInTheMiddleOfABacklog() {
+      for (int i = 0; i < 20; i++) write();
+      applier.apply(read());
+      applier.promote(() -> Stages.await(copy.engine.flush()));
+      sender.dropFeed(standby.record());
+      assertEquals(List.of(), source.store.feeds());
+      restartStandby();
+      assertEquals(Phase.PROMOTED, standby.record().phase());
+      check();
+      assertEquals(1, standby.count(StandbyRecord.FAMILY, KeyRange.ALL), "staged pages are left");
+      standby.put(new byte[] {1}, new byte[] {1});
+    }
+
+    private void write() {
+      var batch = new WriteBatch();
+      for (int left = 1 + random.nextInt(5); left > 0; left--) {
+        ColumnFamily family = FAMILIES.get(random.nextInt(FAMILIES.size()));
+        int number = random.nextInt(30);
+        switch (random.nextInt(20)) {
+          case 0 -> batch.deleteRange(family, new KeyRange(key(number), key(number + random.nextInt(20))));
+          case 1, 2, 3 -> batch.delete(family, key(number));
+          default -> {
+            var value = new byte[random.nextInt(large ? 200_000 : random.nextInt(20) == 0 ? 5_000 : 50)];
+            random.nextBytes(value);
+            batch.put(family, key(number), value, random.nextBoolean() ? 0 : FAR_FUTURE_MILLIS + number);
+          }
+        }
+      }
+      // The record of a gateway.
+      batch.put(ColumnFamily.REDIS_SYSTEM, new byte[] {4}, new byte[0]);
+      long version = source.store.write(batch);
+      Map<String, String> state = contents(source.store);
+      state.remove("5/\4");
+      history.put(version, state);
+    }
+
+    private static byte[] key(int number) {
+      return "k%02d".formatted(number).getBytes(UTF_8);
+    }
+
+    private static Map<String, String> contents(Reader store) {
+      var contents = new TreeMap<String, String>();
+      for (ColumnFamily family : FAMILIES) {
+        for (Entry entry : store.entries(family, KeyRange.ALL)) {
+          contents.put(family.id() + "/" + new String(entry.key(), UTF_8),
+              Arrays.hashCode(entry.value()) + " until " + entry.expiryMillis());
+        }
+      }
+      return contents;
+    }
+
+    Page read() {
+      var request = new Source.Request(standby.record(), applier.pages(), durable, false);
+      return Page.decode(sender.read(request).encode());
+    }
+
+    /** The first round that reaches the present may have begun earlier. */
+    void catchUp() {
+      for (int rounds = 0; rounds < 2;) {
+        Page page = read();
+        applier.apply(page);
+        if (page.kind() == Page.Kind.CURRENT) rounds++;
+        check();
+      }
+    }
+
+    void crashSource(double survival) {
+      sender.close();
+      source = source.afterPowerLoss(survival);
+      sender = newSender();
+      if (applier.pages() > 0) assertThrows(UnavailableException.class, this::read);
+      applier.recover();
+    }
+
+    private void crashStandbyWithin(int operations) {
+      copy.disk.cutPowerAt(copy.disk.operations() + operations);
+      while (!copy.disk.poweredOff()) {
+        Page page = read();
+        try {
+          applier.apply(page);
+        } catch (NoKVException e) {
+          if (!copy.disk.poweredOff()) throw e;
+        }
+      }
+      restartStandby();
+      check();
+      applier.recover();
+    }
+
+    private void restartStandby() {
+      copy = copy.afterPowerLoss(random.nextDouble());
+      standby = stored();
+      applier = new Applier(standby, "source");
+    }
+
+    private void check() {
+      StandbyRecord record = standby.record();
+      assertTrue(record.position().version() >= durable, "the position went back");
+      durable = record.position().version();
+      if (record.phase() != Phase.PROMOTED) {
+        assertThrows(ReadOnlyException.class, () -> standby.put(key(0), key(0)));
+        assertThrows(ReadOnlyException.class, () -> standby.transact(writes -> writes.delete(key(0))));
+      }
+      if (record.phase() == Phase.FOLLOWING || record.phase() == Phase.PROMOTED) {
+        assertEquals(history.floorEntry(durable).getValue(), contents(standby));
+        return;
+      }
+      assertThrows(UnavailableException.class, () -> standby.get(key(0)));
+      assertThrows(UnavailableException.class, standby::snapshot);
+      assertThrows(UnavailableException.class, () -> standby.transact(reads -> reads.get(key(0))));
+    }
+
+    @Override
+    public void close() {
+      sender.close();
+      source.close();
+      copy.close();
+    }
+  }
+}

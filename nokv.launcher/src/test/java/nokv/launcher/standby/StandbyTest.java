@@ -1,0 +1,132 @@
+package nokv.launcher.standby;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import nokv.api.ConfigException;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.api.ReadOnlyException;
+import nokv.launcher.InProcessLauncher;
+import nokv.launcher.RunningNode;
+import nokv.spi.NodeConfig;
+import nokv.testkit.Await;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Goal: an operator's mistakes lose no data, and each one has a message that says what to do. */
+final class StandbyTest {
+  private static final byte[] KEY = "key".getBytes(UTF_8);
+
+  @TempDir
+  Path directory;
+
+  private NodeConfig node(String name) {
+    return NodeConfig.embedded(path(name)).with("metrics", "listen_addr", "127.0.0.1:0");
+  }
+
+  private String path(String name) {
+    return directory.resolve(name).toString();
+  }
+
+  private NodeConfig standbyOf(RunningNode source) {
+    return node("standby").with("standby", "source", source.address());
+  }
+
+  private static void assertContains(String expected, Object actual) {
+    assertTrue(String.valueOf(actual).contains(expected), String.valueOf(actual));
+  }
+
+  private static void await(RunningNode node, String page, String expected) throws Exception {
+    Await.result(expected, () -> node.ask(page), answer -> answer.contains(expected));
+  }
+
+  /** Leaves a stopped standby that has the key. */
+  private void copy(RunningNode source) throws Exception {
+    source.store().put(KEY, KEY);
+    try (var standby = new RunningNode(standbyOf(source))) {
+      await(standby, "/health", "\"ok\"");
+    }
+  }
+
+  /** A source that takes long for its first answer is refused after the start. */
+  private static void assertRefused(NodeConfig config, String expected) throws Exception {
+    try (var standby = new RunningNode(config)) {
+      await(standby, "/health", expected);
+    } catch (ConfigException e) {
+      assertContains(expected, e.getMessage());
+    }
+  }
+
+  @Test
+  void aStandbyStartsNeitherOnOtherDataNorFromAnotherSource() throws Exception {
+    try (var source = new RunningNode(node("source")); var other = new RunningNode(node("other"))) {
+      InProcessLauncher.run("put", "--workdir", path("own"), "--family", "200", "k", "v");
+      assertContains("has data of its own", assertThrows(ConfigException.class,
+          () -> new RunningNode(standbyOf(source).withDirectory(path("own")))));
+      InProcessLauncher.run("put", "--workdir", path("own"), "k", "still writable");
+      assertContains("expected HOST:PORT", assertThrows(ConfigException.class,
+          () -> new RunningNode(node("standby").with("standby", "source", path("no such file")))));
+      copy(source);
+      assertRefused(standbyOf(other), "not the store of which this standby is a copy");
+      assertEquals(List.of(), other.store().feeds());
+      try (var standby = new RunningNode(standbyOf(source))) {
+        assertRefused(standbyOf(standby).withDirectory(path("second")), "it is a standby itself");
+      }
+    }
+  }
+
+  @Test
+  void aStandbyRefusesWritesUntilItIsPromotedAndThenNeverFollowsAgain() throws Exception {
+    try (var source = new RunningNode(node("source"))) {
+      copy(source);
+      assertContains("standby promote", InProcessLauncher.fail(1, "put", "--workdir", path("standby"), "k", "v"));
+      try (KvStore embedded = NoKV.open(Path.of(path("standby")))) {
+        assertThrows(ReadOnlyException.class, () -> embedded.delete(KEY));
+      }
+      try (var standby = new RunningNode(node("standby"))) {
+        assertContains("standby.source is not set", standby.ask("/health"));
+        assertContains("standby promote",
+            InProcessLauncher.call("put", "-Dmetrics.listen_addr=" + standby.address(), "k", "v").errors());
+      }
+      source.store().delete(KEY);
+      assertContains("\"caught_up\": false",
+          InProcessLauncher.run("standby", "promote", "--workdir", path("standby"), "--json"));
+      assertContains("promoted already",
+          InProcessLauncher.call("standby", "promote", "--workdir", path("standby")).errors());
+      Await.until("the feed is dropped", () -> source.store().feeds().isEmpty());
+      try (var promoted = new RunningNode(standbyOf(source))) {
+        assertEquals("key", new String(promoted.store().get(KEY), UTF_8));
+        promoted.store().delete(KEY);
+        assertEquals(List.of(), source.store().feeds());
+      }
+    }
+  }
+
+  @Test
+  void aWrongPasswordAndADroppedFeedShowInHealthEventsAndMetrics() throws Exception {
+    try (var source = new RunningNode(node("source").with("metrics", "password", "secret"))) {
+      try (var standby = new RunningNode(standbyOf(source).with("standby", "password", "wrong"))) {
+        await(standby, "/health", "set standby.password");
+        await(standby, "/events", "standby-refused");
+        assertContains("nokv_standby_link_down 1", standby.ask("/metrics"));
+        assertContains("only a part of its first copy",
+            InProcessLauncher.call("standby", "promote", "-Dmetrics.listen_addr=" + standby.address()).errors());
+      }
+      Path file = Files.writeString(directory.resolve("source.conf"),
+          "metrics { listen_addr = \"" + source.address() + "\", password = secret }");
+      try (var standby = new RunningNode(node("standby").with("standby", "source", file.toString()))) {
+        await(standby, "/health", "{\"status\": \"ok\"}");
+        source.store().dropFeed(source.store().feeds().getFirst().name());
+        await(standby, "/health", "was dropped");
+        await(standby, "/events", "standby-feed-ended");
+        assertContains("nokv_standby_feed_ended 1", standby.ask("/metrics"));
+      }
+    }
+  }
+}

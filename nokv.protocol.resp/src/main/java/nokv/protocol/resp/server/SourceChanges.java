@@ -1,0 +1,67 @@
+package nokv.protocol.resp.server;
+
+import java.util.ArrayList;
+import java.util.List;
+import nokv.api.ColumnFamily;
+import nokv.api.WriteBatch;
+import nokv.protocol.resp.commands.data.ChangeSet;
+import nokv.protocol.resp.commands.data.Metadata;
+import nokv.protocol.resp.commands.data.PrimaryExpiry;
+import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyStore;
+
+/**
+ * Keeps the server of a standby in step with the changes of its source, which are like those of another gateway.
+ *
+ * @param takeOver starts the parts that write to the store, after the promotion
+ */
+record SourceChanges(RemoteChanges remote, Runnable takeOver) implements StandbyStore.Listener {
+  @Override
+  public void onApplied(List<WriteBatch.Write> writes) {
+    // Not in the background: a user's new rights must apply before later data can be read.
+    if (writes.stream().anyMatch(write -> write.family().id() == ColumnFamily.REDIS_SYSTEM.id())) {
+      remote.acl().reloadIfChanged();
+    }
+    if (remote.server().context().settings().isLoading()) return;
+    var changes = new ArrayList<ChangeSet.Change>();
+    for (WriteBatch.Write write : writes) {
+      if (write.family().id() != ColumnFamily.REDIS.id()) continue;
+      if (write instanceof WriteBatch.Put put && isMetadata(put.key())) {
+        changes.add(change(put.key(), PrimaryExpiry.of(put.expiryMillis()),
+            PrimaryExpiry.of(Metadata.nextFieldExpiryMillis(put.value()))));
+      } else if (write instanceof WriteBatch.Delete delete && isMetadata(delete.key())) {
+        changes.add(change(delete.key(), 0, 0));
+      }
+    }
+    if (!changes.isEmpty()) remote.onChanged(changes, remote.server().importKeyspaces().get().view.now());
+  }
+
+  private static boolean isMetadata(byte[] encoded) {
+    return RedisKey.kind(encoded, RedisKey.terminator(encoded)) == RedisKey.KIND_METADATA;
+  }
+
+  private static ChangeSet.Change change(byte[] encoded, long expiryMillis, long fieldExpiryMillis) {
+    int terminator = RedisKey.terminator(encoded);
+    return new ChangeSet.Change(RedisKey.db(encoded, terminator), RedisKey.userKey(encoded, terminator), expiryMillis,
+        fieldExpiryMillis);
+  }
+
+  @Override
+  public void onPhase(Phase phase) {
+    var settings = remote.server().context().settings();
+    if (phase == Phase.COPYING || phase == Phase.APPLYING) {
+      settings.setLoading(true);
+      return;
+    }
+    remote.acl().reloadIfChanged();
+    remote.server().keyCounts().forget();
+    settings.setLoading(false);
+    if (phase == Phase.PROMOTED) {
+      takeOver.run();
+      settings.setStandby(false);
+    }
+    remote.onInterrupted();
+    remote.server().expiries().scanStore();
+  }
+}

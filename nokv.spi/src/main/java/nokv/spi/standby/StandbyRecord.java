@@ -1,0 +1,146 @@
+package nokv.spi.standby;
+
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import nokv.api.ColumnFamily;
+import nokv.api.CorruptException;
+import nokv.api.TooNewException;
+
+/**
+ * The stored state of a standby, see {@code docs/reference/formats/standby.md}.
+ * <pre>
+ *  0        1       2    10          18        26          34       35
+ *  +--------+-------+----+-----------+---------+-----------+--------+-------------+
+ *  | format | phase | id | source id | version | confirmed | family | key, source |
+ *  +--------+-------+----+-----------+---------+-----------+--------+-------------+
+ * </pre>
+ * Little-endian. Key and source each have their length in front (4 bytes).
+ *
+ * @param phase what the data are
+ * @param id random; identifies this standby at its source
+ * @param source the address or file by which the source was last reached
+ * @param position how far the source was read
+ */
+public record StandbyRecord(Phase phase, long id, String source, Position position) {
+  /** The column family of a standby's own records, which are not copied. */
+  public static final ColumnFamily FAMILY = new ColumnFamily(7, "standby");
+  private static final int FORMAT = 1;
+  private static final int FIXED_BYTES = 3 + 4 * Long.BYTES + 2 * Integer.BYTES;
+
+  /** What the data of a standby are. */
+  public enum Phase {
+    /** A part of the first copy. */
+    COPYING('c'),
+    /** The state of the source at the position. */
+    FOLLOWING('f'),
+    /** A mixture of two states. The rest of the changes up to the position is stored here, but not applied yet. */
+    APPLYING('a'),
+    /** The store's own: it is no longer a standby. */
+    PROMOTED('p');
+
+    private final char code;
+
+    Phase(char code) {
+      this.code = code;
+    }
+
+    private static Phase of(byte code) {
+      for (Phase phase : values()) if (phase.code == code) return phase;
+      throw new IllegalArgumentException("phase " + code);
+    }
+  }
+
+  /**
+   * How far the source was read.
+   *
+   * @param sourceId random; identifies the source
+   * @param version a version of the source; 0 = it has no feed for this standby yet
+   * @param confirmed version of a write of the feed's record that followed every change received. A source that lacks
+   *     this write may have lost such changes
+   * @param family during the first copy, the column family in which it continues
+   * @param key during the first copy, the key at which it continues
+   */
+  public record Position(long sourceId, long version, long confirmed, int family, byte[] key) {
+    /** Before the first answer of the source. */
+    public static final Position NONE = new Position(0, 0, 0, 0, new byte[0]);
+  }
+
+  /**
+   * Returns the key of the record in {@link #FAMILY}.
+   *
+   * @return a new array
+   */
+  public static byte[] key() {
+    return new byte[] {0};
+  }
+
+  /**
+   * Returns the name of this standby's feed at the source.
+   *
+   * @return the name
+   */
+  public String feed() {
+    return "standby-" + HexFormat.of().toHexDigits(id);
+  }
+
+  /**
+   * Returns a copy in another phase.
+   *
+   * @param next the phase
+   * @return the copy
+   */
+  public StandbyRecord in(Phase next) {
+    return new StandbyRecord(next, id, source, position);
+  }
+
+  /**
+   * Returns the stored form.
+   *
+   * @return the value of the record's entry
+   */
+  public byte[] encode() {
+    byte[] name = source.getBytes(StandardCharsets.UTF_8);
+    return ByteBuffer.allocate(FIXED_BYTES + position.key.length + name.length).order(ByteOrder.LITTLE_ENDIAN)
+        .put((byte) FORMAT).put((byte) phase.code).putLong(id).putLong(position.sourceId).putLong(position.version)
+        .putLong(position.confirmed).put((byte) position.family).putInt(position.key.length).put(position.key)
+        .putInt(name.length).put(name).array();
+  }
+
+  /**
+   * Reads a stored record.
+   *
+   * @param value what {@link #encode} returned
+   * @return the record
+   * @throws TooNewException if a later release wrote it
+   * @throws CorruptException if it is something else
+   */
+  public static StandbyRecord decode(byte[] value) {
+    var buffer = ByteBuffer.wrap(value).order(ByteOrder.LITTLE_ENDIAN);
+    try {
+      int format = buffer.get() & 0xff;
+      if (format > FORMAT) {
+        throw new TooNewException("the record of a standby has format " + format + ", and this release reads up to "
+            + FORMAT + "; use the newer release");
+      }
+      Phase phase = Phase.of(buffer.get());
+      long id = buffer.getLong();
+      var position = new Position(buffer.getLong(), buffer.getLong(), buffer.getLong(), buffer.get() & 0xff,
+          bytes(buffer));
+      return new StandbyRecord(phase, id, new String(bytes(buffer), StandardCharsets.UTF_8), position);
+    } catch (BufferUnderflowException | IllegalArgumentException e) {
+      throw new CorruptException("a record in column family " + FAMILY.id() + " is not that of a standby; another "
+          + "program wrote it", e);
+    }
+  }
+
+  private static byte[] bytes(ByteBuffer buffer) {
+    int length = buffer.getInt();
+    if (length < 0 || length > buffer.remaining()) throw new BufferUnderflowException();
+    byte[] bytes = new byte[length];
+    buffer.get(bytes);
+    return bytes;
+  }
+}
