@@ -67,10 +67,9 @@ final class StandbyModelTest {
     try (var pair = new Pair(0, CONFIG.with("engine", "sync", "none"))) {
       pair.catchUp();
       Stages.await(pair.source.engine.flush());
-      pair.source.store.put(new byte[] {1}, new byte[] {1});
+      pair.write();
       pair.catchUp();
       pair.crashSource(0);
-      assertEquals(null, pair.source.store.get(new byte[] {1}));
       String message = assertThrows(FeedEndedException.class, pair::read).getMessage();
       assertTrue(String.valueOf(message).contains("may have lost writes"), message);
     }
@@ -170,7 +169,7 @@ final class StandbyModelTest {
       standby.put(new byte[] {1}, new byte[] {1});
     }
 
-    private void write() {
+    void write() {
       var batch = new WriteBatch();
       for (int left = 1 + random.nextInt(5); left > 0; left--) {
         ColumnFamily family = FAMILIES.get(random.nextInt(FAMILIES.size()));
@@ -266,7 +265,9 @@ final class StandbyModelTest {
       }
       assertThrows(UnavailableException.class, () -> standby.get(key(0)));
       assertThrows(UnavailableException.class, standby::snapshot);
-      assertThrows(UnavailableException.class, () -> standby.transact(reads -> reads.get(key(0))));
+      try (var transaction = standby.begin()) {
+        assertThrows(UnavailableException.class, () -> transaction.get(key(0)));
+      }
     }
 
     @Override

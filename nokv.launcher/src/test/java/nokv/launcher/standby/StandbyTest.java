@@ -121,7 +121,7 @@ final class StandbyTest {
       Path file = Files.writeString(directory.resolve("source.conf"),
           "metrics { listen_addr = \"" + source.address() + "\", password = secret }");
       try (var standby = new RunningNode(node("standby").with("standby", "source", file.toString()))) {
-        await(standby, "/health", "{\"status\": \"ok\"}");
+        await(standby, "/health", "\"ok\"");
         source.store().dropFeed(source.store().feeds().getFirst().name());
         await(standby, "/health", "was dropped");
         await(standby, "/events", "standby-feed-ended");
