@@ -94,7 +94,8 @@ public interface StorageEngine extends AutoCloseable {
 
   /**
    * Like {@link #versions}, for readers that need only what was written after a version: older ones may be missing. So
-   * the engine can pass over data that have not changed since.
+   * the engine can pass over data that have not changed since. Only the oldest versions of a key may be missing, none
+   * between two that are returned.
    *
    * @param version the cursor has every version above this one; -1 = all
    * @param family ID of the column family

@@ -269,6 +269,22 @@ final class FeedTest {
     }
   }
 
+  /** The table with the put is not read, so the deletion must not be taken for a repetition of the range delete. */
+  @Test
+  void aDeletionArrivesFromDiskIfAnOlderRangeDeleteCoversItsKey(@TempDir Path directory) {
+    byte[] key = "key".getBytes(UTF_8);
+    try (KvStore disk = NoKV.open(directory.resolve("store")); var _ = disk.snapshot()) {
+      disk.deleteRange(FAMILY, KeyRange.prefix(key));
+      long written = disk.put(key, key);
+      disk.checkpoint(directory.resolve("first flush"));
+      disk.delete(key);
+      disk.checkpoint(directory.resolve("second flush"));
+      try (ChangeStream stream = disk.changes(FAMILY, KeyRange.ALL, written)) {
+        assertEquals(1, stream.next().changes().size());
+      }
+    }
+  }
+
   /** As in a queue that deletes everything up to its first job. */
   @Test
   void aRangeDeleteReturnsOnlyTheKeysThatItHasDeleted() {

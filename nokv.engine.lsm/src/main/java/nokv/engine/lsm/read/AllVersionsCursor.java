@@ -71,6 +71,8 @@ public final class AllVersionsCursor extends AbstractCursor {
 
   /** Among entries with the same version, the newest PUT or DELETE hides the others. */
   private void add(VersionCopy next) {
+    // Tables with only such versions are not read. The others alone would be a history with gaps.
+    if (next.version() <= after) return;
     VersionCopy previous = versions.isEmpty() ? null : versions.getLast();
     if (previous == null || previous.version() != next.version() || !previous.isFinal()) versions.add(next);
   }
