@@ -14,7 +14,9 @@ import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
+import nokv.launcher.standby.Standby;
 import nokv.spi.Command;
+import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
@@ -29,6 +31,9 @@ import picocli.CommandLine.Model.OptionSpec;
  * configured plugin runs, and among several configured ones that whose options are given.
  */
 final class PluginCommand {
+  /** Commands that change the data of a directory without opening it as a store. */
+  private static final List<String> ENGINE_WRITERS = List.of("ingest", "promote");
+
   private PluginCommand() {}
 
   static CommandSpec spec(String name, List<Provider> providers, PluginRegistry plugins) {
@@ -73,6 +78,11 @@ final class PluginCommand {
     Function<NodeConfig, Map<String, Object>> action = node -> {
       try (var threads = ProcessEnvironment.ofCommand(node, plugins);
           var progress = new ProgressPrinter(spec.commandLine().getErr(), name, 0)) {
+        if (ENGINE_WRITERS.contains(name)) {
+          try (var opened = Node.assemble(node.withReadOnly(true), threads.environment(), plugins)) {
+            Standby.checkWritable(opened);
+          }
+        }
         return command.action().run(new Command.Context(node.withReadOnly(command.readOnly()), threads.environment(),
             plugins, arguments, progress));
       }

@@ -45,7 +45,6 @@ final class Follower {
   private volatile @Nullable Throwable failure;
   private volatile boolean requesting;
   private volatile long requestedNanos;
-  private volatile long pages;
   /** How far the source's time is ahead of the standby's. */
   private volatile long offsetMillis;
 
@@ -94,7 +93,7 @@ final class Follower {
   }
 
   private void step() {
-    if (failure != null || pages == 0) applier.recover();
+    if (failure != null || !firstAnswer.isDone()) applier.recover();
     StandbyRecord before = standby.record();
     if (environment.clock().nanos() - acknowledgedNanos >= ACKNOWLEDGE_NANOS) {
       acknowledgedNanos = environment.clock().nanos();
@@ -116,15 +115,12 @@ final class Follower {
     if (awaitsRound != null && page.kind() == Page.Kind.CURRENT) awaitsRound.complete(null);
   }
 
-  @SuppressWarnings("NonAtomicOperationOnVolatileField") // only the running task writes
   private Page request(Source.Request request) {
     requestedNanos = environment.clock().nanos();
     requesting = true;
     var silence = environment.timer().schedule(SILENCE, () -> report("standby-link-down", silenceText()));
     try {
-      Page page = source.read(request);
-      pages++;
-      return page;
+      return source.read(request);
     } finally {
       silence.cancel();
       requesting = false;
@@ -152,7 +148,7 @@ final class Follower {
     environment.events().problem(PART, hasEnded() ? EventLog.Level.ERROR : EventLog.Level.WARNING, kind, text);
   }
 
-  String describe(Throwable error) {
+  private String describe(Throwable error) {
     return "cannot follow " + name + ": " + Logging.describe(error);
   }
 
@@ -164,7 +160,11 @@ final class Follower {
   @Nullable
   String problem() {
     if (failure instanceof Throwable error) return describe(error);
-    return requesting && environment.clock().nanos() - requestedNanos > SILENCE.toNanos() ? silenceText() : null;
+    return isSilent(SILENCE) ? silenceText() : null;
+  }
+
+  private boolean isSilent(Duration time) {
+    return requesting && environment.clock().nanos() - requestedNanos > time.toNanos();
   }
 
   /** Returns true if the source no longer has the changes that this standby needs. */
@@ -188,10 +188,8 @@ final class Follower {
     var result = new CompletableFuture<@Nullable Throwable>();
     catchingUp = result;
     pause.complete(null);
-    // The page in progress may be the last one before the source died.
-    long pagesBefore = pages + 1;
     if (!await(result, limit)) {
-      if (pages <= pagesBefore) return name + " did not answer within " + limit.toSeconds() + " s";
+      if (isSilent(limit.dividedBy(2))) return name + " does not answer";
       long version = standby.record().position().version();
       throw new NoKVException("not promoted: " + name + " answers, but this standby is still "
           + (standby.now() + offsetMillis - Timestamp.physicalMillis(version)) / 1000 + " s behind it. Repeat this "

@@ -13,6 +13,8 @@ import java.util.regex.Pattern;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.api.ReadOnlyException;
 import nokv.api.Timestamp;
 import nokv.config.HoconTopologyReader;
 import nokv.config.MetricsOptions;
@@ -73,6 +75,23 @@ public final class Standby implements AutoCloseable {
     if (config.topology().embedded() || StandbyOptions.of(config).source().isEmpty()) return;
     throw new ConfigException(config.source() + ": standby.source is set, but only a single node can be a standby, "
         + "not a cluster; remove the option, or the stores");
+  }
+
+  /**
+   * Protects the directory of a standby from a command that writes to its engine.
+   *
+   * @throws ReadOnlyException if the directory is that of a standby
+   */
+  public static void checkWritable(Node node) {
+    byte[] stored;
+    try {
+      stored = node.engine().get(StandbyRecord.FAMILY.id(), StandbyRecord.key(), Timestamp.MAX);
+    } catch (NoKVException e) {
+      return; // The command creates the store, or reports why it cannot be opened.
+    }
+    if (stored == null || StandbyRecord.decode(stored).phase() == Phase.PROMOTED) return;
+    throw new ReadOnlyException("the store in " + node.config().directory() + " is a standby of "
+        + StandbyRecord.decode(stored).source() + "; first run nokv-launcher standby promote");
   }
 
   /**

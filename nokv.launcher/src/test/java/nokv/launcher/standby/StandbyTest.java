@@ -86,6 +86,8 @@ final class StandbyTest {
     try (var source = new RunningNode(node("source"))) {
       copy(source);
       assertContains("standby promote", InProcessLauncher.fail(1, "put", "--workdir", path("standby"), "k", "v"));
+      assertContains("standby promote",
+          InProcessLauncher.fail(1, "ingest", "--workdir", path("standby"), "--from", path("tables")));
       try (KvStore embedded = NoKV.open(Path.of(path("standby")))) {
         assertThrows(ReadOnlyException.class, () -> embedded.delete(KEY));
       }
