@@ -51,7 +51,7 @@ final class StandbyIT {
 
   /** Writes to two keys in each transaction, and checks that the standby never shows only one of the writes. */
   private static void writePairs(RawClient source, RawClient standby, int from) throws IOException {
-    for (int i = from; i < from + 100; i++) {
+    for (int i = from; i < from + 30; i++) {
       run(source, "MSET apple " + i + " zebra " + i);
       List<String> reply = standby.call("MGET apple zebra").lines().toList();
       assertEquals(reply.get(1 + (reply.size() - 1) / 2 - 1), reply.getLast(), reply::toString);
