@@ -167,7 +167,7 @@ public final class CommandRunner {
     RedisCommand command = java.util.Objects.requireNonNull(call.request().command());
     // checked on arrival, too, but this server may have become a replica since
     if (settings.refusesWrites() && command.has(Flag.WRITE) && call.client() instanceof Session) {
-      throw RedisError.READ_ONLY_REPLICA;
+      throw settings.readOnlyError();
     }
     if (command.has(Flag.WRITE)) protectChangeGroups(command, call.args());
     long start = clock.nanos();
