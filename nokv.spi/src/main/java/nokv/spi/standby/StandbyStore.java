@@ -227,6 +227,11 @@ public final class StandbyStore implements KvStore {
   }
 
   @Override
+  public long approximateBytes(ColumnFamily family, KeyRange range) {
+    return store.approximateBytes(family, range);
+  }
+
+  @Override
   public long now() {
     return store.now();
   }
