@@ -7,6 +7,7 @@ module nokv.spi {
   exports nokv.api;
   exports nokv.spi;
   exports nokv.spi.feed;
+  exports nokv.spi.metrics;
   exports nokv.spi.txn;
 
   uses nokv.spi.VfsProvider;

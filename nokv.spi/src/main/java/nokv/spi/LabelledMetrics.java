@@ -4,9 +4,11 @@ import com.codahale.metrics.Counting;
 import com.codahale.metrics.Gauge;
 import com.codahale.metrics.Metric;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,7 @@ public final class LabelledMetrics implements Gauge<Map<String, Object>> {
 
   private final Supplier<Map<String, Metric>> source;
   private final Map<String, Metric> added;
+  private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
 
   /** Creates an empty family to which metrics are added. */
   LabelledMetrics() {
@@ -56,11 +59,59 @@ public final class LabelledMetrics implements Gauge<Map<String, Object>> {
     Metric known = added.get(text);
     if (known != null) return known;
     String key = added.size() < MAX_METRICS - 1 ? text : text(labels, value -> "other");
-    return added.computeIfAbsent(key, absent -> create.get());
+    Metric shared = added.get(key);
+    if (shared != null) return shared;
+    Metric metric = added.computeIfAbsent(key, absent -> create.get());
+    listeners.forEach(Runnable::run);
+    return metric;
   }
 
   void put(String[] labels, Metric metric) {
     added.put(text(labels, value -> value), metric);
+    listeners.forEach(Runnable::run);
+  }
+
+  /**
+   * Calls a listener after each metric that is added. The metrics of {@link OwnMetrics#family} come and go without a
+   * call.
+   *
+   * @param listener runs on the thread that adds the metric; it must not throw
+   */
+  public void addListener(Runnable listener) {
+    listeners.add(listener);
+  }
+
+  /**
+   * Removes a listener. Has no effect if it was not added.
+   *
+   * @param listener the listener
+   */
+  public void removeListener(Runnable listener) {
+    listeners.remove(listener);
+  }
+
+  /**
+   * Splits labels into names and values.
+   *
+   * @param labels a key of {@link #metrics}, such as {@code level="0"}
+   * @return the values by name, without quotes and escapes
+   */
+  public static Map<String, String> parse(String labels) {
+    var values = new LinkedHashMap<String, String>();
+    int at = 0;
+    while (at < labels.length()) {
+      int equals = labels.indexOf('=', at);
+      String name = labels.substring(at, equals);
+      var value = new StringBuilder();
+      for (at = equals + "=\"".length(); labels.charAt(at) != '"'; at++) {
+        boolean escaped = labels.charAt(at) == '\\';
+        if (escaped) at++;
+        value.append(escaped && labels.charAt(at) == 'n' ? '\n' : labels.charAt(at));
+      }
+      values.put(name, value.toString());
+      at += "\",".length();
+    }
+    return values;
   }
 
   private static String text(String[] labels, Function<String, String> value) {

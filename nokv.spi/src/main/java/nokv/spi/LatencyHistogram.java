@@ -1,8 +1,10 @@
 package nokv.spi;
 
 import com.codahale.metrics.Metric;
+import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongConsumer;
 
 /**
  * Counts durations in buckets, with their sum. Unlike quantiles, the buckets of several processes can be added: they
@@ -13,8 +15,11 @@ public final class LatencyHistogram implements Metric {
   /** Number of buckets. */
   public static final int BUCKETS = 31;
 
+  private static final LongConsumer[] NO_LISTENERS = {};
+
   private final LongAdder nanos = new LongAdder();
   private final LongAdder[] buckets = new LongAdder[BUCKETS];
+  private volatile LongConsumer[] listeners = NO_LISTENERS;
 
   /** Creates an empty histogram. */
   public LatencyHistogram() {
@@ -30,6 +35,27 @@ public final class LatencyHistogram implements Metric {
     nanos.add(duration);
     long micros = duration / 1000;
     buckets[Math.min(BUCKETS - 1, 64 - Long.numberOfLeadingZeros(micros))].increment();
+    for (LongConsumer listener : listeners) listener.accept(duration);
+  }
+
+  /**
+   * Passes each further duration to a listener, for a library of metrics that cannot take over buckets.
+   *
+   * @param listener gets nanoseconds, on the thread that records them; it must be fast and must not throw
+   */
+  public synchronized void addListener(LongConsumer listener) {
+    LongConsumer[] more = Arrays.copyOf(listeners, listeners.length + 1);
+    more[more.length - 1] = listener;
+    listeners = more;
+  }
+
+  /**
+   * Removes a listener. Has no effect if it was not added.
+   *
+   * @param listener the listener
+   */
+  public synchronized void removeListener(LongConsumer listener) {
+    listeners = Arrays.stream(listeners).filter(added -> !added.equals(listener)).toArray(LongConsumer[]::new);
   }
 
   /**

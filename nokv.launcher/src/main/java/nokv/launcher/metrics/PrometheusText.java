@@ -15,13 +15,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
-import nokv.spi.CumulativeGauge;
-import nokv.spi.HistogramTimer;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.LatencyHistogram;
-import nokv.spi.UpDownCounter;
-import org.jspecify.annotations.Nullable;
+import nokv.spi.metrics.Series;
+import nokv.spi.metrics.Series.Kind;
 
 /*
  * How metrics become series
@@ -40,14 +37,9 @@ import org.jspecify.annotations.Nullable;
 /** Writes the metrics of a registry in Prometheus's text format 0.0.4. */
 public final class PrometheusText {
   public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
-  private static final double[] QUANTILES = {0.5, 0.75, 0.95, 0.99, 0.999};
   private static final double NANOS_PER_SECOND = 1e9;
-  private static final String SECONDS = "_seconds";
-  private static final String TOTAL = "_total";
-  /** The buckets shown, from 8 microseconds to 67 seconds; each includes the ones before. */
-  private static final int FIRST_BUCKET = 3;
-  private static final String[] BOUNDS = IntStream.rangeClosed(FIRST_BUCKET, 26)
-      .mapToObj(bucket -> BigDecimal.valueOf(1L << bucket, 6).stripTrailingZeros().toPlainString())
+  private static final String[] BOUNDS = Series.BOUNDS.stream()
+      .map(bound -> BigDecimal.valueOf(bound.toNanos(), 9).stripTrailingZeros().toPlainString())
       .toArray(String[]::new);
 
   private final StringBuilder out = new StringBuilder(32 << 10);
@@ -66,72 +58,48 @@ public final class PrometheusText {
   private void writeReleased(String name, Metric metric) {
     switch (metric) {
       case LabelledMetrics _ -> { /* was not in the first release */ }
-      case Gauge<?> gauge -> writeValue(sanitize(name), name, "gauge", valueOf(gauge));
+      case Gauge<?> _ -> writeValue(name, Kind.GAUGE, metric);
       // Tools keep the name of a counter that ends like this.
-      case Counter counter -> writeValue(sanitize(name), name, name.endsWith(TOTAL) ? "counter" : "gauge",
-          (double) counter.getCount());
-      case Meter meter -> writeValue(withSuffix(name, TOTAL), name, "counter", (double) meter.getCount());
-      case Histogram histogram -> writeSummary(sanitize(name), name, histogram.getSnapshot(), histogram, 1);
-      case Timer timer -> writeSummary(withSuffix(name, SECONDS), name, timer.getSnapshot(), timer, NANOS_PER_SECOND);
+      case Counter _ -> writeValue(name, name.endsWith("_total") ? Kind.COUNTER : Kind.GAUGE, metric);
+      case Meter _ -> writeValue(name, Kind.COUNTER, metric);
+      case Histogram histogram -> writeSummary(name, Kind.SUMMARY, histogram.getSnapshot(), histogram, 1);
+      case Timer timer -> writeSummary(name, Kind.DURATION_SUMMARY, timer.getSnapshot(), timer, NANOS_PER_SECOND);
       default -> { /* the format does not support this kind of metric */ }
     }
   }
 
   private void writeAdditive(String name, Metric metric) {
-    switch (metric) {
-      case LabelledMetrics family -> writeFamily(name, family.metrics());
-      case HistogramTimer timer -> writeFamily(name, Map.of("", timer.latencies()));
-      case UpDownCounter _ -> { /* is a gauge */ }
-      case Counter counter -> writeFamily(name, Map.of("", counter));
-      case CumulativeGauge<?> gauge -> writeFamily(name, Map.of("", gauge));
-      default -> { /* is written already */ }
+    if (metric instanceof LabelledMetrics family) {
+      writeFamily(name, family.metrics());
+    } else if (Series.of(name, metric) instanceof Series series
+        && (series.kind() == Kind.COUNTER || series.kind() == Kind.HISTOGRAM)) {
+      writeFamily(name, Map.of("", metric));
     }
   }
 
   /** @param metrics metrics of the same kind, by their labels */
   private void writeFamily(String name, Map<String, Metric> metrics) {
-    if (metrics.isEmpty()) return;
-    Metric kind = metrics.values().iterator().next();
-    if (kind instanceof LatencyHistogram) {
-      String full = withSuffix(name.endsWith(SECONDS) ? name.substring(0, name.length() - SECONDS.length()) : name,
-          "_distribution" + SECONDS);
-      if (!writeHeader(full, name, "histogram")) return;
-      metrics.forEach((labels, metric) -> {
-        if (metric instanceof LatencyHistogram latencies) writeHistogram(full, labels, latencies);
-      });
-      return;
-    }
-    boolean increases = kind instanceof CumulativeGauge
-        || (kind instanceof Counter && !(kind instanceof UpDownCounter));
-    String full = increases ? withSuffix(name, TOTAL) : sanitize(name);
-    if (!writeHeader(full, name, increases ? "counter" : "gauge")) return;
+    Series series = metrics.isEmpty() ? null : Series.of(name, metrics.values().iterator().next());
+    if (series == null || !writeHeader(series, name)) return;
+    String full = series.prometheusName();
     metrics.forEach((labels, metric) -> {
-      Double value = metric instanceof Gauge<?> gauge
-          ? valueOf(gauge)
-          : metric instanceof Counter counter ? Double.valueOf(counter.getCount()) : null;
-      if (value != null) writeSample(full, labels, number(value));
+      if (Series.latencies(metric) instanceof LatencyHistogram latencies) writeHistogram(full, labels, latencies);
+      else if (Series.value(metric) instanceof Double value) writeSample(full, labels, number(value));
     });
   }
 
-  /** Returns null for text values, which the format does not support, and gauges that fail: the others are exported. */
-  private static @Nullable Double valueOf(Gauge<?> gauge) {
-    try {
-      Object value = gauge.getValue();
-      if (value instanceof Number number) return number.doubleValue();
-      return value instanceof Boolean truth ? Double.valueOf(truth ? 1 : 0) : null;
-    } catch (RuntimeException e) {
-      return null;
-    }
-  }
-
-  private void writeValue(String full, String name, String type, @Nullable Double value) {
-    if (value != null && writeHeader(full, name, type)) writeSample(full, "", number(value));
+  private void writeValue(String name, Kind kind, Metric metric) {
+    Series series = Series.named(name, kind);
+    Double value = Series.value(metric);
+    if (value != null && writeHeader(series, name)) writeSample(series.prometheusName(), "", number(value));
   }
 
   /** Summaries have no {@code _sum}, because the registry does not record it. */
-  private void writeSummary(String full, String name, Snapshot snapshot, Counting counting, double unit) {
-    if (!writeHeader(full, name, "summary")) return;
-    for (double quantile : QUANTILES) {
+  private void writeSummary(String name, Kind kind, Snapshot snapshot, Counting counting, double unit) {
+    Series series = Series.named(name, kind);
+    if (!writeHeader(series, name)) return;
+    String full = series.prometheusName();
+    for (double quantile : Series.QUANTILES) {
       writeSample(full, "quantile=\"" + quantile + "\"", number(snapshot.getValue(quantile) / unit));
     }
     writeSample(full + "_count", "", number(counting.getCount()));
@@ -142,7 +110,7 @@ public final class PrometheusText {
     long count = 0;
     for (int bucket = 0; bucket < LatencyHistogram.BUCKETS; bucket++) {
       count += latencies.count(bucket);
-      int shown = bucket - FIRST_BUCKET;
+      int shown = bucket - Series.FIRST_BUCKET;
       if (shown >= 0 && shown < BOUNDS.length) {
         writeSample(full + "_bucket", prefix + BOUNDS[shown] + "\"", number(count));
       }
@@ -163,19 +131,18 @@ public final class PrometheusText {
    *
    * @return false if a metric of this name was already written, because two names differ only in unsupported characters
    */
-  private boolean writeHeader(String full, String name, String type) {
+  private boolean writeHeader(Series series, String name) {
+    String full = series.prometheusName();
     if (!writtenNames.add(full)) return false;
+    String type = switch (series.kind()) {
+      case GAUGE -> "gauge";
+      case COUNTER -> "counter";
+      case HISTOGRAM -> "histogram";
+      case SUMMARY, DURATION_SUMMARY -> "summary";
+    };
     out.append("# HELP ").append(full).append(' ').append(name.replace("\\", "\\\\").replace("\n", "\\n")).append('\n');
     out.append("# TYPE ").append(full).append(' ').append(type).append('\n');
     return true;
-  }
-
-  private static String withSuffix(String name, String suffix) {
-    return sanitize(name) + (name.endsWith(suffix) ? "" : suffix);
-  }
-
-  private static String sanitize(String name) {
-    return "nokv_" + name.replaceAll("[^a-zA-Z0-9_]", "_");
   }
 
   private static String number(double value) {
