@@ -12,5 +12,81 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv-micrometer</artifactId></dependency>
+
+    <!-- The application brings Spring, in its own version, and decides whether it has health and metrics. -->
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
+    <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>${micrometer.version}</version><scope>provided</scope></dependency>
+    <!-- Health was here in Boot 3. -->
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>${spring-boot-3.version}</version><scope>provided</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+    <!-- The compiler reads the annotations of Health. -->
+    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-annotations</artifactId><version>2.21</version><scope>provided</scope></dependency>
+    <!-- For nokv.spring.test. -->
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
+
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-cache</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-micrometer-metrics</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.7</version><scope>test</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><scope>test</scope></dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>metadata-for-ides</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>${java.home}/bin/java</executable>
+              <arguments>
+                <argument>-classpath</argument><classpath/><argument>nokv.spring.MetadataWriter</argument>
+                <argument>${project.build.outputDirectory}/META-INF/spring-configuration-metadata.json</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- The same classes and tests run with each version of Spring Boot. -->
+      <plugin>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <configuration><argLine>${test.argLine} -XX:TieredStopAtLevel=1</argLine></configuration>
+        <executions>
+          <execution>
+            <id>default-test</id>
+            <configuration>
+              <classpathDependencyExcludes><exclude>org.springframework.boot:spring-boot-actuator</exclude></classpathDependencyExcludes>
+              <systemPropertyVariables><expected.boot>${spring-boot.version}</expected.boot></systemPropertyVariables>
+            </configuration>
+          </execution>
+          <execution>
+            <id>boot-3</id><goals><goal>test</goal></goals>
+            <configuration>
+              <reportNameSuffix>boot-3</reportNameSuffix>
+              <classpathDependencyExcludes>
+                <exclude>org.springframework:*</exclude><exclude>org.springframework.boot:*</exclude><exclude>io.micrometer:*</exclude>
+                <exclude>commons-logging:*</exclude>
+              </classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-actuator</artifactId><version>${spring-boot-3.version}</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>${spring-boot-3.version}</version></additionalClasspathDependency>
+              </additionalClasspathDependencies>
+              <systemPropertyVariables><expected.boot>${spring-boot-3.version}</expected.boot></systemPropertyVariables>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive><manifestEntries><Automatic-Module-Name>nokv.spring</Automatic-Module-Name></manifestEntries></archive>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

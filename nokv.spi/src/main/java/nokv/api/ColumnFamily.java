@@ -27,6 +27,8 @@ public record ColumnFamily(int id, String name) {
   public static final ColumnFamily REGISTER = new ColumnFamily(4, "register");
   /** Positions of {@linkplain Feed feeds}; {@code docs/reference/formats/feed.md} describes them. */
   public static final ColumnFamily FEED = new ColumnFamily(6, "feed");
+  /** Entries of Spring's caches; {@code docs/reference/formats/spring-cache.md} describes them. */
+  public static final ColumnFamily CACHE = new ColumnFamily(7, "cache");
 
   /**
    * Creates a family, including a reserved one. Applications use {@link #of}. Writes to the families {@link #LOCK},

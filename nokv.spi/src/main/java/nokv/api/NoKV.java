@@ -57,7 +57,7 @@ public final class NoKV {
    * @throws LockedException if the directory of the embedded store is open already
    */
   public static KvStore fromConfig(Path file) {
-    return StoreAssembler.openTopology(file, null);
+    return StoreAssembler.openTopology(file, null, null);
   }
 
   /**
@@ -71,7 +71,20 @@ public final class NoKV {
    * @throws LockedException if the directory of the embedded store is open already
    */
   public static KvStore fromConfig(Path file, MemoryBudget memory) {
-    return StoreAssembler.openTopology(file, memory);
+    return StoreAssembler.openTopology(file, null, memory);
+  }
+
+  /**
+   * Like {@link #fromConfig(Path)}, with the application's registry, see {@link OpenOptions#metrics}.
+   *
+   * @param file the topology file
+   * @param metrics gets the metrics of the embedded store, or of the client of a cluster
+   * @return the store; close it to release its threads and connections
+   * @throws ConfigException if the file is invalid or no reader is installed
+   * @throws LockedException if the directory of the embedded store is open already
+   */
+  public static KvStore fromConfig(Path file, MetricRegistry metrics) {
+    return StoreAssembler.openTopology(file, metrics, null);
   }
 
   /**

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,10 +14,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import nokv.testkit.Await;
 import nokv.testkit.Program;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -119,6 +124,59 @@ final class ExamplesIT {
     assertTrue(counts.matches(), output.toString());
     assertEquals(counts.group(1), counts.group(2));
     assertEquals("[last]", output.get(1));
+  }
+
+  /** The application is killed between two requests. */
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(strings = {"3.5.16", "4.2.0"})
+  void theSpringApplicationKeepsItsCacheOverAKill(String boot, @TempDir Path work) throws Exception {
+    installIntegration("micrometer", "nokv-micrometer");
+    installIntegration("spring-boot", "nokv-spring-boot-starter");
+    maven(work, "spring-boot", "package", "-Dspring-boot.version=" + boot);
+    Path log = work.resolve("log");
+    var command = List.of(Program.jdkTool("java"), "-XX:TieredStopAtLevel=1", "-jar",
+        work.resolve("spring-boot/target/shop-1.jar").toString(), "--server.port=0");
+    var shop = new ProcessBuilder(command).directory(work.toFile());
+    for (int run = 0; run < 2; run++) {
+      Process process = shop.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+      try {
+        String started = Await.result("the application starts", () -> Files.readString(log),
+            text -> text.contains("Started Shop") || !process.isAlive());
+        var port = Pattern.compile("started on port (\\d+)").matcher(started);
+        assertTrue(port.find() && started.contains("(v" + boot + ")"), started);
+        String address = "http://127.0.0.1:" + port.group(1);
+        assertEquals("{\"number\":1,\"article\":\"tea\",\"cents\":600}", get(address + "/quotes/tea?amount=2"));
+        String health = get(address + "/actuator/health");
+        assertTrue(Pattern.compile("\"nokv\":\\{.*?freeBytes").matcher(health).find(), health);
+        String metrics = get(address + "/actuator/prometheus");
+        for (String series : List.of("nokv_spring_cache_hits_total{cache=\"quotes\"} " + run, "nokv_node_ready ",
+            "nokv_build_info{version=\"" + VERSION + "\"} 1", "nokv_wal_bytes_total ", "nokv_lsm_level_bytes{level=",
+            "nokv_wal_sync_latency_distribution_seconds_bucket{le=", "nokv_write_group_size_count ")) {
+          assertTrue(metrics.contains("\n" + series), series + " is missing in\n" + metrics);
+        }
+      } finally {
+        process.destroyForcibly().waitFor();
+      }
+    }
+
+    Files.writeString(work.resolve("application.properties"), "nokv.engine.snyc=none\n");
+    String refusal = Program.run(new ProcessBuilder(command).directory(work.toFile())).out();
+    assertTrue(refusal.contains("NoKV cannot start: nokv.engine.snyc is not a property; did you mean"), refusal);
+    assertTrue(refusal.contains("application.properties] - 1:") && !refusal.contains("\tat "), refusal);
+  }
+
+  private static void installIntegration(String directory, String artifact) throws IOException {
+    Path module = ROOT.resolve("integrations").resolve(directory);
+    Path jar = module.resolve("target/" + artifact + "-" + VERSION + ".jar");
+    assertTrue(Files.exists(jar), jar + " is missing; build it with ./mvnw package -DskipTests");
+    install(artifact, module.resolve("pom.xml"), jar);
+  }
+
+  private static String get(String address) throws IOException {
+    try (var body = URI.create(address).toURL().openStream()) {
+      return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+    }
   }
 
   @Test

@@ -41,16 +41,17 @@ public final class StoreAssembler {
    * Opens the store that a topology file describes: an embedded store, or a client of a cluster.
    *
    * @param file the topology file
+   * @param metrics the registry for the store's metrics; null = a registry of its own
    * @param memory a budget that the store shares with others; null = a budget of its own
    * @return the store; closing it closes the node and its threads
    * @throws ConfigException if no {@link TopologyReader} is installed, or the file is invalid
    */
-  public static KvStore openTopology(Path file, @Nullable MemoryBudget memory) {
+  public static KvStore openTopology(Path file, @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory) {
     PluginRegistry plugins = PluginRegistry.installed();
     var reader = ServiceLoader.load(TopologyReader.class).findFirst().orElseThrow(() -> new ConfigException(
         "no config reader found for " + file
             + ": add the artifact nokv:nokv.config to the module path or class path"));
-    return open(reader.read(file, Map.of(), plugins), plugins, null, memory);
+    return open(reader.read(file, Map.of(), plugins), plugins, metrics, memory);
   }
 
   /**

@@ -1,0 +1,24 @@
+package nokv.spring;
+
+import io.micrometer.core.instrument.binder.MeterBinder;
+import nokv.api.KvStore;
+import nokv.micrometer.NoKVMetrics;
+import nokv.spi.OwnMetrics;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+/** Provides a binder, which Spring Boot binds to its registries of Micrometer. */
+@Configuration(proxyBeanMethods = false)
+@ConditionalOnClass(MeterBinder.class)
+@ConditionalOnSingleCandidate(KvStore.class)
+final class MetricsConfiguration {
+  @Bean
+  @ConditionalOnMissingBean
+  NoKVMetrics nokvMetrics(StoreOwner owner, KvStore store) {
+    new OwnMetrics(owner.metrics()).gauge("node.ready", new StoreHealth(store, owner.metrics())::isReady);
+    return new NoKVMetrics(owner.metrics());
+  }
+}

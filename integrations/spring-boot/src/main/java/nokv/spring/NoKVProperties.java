@@ -1,0 +1,131 @@
+package nokv.spring;
+
+import static nokv.spring.DeclaredProperties.CACHE_PREFIX;
+import static nokv.spring.DeclaredProperties.PREFIX;
+import static nokv.spring.DeclaredProperties.TIMES_TO_LIVE;
+
+import com.codahale.metrics.MetricRegistry;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeSet;
+import nokv.api.ConfigException;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.spi.Nearest;
+import nokv.spi.Option;
+import nokv.spi.Options;
+import nokv.spring.cache.CacheSettings;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationProperty;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
+import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
+import org.springframework.core.env.Environment;
+
+/** Reads the properties {@code nokv.*} of an application. A mistake causes a {@link ConfigException}. */
+final class NoKVProperties {
+  private static final String TIMES_TO_LIVE_NAME = DeclaredProperties.name(CACHE_PREFIX, TIMES_TO_LIVE);
+
+  private final Binder binder;
+  private final Iterable<ConfigurationPropertySource> sources;
+
+  NoKVProperties(Environment environment) {
+    binder = Binder.get(environment);
+    sources = ConfigurationPropertySources.get(environment);
+    rejectUnknownNames();
+  }
+
+  KvStore open(MetricRegistry metrics) {
+    Map<String, Object> given = read(PREFIX, DeclaredProperties.STORE);
+    Options store = Options.parse(PREFIX, DeclaredProperties.STORE, given);
+    var options = new LinkedHashMap<String, Object>();
+    DeclaredProperties.blocks().forEach((block, declared) -> read(PREFIX + "." + block, declared)
+        .forEach((name, value) -> options.put(block + "." + name, value)));
+
+    NoKV.OpenOptions embedded = NoKV.options().metrics(metrics);
+    options.forEach(embedded::set);
+    if (store.bool("in_memory")) return embedded.vfs("mem").open();
+    if (!store.has("config")) return embedded.directory(path(store, "directory")).open();
+    if (given.containsKey("directory") || !options.isEmpty()) {
+      String ignored = options.isEmpty() ? "directory" : options.firstEntry().getKey();
+      throw new ConfigException("nokv." + ignored + " does not apply together with nokv.config; set it in "
+          + store.text("config") + " instead");
+    }
+    return NoKV.fromConfig(path(store, "config"), metrics);
+  }
+
+  /** An empty path would be the working directory. */
+  private static Path path(Options store, String name) {
+    if (store.text(name).isEmpty()) throw new ConfigException("nokv." + name + " is empty; set a path, or remove it");
+    return Path.of(store.text(name));
+  }
+
+  CacheSettings cacheSettings() {
+    Options cache = Options.parse(CACHE_PREFIX, DeclaredProperties.CACHE, read(CACHE_PREFIX, DeclaredProperties.CACHE));
+    var timesToLive = new HashMap<String, Duration>();
+    binder.bind(TIMES_TO_LIVE_NAME, Bindable.mapOf(String.class, String.class)).orElseGet(Map::of)
+        .forEach((name, text) -> timesToLive.put(name, Options.parse(TIMES_TO_LIVE_NAME,
+            List.of(Option.of(name, TIMES_TO_LIVE.type(), "", TIMES_TO_LIVE.doc())), Map.of(name, text))
+            .duration(name)));
+    return new CacheSettings(cache.duration("time_to_live"), timesToLive, cache.bool("null_values"),
+        cache.has("version") ? cache.text("version") : "");
+  }
+
+  /** Returns the values that are set, by name of their option. */
+  private Map<String, Object> read(String prefix, List<Option> declared) {
+    var values = new LinkedHashMap<String, Object>();
+    for (Option option : declared) {
+      String name = DeclaredProperties.name(prefix, option);
+      Bindable<?> type = option.type() == Option.Type.LIST ? Bindable.listOf(String.class) : Bindable.of(String.class);
+      binder.bind(name, type).ifBound(value -> {
+        try {
+          Options.parse(prefix, List.of(option), Map.of(option.name(), value));
+        } catch (ConfigException e) {
+          String message = Objects.requireNonNull(e.getMessage()).replace(prefix + "." + option.name(), name);
+          throw new ConfigException(message + origin(ConfigurationPropertyName.of(name)));
+        }
+        values.put(option.name(), value);
+      });
+    }
+    return values;
+  }
+
+  /** Like Spring Boot, this skips system properties and the process's environment, which others fill, too. */
+  private void rejectUnknownNames() {
+    var names = new TreeSet<>(List.of(TIMES_TO_LIVE_NAME));
+    var containers = new TreeSet<>(names);
+    DeclaredProperties.byPrefix().forEach((prefix, options) -> options.forEach(option -> {
+      names.add(DeclaredProperties.name(prefix, option));
+      if (option.type() == Option.Type.LIST) containers.add(DeclaredProperties.name(prefix, option));
+    }));
+    var known = names.stream().map(ConfigurationPropertyName::of).toList();
+    var parents = containers.stream().map(ConfigurationPropertyName::of).toList();
+    var root = ConfigurationPropertyName.of(PREFIX);
+    for (ConfigurationPropertySource source : sources) {
+      if (!(source instanceof IterableConfigurationPropertySource listed)
+          || !new UnboundElementsSourceFilter().apply(source)) {
+        continue;
+      }
+      for (ConfigurationPropertyName name : listed.filter(root::isAncestorOf)) {
+        if (known.contains(name) || parents.stream().anyMatch(parent -> parent.isAncestorOf(name))) continue;
+        throw new ConfigException(name + " is not a property" + Nearest.hint(name.toString(), names) + origin(name));
+      }
+    }
+  }
+
+  private String origin(ConfigurationPropertyName name) {
+    for (ConfigurationPropertySource source : sources) {
+      ConfigurationProperty property = source.getConfigurationProperty(name);
+      if (property != null && property.getOrigin() != null) return " (set in " + property.getOrigin() + ")";
+    }
+    return "";
+  }
+}

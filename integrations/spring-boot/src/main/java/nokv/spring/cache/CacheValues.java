@@ -1,0 +1,146 @@
+package nokv.spring.cache;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InvalidClassException;
+import java.io.InvalidObjectException;
+import java.io.ObjectOutputStream;
+import java.io.ObjectStreamClass;
+import java.io.ObjectStreamException;
+import java.io.OutputStream;
+import java.io.Serial;
+import java.io.Serializable;
+import java.util.Arrays;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.springframework.cache.Cache.ValueWrapper;
+import org.springframework.cache.support.SimpleValueWrapper;
+import org.springframework.core.ConfigurableObjectInputStream;
+
+/**
+ * Turns values into bytes and back, see {@code docs/reference/formats/spring-cache.md}. It differs from Java's
+ * serialization in two ways. Records and optionals need not be serializable. A class whose fields have changed is
+ * refused: serialization would leave new fields null, and a cache can compute the value again. Thread-safe.
+ */
+final class CacheValues {
+  private static final int FORMAT = 1;
+
+  private final String version;
+  private final @Nullable ClassLoader classes;
+
+  CacheValues(String version, @Nullable ClassLoader classes) {
+    this.version = version;
+    this.classes = classes;
+  }
+
+  byte[] encode(@Nullable Object value) throws IOException {
+    var bytes = new ByteArrayOutputStream();
+    var header = new DataOutputStream(bytes);
+    header.writeByte(FORMAT);
+    header.writeUTF(version);
+    try (var out = new ValueOutput(bytes)) {
+      out.writeObject(value);
+    }
+    return bytes.toByteArray();
+  }
+
+  /** Returns null if the value has another format or version. */
+  @Nullable
+  ValueWrapper decode(byte[] stored) throws IOException, ClassNotFoundException {
+    var bytes = new ByteArrayInputStream(stored);
+    var header = new DataInputStream(bytes);
+    if (header.readByte() != FORMAT || !header.readUTF().equals(version)) return null;
+    try (var in = new ValueInput(bytes, classes)) {
+      return new SimpleValueWrapper(in.readObject());
+    }
+  }
+
+  private static final class ValueOutput extends ObjectOutputStream {
+    ValueOutput(OutputStream out) throws IOException {
+      super(out);
+      enableReplaceObject(true);
+    }
+
+    @Override
+    protected Object replaceObject(Object object) {
+      return switch (object) {
+        case Optional<?> optional -> new StoredOptional(optional.orElse(null));
+        // The records of the JDK and of other closed modules can only serialize themselves.
+        case Record record when isOpen(record.getClass()) -> new StoredRecord(record);
+        default -> object;
+      };
+    }
+
+    private static boolean isOpen(Class<?> type) {
+      return type.getModule().isOpen(type.getPackageName(), ConfigurableObjectInputStream.class.getModule());
+    }
+  }
+
+  private static final class ValueInput extends ConfigurableObjectInputStream {
+    ValueInput(InputStream in, @Nullable ClassLoader classes) throws IOException {
+      super(in, classes);
+    }
+
+    @Override
+    protected Class<?> resolveClass(ObjectStreamClass stored) throws IOException, ClassNotFoundException {
+      Class<?> type = super.resolveClass(stored);
+      String before = Arrays.toString(stored.getFields());
+      String now = Arrays.toString(ObjectStreamClass.lookupAny(type).getFields());
+      if (!before.equals(now)) throw changed(type, before, now);
+      return type;
+    }
+  }
+
+  private static InvalidClassException changed(Class<?> type, String before, String now) {
+    return new InvalidClassException(type.getName(), "has changed from (" + before + ") to (" + now + ")");
+  }
+
+  @SuppressWarnings("serial")
+  private static final class StoredRecord implements Serializable {
+    @Serial
+    private static final long serialVersionUID = 1;
+
+    private final Class<?> type;
+    private final String declaration;
+    private final @Nullable Object[] components;
+
+    StoredRecord(Record record) {
+      type = record.getClass();
+      declaration = RecordShape.of(type).declaration();
+      components = RecordShape.of(type).components(record);
+    }
+
+    @Serial
+    private Object readResolve() throws ObjectStreamException {
+      if (!type.isRecord()) throw changed(type, declaration, "no record");
+      RecordShape shape = RecordShape.of(type);
+      if (!shape.declaration().equals(declaration)) throw changed(type, declaration, shape.declaration());
+      try {
+        return shape.create(components);
+      } catch (ReflectiveOperationException e) {
+        throw new InvalidObjectException(type.getName() + " refuses its stored components: " + e.getCause(), e);
+      }
+    }
+  }
+
+  @SuppressWarnings("serial")
+  private static final class StoredOptional implements Serializable {
+    @Serial
+    private static final long serialVersionUID = 1;
+
+    private final @Nullable Object content;
+
+    StoredOptional(@Nullable Object content) {
+      this.content = content;
+    }
+
+    @Serial
+    private Object readResolve() {
+      return Optional.ofNullable(content);
+    }
+  }
+}
