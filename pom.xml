@@ -1,6 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd"
+         child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nokv</groupId>
   <artifactId>nokv-parent</artifactId>
@@ -8,9 +9,16 @@
   <packaging>pom</packaging>
   <name>NoKV</name>
   <description>A plugin-based storage platform for the JVM: embedded, replicated, and spoken to in the Redis protocol.</description>
+  <url>${release.url}</url>
   <licenses>
     <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0</url></license>
   </licenses>
+  <developers>
+    <developer><name>${release.developer.name}</name><email>${release.developer.email}</email></developer>
+  </developers>
+  <scm child.scm.connection.inherit.append.path="false" child.scm.url.inherit.append.path="false">
+    <connection>${release.scm.connection}</connection><url>${release.scm.url}</url>
+  </scm>
 
   <modules>
     <module>nokv.spi</module>
@@ -38,9 +46,21 @@
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-24T00:00:00Z</project.build.outputTimestamp>
+    <!-- Given for a release; see docs/internals/releasing.md. -->
+    <release.url/>
+    <release.developer.name/>
+    <release.developer.email/>
+    <release.scm.connection/>
+    <release.scm.url/>
+    <release.directory>${maven.multiModuleProjectDirectory}/target/release</release.directory>
+    <release.unsigned>true</release.unsigned>
+    <!-- True in the modules that are not published. -->
+    <release.skip>false</release.skip>
     <kafka.version>4.4.0</kafka.version>
     <micrometer.version>1.18.0</micrometer.version>
     <spring-boot.version>4.2.0</spring-boot.version>
+    <!-- The starter also runs on this one. -->
+    <spring-boot-3.version>3.5.16</spring-boot-3.version>
     <luajava.version>4.0.2</luajava.version>
     <metrics.version>4.2.40</metrics.version>
     <jline.version>4.6.0</jline.version>
@@ -158,6 +178,12 @@
         <plugin><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version></plugin>
         <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version></plugin>
         <plugin><artifactId>maven-invoker-plugin</artifactId><version>3.10.1</version></plugin>
+        <!-- Writes a POM that stands alone: without parent, variables and the dependencies of tests. -->
+        <plugin>
+          <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.10.1</version>
+          <configuration><flattenMode>ossrh</flattenMode><outputDirectory>${project.build.directory}</outputDirectory></configuration>
+          <executions><execution><id>published-pom</id><phase>process-resources</phase><goals><goal>flatten</goal></goals></execution></executions>
+        </plugin>
         <plugin>
           <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>5.1.12</version>
           <configuration>
@@ -301,22 +327,55 @@
       <id>format</id>
       <properties><format.goal>format</format.goal></properties>
     </profile>
-    <!-- Adds sources and Javadoc to the artifacts: ./mvnw install -Prelease -DskipTests -->
+    <!-- Adds what a public repository demands, and deploys to target/release; see docs/internals/releasing.md. -->
     <profile>
       <id>release</id>
       <build>
         <plugins>
+          <plugin><groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId></plugin>
           <plugin>
             <artifactId>maven-source-plugin</artifactId><version>3.4.0</version>
+            <configuration><skipSource>${release.skip}</skipSource></configuration>
             <executions><execution><id>sources</id><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
           <plugin>
             <artifactId>maven-javadoc-plugin</artifactId><version>3.12.0</version>
-            <configuration><doclint>all,-missing</doclint><quiet>true</quiet></configuration>
+            <configuration>
+              <skip>${release.skip}</skip><doclint>all,-missing</doclint><quiet>true</quiet>
+              <notimestamp>true</notimestamp><locale>en</locale><detectOfflineLinks>false</detectOfflineLinks>
+            </configuration>
             <executions><execution><id>javadoc</id><goals><goal>jar</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId><version>2.9.3</version>
+            <configuration>
+              <skip>${release.skip}</skip><skipNotDeployed>false</skipNotDeployed>
+              <outputFormat>json</outputFormat><includeProvidedScope>false</includeProvidedScope>
+            </configuration>
+            <executions><execution><id>bill-of-materials</id><phase>package</phase><goals><goal>makeBom</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-gpg-plugin</artifactId><version>3.2.8</version>
+            <configuration><skip>${release.unsigned}</skip><signer>bc</signer><useAgent>false</useAgent></configuration>
+            <executions><execution><id>signatures</id><goals><goal>sign</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-deploy-plugin</artifactId>
+            <configuration>
+              <skip>${release.skip}</skip>
+              <altDeploymentRepository>release::file://${release.directory}</altDeploymentRepository>
+            </configuration>
+            <!-- No published POM refers to this parent. -->
+            <executions><execution><id>default-deploy</id><inherited>false</inherited><phase>none</phase></execution></executions>
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <!-- A release is signed if a key is given. -->
+    <profile>
+      <id>sign</id>
+      <activation><property><name>env.MAVEN_GPG_KEY</name></property></activation>
+      <properties><release.unsigned>${release.skip}</release.unsigned></properties>
     </profile>
     <!-- Nothing in the product needs it, and it has large libraries: ./nokv-bench and .ci/run ask for it. -->
     <profile>

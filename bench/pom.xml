@@ -7,6 +7,8 @@
   <name>bench</name>
   <description>Benchmarks against RocksDB and others; never on the product's module path</description>
 
+  <properties><release.skip>true</release.skip></properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId></dependency>

@@ -9,6 +9,7 @@
   <description>What users install: an archive and a Debian package of the distribution that nokv.launcher builds</description>
 
   <properties>
+    <release.skip>true</release.skip>
     <distribution>${maven.multiModuleProjectDirectory}/nokv.launcher/target/nokv</distribution>
     <documentation>${project.build.directory}/documentation</documentation>
   </properties>
@@ -111,4 +112,48 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- This module is built last, when all others are deployed. -->
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>check-release</id><phase>deploy</phase><goals><goal>exec</goal></goals>
+                <configuration>
+                  <executable>/bin/sh</executable>
+                  <arguments><argument>${project.basedir}/src/release/check.sh</argument><argument>${release.directory}</argument><argument>${project.version}</argument></arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>long-tests</id>
+      <activation><property><name>test.excludedGroups</name><value>none</value></property></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>release-twice</id><phase>integration-test</phase><goals><goal>exec</goal></goals>
+                <configuration>
+                  <skip>${skipITs}</skip>
+                  <executable>/bin/sh</executable>
+                  <arguments><argument>${project.basedir}/src/test/release.sh</argument></arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -18,4 +18,38 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><scope>runtime</scope></dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>no-further-dependency</id><phase>validate</phase><goals><goal>enforce</goal></goals>
+            <configuration>
+              <rules>
+                <bannedDependencies>
+                  <message>Every application with an embedded store would get this dependency. Put what needs it into an artifact of its own.</message>
+                  <excludes><exclude>*</exclude></excludes>
+                  <includes>
+                    <include>nokv:nokv.spi</include>
+                    <include>nokv:nokv.config</include>
+                    <include>nokv:nokv.engine.lsm</include>
+                    <include>nokv:nokv.vfs</include>
+                    <include>nokv:nokv.vlog</include>
+                    <include>com.typesafe:config</include>
+                    <include>io.airlift:aircompressor-v3</include>
+                    <include>io.dropwizard.metrics:metrics-core</include>
+                    <include>org.jspecify:jspecify</include>
+                    <include>org.slf4j:slf4j-api</include>
+                    <include>*:*:*:*:test</include>
+                  </includes>
+                </bannedDependencies>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

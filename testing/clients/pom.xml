@@ -10,6 +10,8 @@
   <name>clients</name>
   <description>Tests of the frameworks in docs/guide/works-with.md; nothing of it is in the product</description>
 
+  <properties><release.skip>true</release.skip></properties>
+
   <dependencies>
     <!-- Only for the order of the build: the tests start the distribution. -->
     <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><scope>test</scope></dependency>

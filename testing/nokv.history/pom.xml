@@ -10,6 +10,8 @@
   <name>nokv.history</name>
   <description>Checks recorded histories against the store's guarantees; for tests, not part of the product</description>
 
+  <properties><release.skip>true</release.skip></properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
   </dependencies>
