@@ -71,10 +71,11 @@ public final class PrometheusText {
   private void writeAdditive(String name, Metric metric) {
     if (metric instanceof LabelledMetrics family) {
       writeFamily(name, family.metrics());
-    } else if (Series.of(name, metric) instanceof Series series
-        && (series.kind() == Kind.COUNTER || series.kind() == Kind.HISTOGRAM)) {
-      writeFamily(name, Map.of("", metric));
-    }
+    } else
+      if (Series.of(name, metric) instanceof Series series
+          && (series.kind() == Kind.COUNTER || series.kind() == Kind.HISTOGRAM)) {
+            writeFamily(name, Map.of("", metric));
+          }
   }
 
   /** @param metrics metrics of the same kind, by their labels */
