@@ -22,12 +22,12 @@ import nokv.spi.metrics.Series;
 /*
  * How the meters follow the metrics
  *
- * The source reports each name that is added or removed, and a family reports each member that is added. But the members
- * of some families are computed when they are read, such as the regions of a store. So reading any meter lists the
- * members of all families again, at most once a second. This needs no thread.
+ * The source reports each name that is added or removed, and a family reports each member that is added. But the
+ * members of some families are computed when they are read, such as the regions of a store. So reading any meter lists
+ * the members of all families again, at most once a second. This needs no thread.
  *
- * Members are listed without the lock, because that runs the store's code, and the store may hold its own locks while it
- * registers a metric. A reader never waits for the lock, because Micrometer may hold its own while it reads.
+ * Members are listed without the lock, because that runs the store's code, and the store may hold its own locks while
+ * it registers a metric. A reader never waits for the lock, because Micrometer may hold its own while it reads.
  */
 
 /** Keeps the meters in one registry of Micrometer equal to the metrics of one source. Thread-safe. */

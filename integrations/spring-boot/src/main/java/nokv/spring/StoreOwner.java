@@ -10,8 +10,8 @@ import org.springframework.core.env.Environment;
 
 /**
  * Opens the store, and closes it after all other beans. Spring destroys beans in reverse order of creation, and knows
- * only of dependencies that were injected. A bean that reaches the store otherwise, such as an executor whose tasks call
- * cached methods, could outlive it. A post-processor of the factory is created before all of these. Thread-safe.
+ * only of dependencies that were injected. A bean that reaches the store otherwise, such as an executor whose tasks
+ * call cached methods, could outlive it. A post-processor of the factory is created before all of these. Thread-safe.
  */
 final class StoreOwner implements BeanFactoryPostProcessor, DisposableBean {
   /** Not a bean, because it would compete with the application's own registry. */

@@ -15,11 +15,12 @@ import org.springframework.cache.Cache;
  * How a value is loaded once
  *
  * Callers that miss the same key share one Load. The first reads the store again, because the previous load may have
- * finished since its miss, then runs the loader and writes the result. The others wait for it. No lock is held meanwhile,
- * so other keys never wait.
+ * finished since its miss, then runs the loader and writes the result. The others wait for it. No lock is held
+ * meanwhile, so other keys never wait.
  *
  * A loader may have read data that were changed before it ends. So each write, eviction or clearing first marks the
- * running loads as outdated. A load checks the mark before its write, and again after it, when it deletes what it wrote.
+ * running loads as outdated. A load checks the mark before its write, and again after it, when it deletes what it
+ * wrote.
  */
 
 /** One of Spring's caches. Thread-safe. */
