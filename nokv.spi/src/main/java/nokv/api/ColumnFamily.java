@@ -27,6 +27,10 @@ public record ColumnFamily(int id, String name) {
   public static final ColumnFamily REGISTER = new ColumnFamily(4, "register");
   /** Positions of {@linkplain Feed feeds}; {@code docs/reference/formats/feed.md} describes them. */
   public static final ColumnFamily FEED = new ColumnFamily(6, "feed");
+  /** Records of a standby and of its source; {@code docs/reference/formats/standby.md} describes them. */
+  public static final ColumnFamily STANDBY = new ColumnFamily(7, "standby");
+  /** Entries of Spring's caches; {@code docs/reference/formats/spring-cache.md} describes them. */
+  public static final ColumnFamily CACHE = new ColumnFamily(8, "cache");
 
   /**
    * Creates a family, including a reserved one. Applications use {@link #of}. Writes to the families {@link #LOCK},

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
@@ -130,7 +131,7 @@ public final class Node implements AutoCloseable {
   private KvStore guardIfStandby(KvStore opened) {
     if (engine == null || !config.topology().embedded()) return opened;
     // From the engine, because a read of the store may wait for its oracle.
-    byte[] stored = engine.get(StandbyRecord.FAMILY.id(), StandbyRecord.key(), Timestamp.MAX);
+    byte[] stored = engine.get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
     if (stored == null) return opened;
     StandbyRecord record = StandbyRecord.decode(stored);
     return record.phase() == StandbyRecord.Phase.PROMOTED ? opened : new StandbyStore(opened, record);
@@ -143,7 +144,7 @@ public final class Node implements AutoCloseable {
    * @return what {@link #store} returns from now on
    */
   public synchronized StandbyStore makeStandby(StandbyRecord record) {
-    store().put(StandbyRecord.FAMILY, StandbyRecord.key(), record.encode());
+    store().put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
     var standby = new StandbyStore(store(), record);
     store = standby;
     return standby;

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KeyValueText {
   private static final List<ColumnFamily> RESERVED = List.of(ColumnFamily.REDIS, ColumnFamily.LOCK, ColumnFamily.LOCAL,
-      ColumnFamily.REGISTER, ColumnFamily.REDIS_SYSTEM);
+      ColumnFamily.REGISTER, ColumnFamily.REDIS_SYSTEM, ColumnFamily.CACHE);
   /** The longest UTF-8 character, which a cut must not divide. */
   private static final int MAX_CHARACTER_BYTES = 4;
   private static final Option TTL = Option.of("ttl", Option.Type.DURATION, "", "").within("1ms", "");

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import nokv.api.ClosedException;
+import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
@@ -15,8 +16,8 @@ import nokv.api.KvStore;
 import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 
@@ -83,7 +84,7 @@ final class Applier {
 
   private void applyChanges(Page page, StandbyRecord next) {
     if (pages == 0 && mayHaveStaged) {
-      if (firstStagedPage() >= 0) store.deleteRange(StandbyRecord.FAMILY, ALL_STAGED);
+      if (firstStagedPage() >= 0) store.deleteRange(ColumnFamily.STANDBY, ALL_STAGED);
       mayHaveStaged = false;
     }
     if (page.kind() == Page.Kind.PART) {
@@ -103,7 +104,7 @@ final class Applier {
     var writes = new ArrayList<WriteBatch.Write>();
     for (int number = 0; number < pages; number++) {
       writes.addAll(staged(number).writes());
-      writes.add(new WriteBatch.DeleteRange(StandbyRecord.FAMILY, stagedRange(number)));
+      writes.add(new WriteBatch.DeleteRange(ColumnFamily.STANDBY, stagedRange(number)));
     }
     writes.addAll(last.writes());
     writes.add(put(next));
@@ -123,7 +124,7 @@ final class Applier {
     for (int from = 0; from < encoded.length; from += PIECE_BYTES) {
       byte[] key = ByteBuffer.allocate(1 + 2 * Integer.BYTES).put(STAGED).putInt(pages).putInt(from).array();
       byte[] piece = Arrays.copyOfRange(encoded, from, Math.min(from + PIECE_BYTES, encoded.length));
-      pieces.add(new WriteBatch.Put(StandbyRecord.FAMILY, key, piece, 0));
+      pieces.add(new WriteBatch.Put(ColumnFamily.STANDBY, key, piece, 0));
     }
     writeInParts(pieces);
     pages++;
@@ -135,14 +136,14 @@ final class Applier {
 
   /** Returns the lowest number of a staged page; -1 = there is none. */
   private int firstStagedPage() {
-    try (Cursor cursor = store.scan(StandbyRecord.FAMILY, ALL_STAGED, Direction.FORWARD)) {
+    try (Cursor cursor = store.scan(ColumnFamily.STANDBY, ALL_STAGED, Direction.FORWARD)) {
       return cursor.next() ? ByteBuffer.wrap(cursor.key()).getInt(1) : -1;
     }
   }
 
   private Page staged(int number) {
     var encoded = new ByteArrayOutputStream();
-    for (Entry piece : store.entries(StandbyRecord.FAMILY, stagedRange(number))) encoded.writeBytes(piece.value());
+    for (Entry piece : store.entries(ColumnFamily.STANDBY, stagedRange(number))) encoded.writeBytes(piece.value());
     return Page.decode(encoded.toByteArray());
   }
 
@@ -151,7 +152,7 @@ final class Applier {
     for (int number = firstStagedPage(); more; number++) {
       Page page = staged(number);
       var writes = new ArrayList<>(page.writes());
-      writes.add(new WriteBatch.DeleteRange(StandbyRecord.FAMILY, stagedRange(number)));
+      writes.add(new WriteBatch.DeleteRange(ColumnFamily.STANDBY, stagedRange(number)));
       writeInParts(writes);
       more = page.kind() == Page.Kind.PART;
     }
@@ -159,7 +160,7 @@ final class Applier {
   }
 
   private static WriteBatch.Write put(StandbyRecord record) {
-    return new WriteBatch.Put(StandbyRecord.FAMILY, StandbyRecord.key(), record.encode(), 0);
+    return new WriteBatch.Put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode(), 0);
   }
 
   private void commitInParts(List<WriteBatch.Write> changes, StandbyRecord next) {
@@ -208,7 +209,7 @@ final class Applier {
     if (standby.record().phase() == Phase.PROMOTED) return;
     checkPromotable();
     recover();
-    if (firstStagedPage() >= 0) store.deleteRange(StandbyRecord.FAMILY, ALL_STAGED);
+    if (firstStagedPage() >= 0) store.deleteRange(ColumnFamily.STANDBY, ALL_STAGED);
     StandbyRecord promoted = standby.record().in(Phase.PROMOTED);
     // Values can contain versions of the source, which must not be given again: those of Redis collections do.
     long last = promoted.position().version();
@@ -217,7 +218,7 @@ final class Applier {
       isBehind = present.timestamp() <= last;
     }
     try (var transaction = store.begin(isBehind ? TransactionOptions.managed(last) : TransactionOptions.READ_WRITE)) {
-      transaction.put(StandbyRecord.FAMILY, StandbyRecord.key(), promoted.encode());
+      transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(), promoted.encode());
       Stages.await(isBehind ? transaction.commitAt(last + 1) : transaction.commitAsync());
     }
     try {

@@ -7,7 +7,6 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Limits;
 
 /** What a standby gets of its source: everything but the records that a store or its servers keep about themselves. */
@@ -15,7 +14,7 @@ final class CopiedData {
   /** In the order of the first copy. The users of the Redis front come first, so that they apply from the start. */
   static final List<ColumnFamily> FAMILIES = IntStream
       .concat(IntStream.of(ColumnFamily.REDIS_SYSTEM.id()), IntStream.range(0, 256)).distinct()
-      .filter(id -> !Limits.isInternal(id) && id != ColumnFamily.FEED.id() && id != StandbyRecord.FAMILY.id())
+      .filter(id -> !Limits.isInternal(id) && id != ColumnFamily.FEED.id() && id != ColumnFamily.STANDBY.id())
       .mapToObj(CopiedData::family).toList();
 
   private CopiedData() {}

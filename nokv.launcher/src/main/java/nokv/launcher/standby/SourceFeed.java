@@ -11,9 +11,9 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Reader;
 import nokv.spi.feed.FeedRecord;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
+import nokv.spi.standby.StandbyRecord;
 
 /**
  * The records of a source for one standby: the source's ID, and a feed. The feed only keeps old versions, which it does
@@ -36,13 +36,13 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
    * @param random becomes the ID of a store that has none
    */
   Position create(long random) {
-    byte[] own = store.get(StandbyRecord.FAMILY, StandbyRecord.key());
+    byte[] own = store.get(ColumnFamily.STANDBY, StandbyRecord.key());
     if (own != null && StandbyRecord.decode(own).phase() != Phase.PROMOTED) {
       throw new InvalidArgumentException("it is a standby itself; follow its source, "
           + StandbyRecord.decode(own).source());
     }
     byte[] id = encode(random);
-    byte[] existing = store.putIfAbsent(StandbyRecord.FAMILY, SOURCE_ID, id);
+    byte[] existing = store.putIfAbsent(ColumnFamily.STANDBY, SOURCE_ID, id);
     long sourceId = decode(existing == null ? id : existing);
     try (var transaction = store.begin()) {
       long version = transaction.startTimestamp();
@@ -60,7 +60,7 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
   }
 
   private void checkSource() {
-    byte[] id = store.get(StandbyRecord.FAMILY, SOURCE_ID);
+    byte[] id = store.get(ColumnFamily.STANDBY, SOURCE_ID);
     if (id != null && decode(id) == standby.position().sourceId()) return;
     throw new InvalidArgumentException("it is not the store of which this standby is a copy; name that one in "
         + "standby.source, remove the option, or begin anew with an empty directory");

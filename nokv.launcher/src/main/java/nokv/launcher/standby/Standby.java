@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
@@ -26,9 +27,9 @@ import nokv.spi.EventLog;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -85,7 +86,7 @@ public final class Standby implements AutoCloseable {
   public static void checkWritable(Node node) {
     byte[] stored;
     try {
-      stored = node.engine().get(StandbyRecord.FAMILY.id(), StandbyRecord.key(), Timestamp.MAX);
+      stored = node.engine().get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
     } catch (NoKVException e) {
       return; // The command creates the store, or reports why it cannot be opened.
     }
@@ -123,7 +124,7 @@ public final class Standby implements AutoCloseable {
 
   /** Returns true if a store that is no standby can become one, and false if it was one. */
   private static boolean isNew(Node node) {
-    if (node.store().get(StandbyRecord.FAMILY, StandbyRecord.key()) != null) {
+    if (node.store().get(ColumnFamily.STANDBY, StandbyRecord.key()) != null) {
       LOG.warn("standby.source is ignored, because the store in {} was promoted; remove the option",
           node.config().directory());
       return false;

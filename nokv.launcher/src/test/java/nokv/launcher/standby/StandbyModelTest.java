@@ -23,9 +23,9 @@ import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.NodeConfig;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import nokv.vfs.MemVfs;
@@ -117,7 +117,7 @@ final class StandbyModelTest {
       sender = newSender();
       copy = new CrashingStore(MemVfs.strict(seed),
           CONFIG.with("txn", "max_transaction_size", seed % 2 == 0 ? "2KiB" : "64MiB"));
-      copy.store.put(StandbyRecord.FAMILY, StandbyRecord.key(),
+      copy.store.put(ColumnFamily.STANDBY, StandbyRecord.key(),
           new StandbyRecord(Phase.COPYING, seed, "source", Position.NONE).encode());
       standby = stored();
       applier = new Applier(standby, "source");
@@ -128,7 +128,7 @@ final class StandbyModelTest {
     }
 
     private StandbyStore stored() {
-      byte[] record = Objects.requireNonNull(copy.store.get(StandbyRecord.FAMILY, StandbyRecord.key()));
+      byte[] record = Objects.requireNonNull(copy.store.get(ColumnFamily.STANDBY, StandbyRecord.key()));
       return new StandbyStore(copy.store, StandbyRecord.decode(record));
     }
 
@@ -165,7 +165,7 @@ final class StandbyModelTest {
       restartStandby();
       assertEquals(Phase.PROMOTED, standby.record().phase());
       check();
-      assertEquals(1, standby.count(StandbyRecord.FAMILY, KeyRange.ALL), "staged pages are left");
+      assertEquals(1, standby.count(ColumnFamily.STANDBY, KeyRange.ALL), "staged pages are left");
       standby.put(new byte[] {1}, new byte[] {1});
     }
 

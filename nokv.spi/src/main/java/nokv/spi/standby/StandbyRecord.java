@@ -25,8 +25,6 @@ import nokv.api.TooNewException;
  * @param position how far the source was read
  */
 public record StandbyRecord(Phase phase, long id, String source, Position position) {
-  /** The column family of a standby's own records, which are not copied. */
-  public static final ColumnFamily FAMILY = new ColumnFamily(7, "standby");
   private static final int FORMAT = 1;
   private static final int FIXED_BYTES = 3 + 4 * Long.BYTES + 2 * Integer.BYTES;
 
@@ -69,7 +67,7 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
   }
 
   /**
-   * Returns the key of the record in {@link #FAMILY}.
+   * Returns the key of the record in {@link ColumnFamily#STANDBY}.
    *
    * @return a new array
    */
@@ -131,7 +129,7 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
           bytes(buffer));
       return new StandbyRecord(phase, id, new String(bytes(buffer), StandardCharsets.UTF_8), position);
     } catch (BufferUnderflowException | IllegalArgumentException e) {
-      throw new CorruptException("a record in column family " + FAMILY.id() + " is not that of a standby; another "
+      throw new CorruptException("a record in column family " + ColumnFamily.STANDBY.id() + " is not that of a standby; another "
           + "program wrote it", e);
     }
   }

@@ -38,7 +38,7 @@ public final class StandbyStore implements KvStore {
     /**
      * Changes of the source were committed.
      *
-     * @param writes the changes, and writes of {@link StandbyRecord#FAMILY}
+     * @param writes the changes, and writes of {@link ColumnFamily#STANDBY}
      */
     void onApplied(List<WriteBatch.Write> writes);
 
