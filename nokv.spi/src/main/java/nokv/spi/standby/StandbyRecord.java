@@ -129,8 +129,10 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
           bytes(buffer));
       return new StandbyRecord(phase, id, new String(bytes(buffer), StandardCharsets.UTF_8), position);
     } catch (BufferUnderflowException | IllegalArgumentException e) {
-      throw new CorruptException("a record in column family " + ColumnFamily.STANDBY.id() + " is not that of a standby; another "
-          + "program wrote it", e);
+      throw new CorruptException(
+          "a record in column family " + ColumnFamily.STANDBY.id() + " is not that of a standby; another "
+              + "program wrote it",
+          e);
     }
   }
 
