@@ -1,0 +1,346 @@
+package nokv.kafka;
+
+import java.io.File;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import nokv.api.CorruptException;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.api.NoKVException;
+import nokv.spi.EngineCursor;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.common.IsolationLevel;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.metrics.Sensor;
+import org.apache.kafka.common.utils.Bytes;
+import org.apache.kafka.streams.KeyValue;
+import org.apache.kafka.streams.errors.InvalidStateStoreException;
+import org.apache.kafka.streams.errors.ProcessorStateException;
+import org.apache.kafka.streams.processor.StateStore;
+import org.apache.kafka.streams.processor.StateStoreContext;
+import org.apache.kafka.streams.processor.internals.ChangelogRecordDeserializationHelper;
+import org.apache.kafka.streams.processor.internals.RecordBatchingStateRestoreCallback;
+import org.apache.kafka.streams.processor.internals.metrics.StreamsMetricsImpl;
+import org.apache.kafka.streams.processor.internals.metrics.TaskMetrics;
+import org.apache.kafka.streams.query.Position;
+import org.apache.kafka.streams.query.PositionBound;
+import org.apache.kafka.streams.query.Query;
+import org.apache.kafka.streams.query.QueryConfig;
+import org.apache.kafka.streams.query.QueryResult;
+import org.apache.kafka.streams.state.internals.StoreQueryUtils;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What all kinds of store have in common: opening and closing, offsets, position and restoring. Kafka may open a store
+ * again after it has closed it. Thread-safe: one thread writes, and interactive queries read from others.
+ */
+final class StoreState {
+  /** Leaves room in a key of the engine for the segment and the times. */
+  static final int MAX_KEY_BYTES = 65_000;
+  private static final Logger LOG = LoggerFactory.getLogger(StoreState.class);
+
+  /**
+   * The store from one {@link #open} to the next {@link #close}.
+   *
+   * @param position changes with every write
+   * @param dropped counts writes of expired windows and sessions; null if the context has no metrics
+   * @param foreignOffsets true if the task has the checkpoint file of an older Kafka, which describes other stores
+   */
+  private record Opened(Storage storage, StateStoreContext context, StoreSettings settings, Position position,
+      @Nullable Sensor dropped, boolean foreignOffsets) {}
+
+  final String name;
+  private final Layout layout;
+  private final @Nullable Segments segments;
+  private volatile @Nullable Opened opened;
+  private volatile String directory = "";
+
+  /** @param segments null for a key-value store */
+  StoreState(String name, Layout layout, @Nullable Segments segments) {
+    this.name = name;
+    this.layout = layout;
+    this.segments = segments;
+  }
+
+  // Life cycle
+
+  void open(StateStoreContext context, StateStore root) {
+    StoreSettings settings = StoreSettings.of(context.appConfigs());
+    String task = context.stateDir().getAbsolutePath().replace(File.separatorChar, '/');
+    directory = task + "/nokv/" + name;
+    Storage storage;
+    try {
+      storage = Storage.open(directory, settings);
+    } catch (NoKVException e) {
+      throw failure("open", e);
+    }
+    try {
+      synchronized (storage) {
+        CommitRecord commit = recover(storage, settings);
+        storage.start(commit);
+        if (segments != null) segments.open(storage, commit.streamTime());
+        opened = new Opened(storage, context, settings, toPosition(commit.position()), droppedRecords(context),
+            settings.host().vfs().exists(task + "/.checkpoint"));
+      }
+      context.register(root, (RecordBatchingStateRestoreCallback) this::restore);
+    } catch (RuntimeException e) {
+      opened = null;
+      try {
+        close(storage);
+      } catch (RuntimeException also) {
+        e.addSuppressed(also);
+      }
+      throw e instanceof NoKVException ? failure("open", e) : e;
+    }
+  }
+
+  /** Returns the commit that the store begins with, after adding the writes that lead to its state. */
+  private CommitRecord recover(Storage storage, StoreSettings settings) {
+    CommitRecord last = storage.lastCommit();
+    CommitRecord empty = CommitRecord.empty(layout, settings.transactional());
+    if (last == null) return empty;
+    if (!last.layout().equals(layout)) {
+      String change = directory + " holds a " + last.layout() + ", but is opened as a " + layout;
+      if (last.offsets().isEmpty()) {
+        throw new ProcessorStateException(change + ". No changelog is known from which it could be rebuilt; "
+            + "undo the change, or delete the directory to begin with an empty store");
+      }
+      LOG.warn("{}; it is rebuilt from its changelog", change);
+      storage.addDeletion(KeyRange.ALL);
+      return empty;
+    }
+    if (storage.hasUncommittedWrites() && last.transactional()) {
+      LOG.info("rolled back {} keys of {} to the commit at {}", storage.rollBack(), directory, last.offsets());
+    } else if (storage.hasUncommittedWrites() && settings.exactlyOnce()) {
+      LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog; set "
+          + "enable.transactional.statestores=true to have them rolled back instead", directory);
+      storage.addDeletion(KeyRange.ALL);
+      return empty;
+    }
+    return last.withTransactional(settings.transactional());
+  }
+
+  private @Nullable Sensor droppedRecords(StateStoreContext context) {
+    return segments != null && context.metrics() instanceof StreamsMetricsImpl metrics
+        ? TaskMetrics.droppedRecordsSensor(Thread.currentThread().getName(), context.taskId().toString(), metrics)
+        : null;
+  }
+
+  boolean isOpen() {
+    return opened != null;
+  }
+
+  void close() {
+    Opened store = opened;
+    opened = null;
+    try {
+      if (store != null) close(store.storage);
+    } catch (NoKVException e) {
+      throw new ProcessorStateException(describe("close", e), e);
+    }
+  }
+
+  private static void close(Storage storage) {
+    synchronized (storage) {
+      if (!storage.isClosed()) storage.close();
+    }
+  }
+
+  private Opened opened() {
+    Opened store = opened;
+    if (store == null) throw closed();
+    return store;
+  }
+
+  InvalidStateStoreException closed() {
+    return new InvalidStateStoreException("Store " + name + " is currently closed");
+  }
+
+  // Reads
+
+  Storage storage() {
+    return opened().storage;
+  }
+
+  byte @Nullable [] get(byte[] key, boolean committed) {
+    Storage storage = storage();
+    try {
+      return storage.get(key, committed);
+    } catch (RuntimeException e) {
+      throw readFailure(storage, e);
+    }
+  }
+
+  EngineCursor scan(Storage storage, KeyRange range, Direction direction, boolean committed) {
+    try {
+      return storage.scan(range, direction, committed);
+    } catch (RuntimeException e) {
+      throw readFailure(storage, e);
+    }
+  }
+
+  <R> QueryResult<R> query(Query<R> query, PositionBound bound, QueryConfig config, StateStore facade) {
+    Opened store = opened();
+    // The lock makes the position belong to the result.
+    synchronized (store.storage) {
+      CommitRecord last = store.storage.lastCommit();
+      boolean committed = store.settings.transactional() && config.getIsolationLevel() == IsolationLevel.READ_COMMITTED;
+      Position position = committed && last != null ? toPosition(last.position()) : store.position;
+      return StoreQueryUtils.handleBasicQueries(query, bound, config, facade, position, store.context);
+    }
+  }
+
+  Position position() {
+    Opened store = opened;
+    return store == null ? Position.emptyPosition() : store.position;
+  }
+
+  @Nullable
+  Long committedOffset(TopicPartition partition) {
+    Storage storage = storage();
+    synchronized (storage) {
+      return offsets(storage).get(partition);
+    }
+  }
+
+  // Writes
+
+  /** @param key as it is stored, so with its segment in a window or session store */
+  void put(byte[] key, byte @Nullable [] value) {
+    Opened store = opened();
+    Storage storage = store.storage;
+    synchronized (storage) {
+      try {
+        if (segments == null || admit(store, segments, key)) {
+          storage.add(key, value);
+          storage.apply();
+        }
+      } catch (NoKVException e) {
+        throw failure("write to", e);
+      }
+      StoreQueryUtils.updatePosition(store.position, store.context);
+    }
+  }
+
+  /** Returns false if the window or session has expired. Deletes the segments that expire by this write. */
+  private boolean admit(Opened store, Segments segments, byte[] key) {
+    if (!segments.observe(key)) {
+      if (store.dropped != null) store.dropped.record();
+      LOG.warn("store {} skips a record for an expired window or session", name);
+      return false;
+    }
+    if (!store.settings.transactional()) {
+      KeyRange expired = segments.takeExpired();
+      if (expired != null) store.storage.addDeletion(expired);
+    }
+    return true;
+  }
+
+  void putAll(List<KeyValue<Bytes, byte[]>> entries) {
+    Opened store = opened();
+    synchronized (store.storage) {
+      try {
+        for (KeyValue<Bytes, byte[]> entry : entries) store.storage.add(entry.key.get(), entry.value);
+        store.storage.apply();
+      } catch (NoKVException e) {
+        throw failure("write to", e);
+      }
+      StoreQueryUtils.updatePosition(store.position, store.context);
+    }
+  }
+
+  void checkKey(int bytes) {
+    if (bytes > MAX_KEY_BYTES) {
+      throw new ProcessorStateException("store " + name + " got a key of " + bytes + " bytes; the limit is "
+          + MAX_KEY_BYTES + ". Use a shorter key, such as a hash of this one");
+    }
+  }
+
+  /** @param changed the new offsets; a null offset removes that of its partition, and an empty map removes all */
+  void commit(Map<TopicPartition, @Nullable Long> changed) {
+    Opened store = opened;
+    if (store == null) return;
+    synchronized (store.storage) {
+      // Kafka hands the offsets in that file to whichever store now has the name. They would make it skip its restore.
+      if (store.foreignOffsets && !changed.isEmpty() && !store.storage.hasUncommittedWrites()) return;
+      var offsets = new HashMap<>(changed.isEmpty() ? Map.of() : offsets(store.storage));
+      changed.forEach((partition, offset) -> {
+        if (offset == null) offsets.remove(partition);
+        else offsets.put(partition, offset);
+      });
+      try {
+        commit(store, offsets);
+      } catch (NoKVException e) {
+        throw failure("commit", e);
+      }
+    }
+  }
+
+  private void commit(Opened store, Map<TopicPartition, Long> offsets) {
+    var position = new HashMap<TopicPartition, Long>();
+    for (String topic : store.position.getTopics()) {
+      store.position.getPartitionPositions(topic)
+          .forEach((partition, offset) -> position.put(new TopicPartition(topic, partition), offset));
+    }
+    long streamTime = segments == null ? -1 : segments.streamTime();
+    store.storage.commit(new CommitRecord(layout, store.settings.transactional(), streamTime, offsets, position),
+        segments == null ? null : segments.takeExpired());
+  }
+
+  /** Commits each batch with its offset, so a restore or a standby that is killed continues where it was. */
+  private void restore(Collection<ConsumerRecord<byte[], byte[]>> records) {
+    Opened store = opened();
+    synchronized (store.storage) {
+      try {
+        ConsumerRecord<byte[], byte[]> last = null;
+        for (ConsumerRecord<byte[], byte[]> record : records) {
+          checkKey(record.key().length - (segments == null ? 0 : segments.suffixBytes));
+          byte[] key = segments == null ? record.key() : segments.fromChangelog(record.key());
+          if (segments == null || segments.observe(key)) store.storage.add(key, record.value());
+          ChangelogRecordDeserializationHelper.applyChecksAndUpdatePosition(record,
+              store.settings.positionInChangelog(), store.position);
+          last = record;
+        }
+        if (last == null) return;
+        var offsets = new HashMap<>(offsets(store.storage));
+        offsets.put(new TopicPartition(last.topic(), last.partition()), last.offset());
+        commit(store, offsets);
+      } catch (NoKVException e) {
+        throw failure("restore", e);
+      }
+    }
+  }
+
+  private static Map<TopicPartition, Long> offsets(Storage storage) {
+    CommitRecord last = storage.lastCommit();
+    return last == null ? Map.of() : last.offsets();
+  }
+
+  private static Position toPosition(Map<TopicPartition, Long> offsets) {
+    Position position = Position.emptyPosition();
+    offsets.forEach((partition, offset) -> position.withComponent(partition.topic(), partition.partition(), offset));
+    return position;
+  }
+
+  // Failures
+
+  /** A query that races with the migration of its task gets the exception on which Kafka's users try again. */
+  RuntimeException readFailure(Storage storage, RuntimeException cause) {
+    return storage.isClosed() ? closed() : failure("read", cause);
+  }
+
+  private ProcessorStateException failure(String action, RuntimeException cause) {
+    return new ProcessorStateException(describe(action, cause), cause);
+  }
+
+  private String describe(String action, RuntimeException cause) {
+    return "cannot " + action + " store " + name + " in " + directory + ": " + cause.getMessage()
+        + (cause instanceof CorruptException
+            ? ". Stop the application and delete this directory; the store is then restored from its changelog"
+            : "");
+  }
+}

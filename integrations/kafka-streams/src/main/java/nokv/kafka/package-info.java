@@ -1,0 +1,11 @@
+/**
+ * State stores for Kafka Streams. {@link nokv.kafka.NoKvStores} is the only public class.
+ *
+ * <p>The three kinds of store translate Kafka's calls into keys and ranges; {@code Segments} does so for windows and
+ * sessions. {@code StoreState} has what all kinds share: life cycle, offsets, position and restoring. {@code Storage}
+ * commits and rolls back on one engine, which {@code StoreHost} opens with the threads and memory of the process.
+ */
+@NullMarked
+package nokv.kafka;
+
+import org.jspecify.annotations.NullMarked;
