@@ -16,18 +16,18 @@ import org.apache.kafka.streams.DslStoreFormat;
  * <pre>
  *  0         1      2        3               4         12            20
  *  +---------+------+--------+---------------+---------+-------------+---------+----------+
- *  | version | kind | format | transactional | segment | stream time | offsets | position |
+ *  | version | kind | format |   guarantee   | segment | stream time | offsets | position |
  *  +---------+------+--------+---------------+---------+-------------+---------+----------+
  * </pre>
  * Little-endian. Both lists are a count (4), then for each partition the length of the topic (2), the topic, the
  * partition (4) and the offset (8).
  *
- * @param transactional true if the writes after this commit can be rolled back
+ * @param guarantee that of the writes after this commit
  * @param streamTime the greatest time of a window or session; -1 = none
  * @param offsets how far the store has the records of its changelog
  * @param position how far the store has the effects of its task's input
  */
-record CommitRecord(Layout layout, boolean transactional, long streamTime, Map<TopicPartition, Long> offsets,
+record CommitRecord(Layout layout, Guarantee guarantee, long streamTime, Map<TopicPartition, Long> offsets,
     Map<TopicPartition, Long> position) {
   private static final byte FORMAT_VERSION = 1;
   private static final int HEADER_BYTES = 20;
@@ -36,12 +36,14 @@ record CommitRecord(Layout layout, boolean transactional, long streamTime, Map<T
       Layout.Kind.SESSION);
   private static final List<DslStoreFormat> FORMATS = List.of(DslStoreFormat.PLAIN, DslStoreFormat.TIMESTAMPED,
       DslStoreFormat.HEADERS);
+  private static final List<Guarantee> GUARANTEES = List.of(Guarantee.AT_LEAST_ONCE, Guarantee.EXACTLY_ONCE,
+      Guarantee.TRANSACTIONAL);
 
-  static CommitRecord empty(Layout layout, boolean transactional) {
-    return new CommitRecord(layout, transactional, -1, Map.of(), Map.of());
+  static CommitRecord empty(Layout layout, Guarantee guarantee) {
+    return new CommitRecord(layout, guarantee, -1, Map.of(), Map.of());
   }
 
-  CommitRecord withTransactional(boolean changed) {
+  CommitRecord with(Guarantee changed) {
     return new CommitRecord(layout, changed, streamTime, offsets, position);
   }
 
@@ -49,7 +51,7 @@ record CommitRecord(Layout layout, boolean transactional, long streamTime, Map<T
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + bytes(offsets) + bytes(position))
         .order(ByteOrder.LITTLE_ENDIAN);
     out.put(FORMAT_VERSION).put((byte) KINDS.indexOf(layout.kind())).put((byte) FORMATS.indexOf(layout.format()))
-        .put((byte) (transactional ? 1 : 0)).putLong(layout.segmentMillis()).putLong(streamTime);
+        .put((byte) GUARANTEES.indexOf(guarantee)).putLong(layout.segmentMillis()).putLong(streamTime);
     write(offsets, out);
     write(position, out);
     return out.array();
@@ -64,8 +66,8 @@ record CommitRecord(Layout layout, boolean transactional, long streamTime, Map<T
     }
     Layout.Kind kind = KINDS.get(in.get());
     DslStoreFormat format = FORMATS.get(in.get());
-    boolean transactional = in.get() != 0;
-    return new CommitRecord(new Layout(kind, format, in.getLong()), transactional, in.getLong(), read(in), read(in));
+    Guarantee guarantee = GUARANTEES.get(in.get());
+    return new CommitRecord(new Layout(kind, format, in.getLong()), guarantee, in.getLong(), read(in), read(in));
   }
 
   private static int bytes(Map<TopicPartition, Long> offsets) {

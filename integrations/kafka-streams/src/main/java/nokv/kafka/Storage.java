@@ -119,7 +119,7 @@ final class Storage {
 
   /** Commits the state that the store begins with, and starts to give up old versions. */
   void start(CommitRecord commit) {
-    boolean wasTransactional = lastCommit != null && lastCommit.transactional();
+    boolean wasTransactional = lastCommit != null && lastCommit.guarantee() == Guarantee.TRANSACTIONAL;
     commit(commit, null);
     // Until this commit is on disk, a crash leads to a rollback, which needs the old versions.
     if (wasTransactional && !transactional) await(engine.flush());

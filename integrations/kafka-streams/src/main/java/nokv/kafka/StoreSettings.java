@@ -11,11 +11,10 @@ import org.apache.kafka.streams.StreamsConfig.InternalConfig;
 /**
  * What a store takes from the configuration of its application.
  *
- * @param transactional true if Kafka commits the store with each transaction, and expects other writes to be undone
  * @param positionInChangelog true if the records of changelogs carry the position of their store
  */
-record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Options values, boolean exactlyOnce,
-    boolean transactional, boolean positionInChangelog) {
+record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Options values, Guarantee guarantee,
+    boolean positionInChangelog) {
   /** Setting by which a test passes a {@link StoreHost} with its own disk and clock. */
   static final String HOST_CONFIG = "__nokv.host__";
   private static final String PREFIX = "nokv.";
@@ -56,11 +55,22 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
           : host.budget(MemoryBudget.bytes(engineOptions));
       return new StoreSettings(host, memory, engineOptions,
           Options.parse(PREFIX + "vlog", StoreHost.VALUES.options(), values),
-          StreamsConfig.EXACTLY_ONCE_V2.equals(all.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG)),
-          InternalConfig.getBoolean(all, StreamsConfig.TRANSACTIONAL_STATE_STORES_CONFIG, false),
+          guarantee(all),
           InternalConfig.getBoolean(all, InternalConfig.IQ_CONSISTENCY_OFFSET_VECTOR_ENABLED, false));
     } catch (nokv.api.ConfigException e) {
       throw new ConfigException(e.getMessage());
     }
+  }
+
+  private static Guarantee guarantee(Map<String, Object> configs) {
+    if (InternalConfig.getBoolean(configs, StreamsConfig.TRANSACTIONAL_STATE_STORES_CONFIG, false))
+      return Guarantee.TRANSACTIONAL;
+    return StreamsConfig.EXACTLY_ONCE_V2.equals(configs.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG))
+        ? Guarantee.EXACTLY_ONCE
+        : Guarantee.AT_LEAST_ONCE;
+  }
+
+  boolean transactional() {
+    return guarantee == Guarantee.TRANSACTIONAL;
   }
 }

@@ -101,7 +101,7 @@ final class StoreState {
   /** Returns the commit that the store begins with, after adding the writes that lead to its state. */
   private CommitRecord recover(Storage storage, StoreSettings settings) {
     CommitRecord last = storage.lastCommit();
-    CommitRecord empty = CommitRecord.empty(layout, settings.transactional());
+    CommitRecord empty = CommitRecord.empty(layout, settings.guarantee());
     if (last == null) return empty;
     if (!last.layout().equals(layout)) {
       String change = directory + " holds a " + last.layout() + ", but is opened as a " + layout;
@@ -113,15 +113,17 @@ final class StoreState {
       storage.addDeletion(KeyRange.ALL);
       return empty;
     }
-    if (storage.hasUncommittedWrites() && last.transactional()) {
+    if (storage.hasUncommittedWrites() && last.guarantee() == Guarantee.TRANSACTIONAL) {
       LOG.info("rolled back {} keys of {} to the commit at {}", storage.rollBack(), directory, last.offsets());
-    } else if (storage.hasUncommittedWrites() && settings.exactlyOnce()) {
-      LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog; set "
-          + "enable.transactional.statestores=true to have them rolled back instead", directory);
-      storage.addDeletion(KeyRange.ALL);
-      return empty;
-    }
-    return last.withTransactional(settings.transactional());
+    } else
+      if (storage.hasUncommittedWrites()
+          && (last.guarantee() != Guarantee.AT_LEAST_ONCE || settings.guarantee() != Guarantee.AT_LEAST_ONCE)) {
+            LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog. With "
+                + "enable.transactional.statestores=true, such writes are rolled back instead", directory);
+            storage.addDeletion(KeyRange.ALL);
+            return empty;
+          }
+    return last.with(settings.guarantee());
   }
 
   private @Nullable Sensor droppedRecords(StateStoreContext context) {
@@ -287,7 +289,7 @@ final class StoreState {
           .forEach((partition, offset) -> position.put(new TopicPartition(topic, partition), offset));
     }
     long streamTime = segments == null ? -1 : segments.streamTime();
-    store.storage.commit(new CommitRecord(layout, store.settings.transactional(), streamTime, offsets, position),
+    store.storage.commit(new CommitRecord(layout, store.settings.guarantee(), streamTime, offsets, position),
         segments == null ? null : segments.takeExpired());
   }
 

@@ -8,13 +8,13 @@ import org.apache.kafka.common.serialization.Serdes;
 
 /** The configuration of applications in tests. */
 final class Applications {
-  /** Kafka logs its whole configuration, and both stores warn of each late record. */
+  /** Kafka logs its whole configuration, stores warn of each late record, and the engine reports each power loss. */
   private static final Logger ROOT = Logger.getLogger("");
 
   private Applications() {}
 
   static void silenceLog() {
-    ROOT.setLevel(Level.SEVERE);
+    ROOT.setLevel(Level.OFF);
   }
 
   static Properties properties(Path directory) {

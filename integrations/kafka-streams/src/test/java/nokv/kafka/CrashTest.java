@@ -15,7 +15,6 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
-import nokv.kafka.TestTask.Mode;
 import nokv.testkit.ManualClock;
 import nokv.vfs.MemVfs;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -49,7 +48,8 @@ class CrashTest {
   @Test
   @Tag("long")
   void storeContinuesFromItsOffsetForManySeeds() {
-    for (long seed = 5; seed <= 100; seed++) for (Layout.Kind kind : Layout.Kind.values()) new History(kind, seed).run();
+    for (long seed = 5; seed <= 100; seed++)
+      for (Layout.Kind kind : Layout.Kind.values()) new History(kind, seed).run();
   }
 
   /** @param value null deletes */
@@ -79,21 +79,21 @@ class CrashTest {
     /** Returns how often a run began with an offset. */
     int run() {
       for (int run = 0; run < 10; run++) {
-        Mode mode = switch ((int) (seed % 4)) {
-          case 0 -> Mode.AT_LEAST_ONCE;
-          case 1 -> Mode.values()[random.nextInt(3)];
-          default -> Mode.TRANSACTIONAL;
+        Guarantee guarantee = switch ((int) (seed % 4)) {
+          case 0 -> Guarantee.AT_LEAST_ONCE;
+          case 1 -> Guarantee.values()[random.nextInt(3)];
+          default -> Guarantee.TRANSACTIONAL;
         };
         // A short fuse hits the opening and the rollback.
         if (random.nextBoolean()) disk.cutPowerAt(disk.operations() + 1 + random.nextInt(run % 2 == 0 ? 400 : 40));
         try {
-          run(mode);
+          run(guarantee);
         } catch (RuntimeException | AssertionError e) {
           if (!disk.poweredOff() || e instanceof AssertionError)
-            throw new AssertionError(kind + ", seed " + seed + ", run " + run + ", " + mode + ": " + e, e);
+            throw new AssertionError(kind + ", seed " + seed + ", run " + run + ", " + guarantee + ": " + e, e);
         }
         // Kafka aborts the open transaction.
-        if (mode != Mode.AT_LEAST_ONCE) changelog.subList(committed, changelog.size()).clear();
+        if (guarantee != Guarantee.AT_LEAST_ONCE) changelog.subList(committed, changelog.size()).clear();
         committed = changelog.size();
         disk = disk.poweredOff() || random.nextBoolean()
             ? disk.afterPowerLoss(random.nextInt(3) / 2.0)
@@ -102,7 +102,7 @@ class CrashTest {
       return resumed;
     }
 
-    private void run(Mode mode) {
+    private void run(Guarantee guarantee) {
       var clock = new ManualClock();
       jobs = new ArrayDeque<>();
       lagging = false;
@@ -110,23 +110,23 @@ class CrashTest {
         if (lagging) jobs.add(job);
         else job.run();
       };
-      var task = new TestTask(new StoreHost(clock.environment(Runnable::run, background, seed), disk), mode);
+      var task = new TestTask(new StoreHost(clock.environment(Runnable::run, background, seed), disk), guarantee);
       task.configs.putAll(Map.of("nokv.engine.memtable_size", "64KiB", "nokv.engine.memtables", 50,
           "nokv.engine.memory_budget", "64MiB", "nokv.engine.level0_compaction_trigger", 1,
           "nokv.engine.background_threads", 3));
       store = task.open(create());
-      restore(task, mode);
+      restore(task, guarantee);
       lagging = true;
       for (int step = random.nextInt(1500); step > 0 && !disk.poweredOff(); step--) {
         task.process(changelog.size());
         write();
-        if (random.nextInt(mode == Mode.EXACTLY_ONCE ? 400 : 60) == 0) {
+        if (random.nextInt(guarantee == Guarantee.EXACTLY_ONCE ? 400 : 60) == 0) {
           committed = changelog.size();
           store.commit(Map.of(CHANGELOG, committed - 1L));
         }
         if (!jobs.isEmpty() && (jobs.size() > 2 || random.nextInt(40) == 0)) jobs.remove().run();
         if (random.nextInt(500) == 0) clock.advance(Storage.MAINTENANCE_INTERVAL);
-        if (mode == Mode.TRANSACTIONAL && random.nextInt(300) == 0)
+        if (guarantee == Guarantee.TRANSACTIONAL && random.nextInt(300) == 0)
           assertEquals(expected(committed, changelog.size()), read(IsolationLevel.READ_COMMITTED), "committed state");
       }
       if (!disk.poweredOff() && random.nextInt(3) == 0) {
@@ -136,12 +136,13 @@ class CrashTest {
       }
     }
 
-    private void restore(TestTask task, Mode mode) {
+    private void restore(TestTask task, Guarantee guarantee) {
       Long offset = store.committedOffset(CHANGELOG);
       int next = offset == null ? 0 : (int) (offset + 1);
       if (next > 0) resumed++;
       // At least once, a store may be ahead of its offset; it has caught up when the changelog is replayed.
-      if (seed % 4 > 1) assertEquals(expected(next, next), read(IsolationLevel.READ_UNCOMMITTED), "at offset " + offset);
+      if (seed % 4 > 1)
+        assertEquals(expected(next, next), read(IsolationLevel.READ_UNCOMMITTED), "at offset " + offset);
       while (next < changelog.size()) {
         var batch = new ArrayList<ConsumerRecord<byte[], byte[]>>();
         for (int end = Math.min(changelog.size(), next + 1 + random.nextInt(500)); next < end; next++) {
@@ -150,7 +151,8 @@ class CrashTest {
         }
         task.restore(batch);
       }
-      assertEquals(expected(next, next), read(IsolationLevel.READ_UNCOMMITTED), "restored from " + offset + " " + mode);
+      assertEquals(expected(next, next), read(IsolationLevel.READ_UNCOMMITTED),
+          "restored from " + offset + " " + guarantee);
     }
 
     private StateStore create() {

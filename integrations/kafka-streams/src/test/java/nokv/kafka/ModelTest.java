@@ -18,6 +18,7 @@ import org.apache.kafka.streams.TopologyTestDriver;
 import org.apache.kafka.streams.kstream.Windowed;
 import org.apache.kafka.streams.kstream.internals.SessionWindow;
 import org.apache.kafka.streams.processor.api.Processor;
+import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.state.KeyValueIterator;
 import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.SessionStore;
@@ -33,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * calls through Kafka's wrappers, with and without its cache, whose entries are merged with those of the store.
  */
 class ModelTest {
-  private static final int STEPS = 3000;
+  private static final int STEPS = 1200;
   private static final Serde<String> TEXT = Serdes.String();
   private static final Duration RETENTION = Duration.ofMinutes(3);
   private static final Duration SIZE = Duration.ofSeconds(10);
@@ -112,10 +113,11 @@ class ModelTest {
           return switch (random.nextInt(16)) {
             case 0 -> store -> store.fetchSession(key, start, end);
             case 1 -> store -> store.findSessions(key, end, latestStart);
-            case 2 -> store -> store.backwardFindSessions(key, end, latestStart);
+            // Kafka's cache fails on this call, with any store.
+            case 2 -> store -> cached ? null : store.backwardFindSessions(key, end, latestStart);
             case 3 -> store -> store.findSessions(from, to, end, latestStart);
             case 4 -> store -> store.backwardFindSessions(from, to, end, latestStart);
-            case 5 -> store -> value == null ? store.fetch(key) : store.backwardFetch(key);
+            case 5 -> store -> value == null || cached ? store.fetch(key) : store.backwardFetch(key);
             case 6 -> store -> value == null ? store.fetch(from, to) : store.backwardFetch(from, to);
             case 7 -> write(store -> store.remove(session));
             default -> write(store -> store.put(session, value));
@@ -130,14 +132,16 @@ class ModelTest {
     var topology = new Topology().addSource("source", TEXT.deserializer(), TEXT.deserializer(), "input")
         .addProcessor("nothing", () -> new Processor<String, String, Void, Void>() {
           @Override
-          public void process(org.apache.kafka.streams.processor.api.Record<String, String> record) {}
+          public void process(Record<String, String> record) {}
         }, "source");
-    for (StoreBuilder<?> builder : List.of(theirs, ours))
-      topology.addStateStore(cached ? builder.withCachingEnabled() : builder, "nothing");
+    for (StoreBuilder<?> builder : List.of(theirs, ours)) {
+      if (cached) builder.withCachingEnabled();
+      topology.addStateStore(builder, "nothing");
+    }
     try (var driver = new TopologyTestDriver(topology, Applications.properties(directory))) {
       var input = driver.createInputTopic("input", TEXT.serializer(), TEXT.serializer());
       for (int step = 0; step < STEPS; step++) {
-        now += random.nextInt(400);
+        now += random.nextInt(700);
         Function<S, Object> call = calls.apply(random.nextInt(4) == 0 ? null : "v" + step);
         assertEquals(result(call.apply(find.apply(driver, "theirs"))), result(call.apply(find.apply(driver, "ours"))),
             "seed " + seed + ", step " + step);

@@ -27,28 +27,31 @@ final class TestTask implements StateStoreContext {
   static final TopicPartition CHANGELOG = new TopicPartition("changelog", 0);
   static final String DIRECTORY = "/state/0_0";
 
-  /** The guarantees of an application. */
-  enum Mode {
-    AT_LEAST_ONCE, EXACTLY_ONCE, TRANSACTIONAL
-  }
-
   private record Input(String topic, int partition, long offset) implements RecordMetadata {}
 
   final Map<String, Object> configs = new HashMap<>();
+  private final File directory;
+  private final StreamsMetrics metrics;
   private RecordBatchingStateRestoreCallback restore;
   private Input input;
 
-  TestTask(StoreHost host, Mode mode) {
+  TestTask(StoreHost host, Guarantee guarantee) {
+    this(host, guarantee, new File(DIRECTORY), null);
+  }
+
+  TestTask(StoreHost host, Guarantee guarantee, File directory, StreamsMetrics metrics) {
+    this.directory = directory;
+    this.metrics = metrics;
     Applications.silenceLog();
     configs.put(StoreSettings.HOST_CONFIG, host);
     configs.put("nokv.engine.memory_budget", "16MiB");
-    if (mode != Mode.AT_LEAST_ONCE) configs.put("processing.guarantee", "exactly_once_v2");
-    configs.put("enable.transactional.statestores", mode == Mode.TRANSACTIONAL);
+    if (guarantee != Guarantee.AT_LEAST_ONCE) configs.put("processing.guarantee", "exactly_once_v2");
+    configs.put("enable.transactional.statestores", guarantee == Guarantee.TRANSACTIONAL);
   }
 
   /** Runs all background work at once, on the thread that causes it. */
-  TestTask(Vfs disk, Mode mode) {
-    this(new StoreHost(new ManualClock().environment(), disk), mode);
+  TestTask(Vfs disk, Guarantee guarantee) {
+    this(new StoreHost(new ManualClock().environment(), disk), guarantee);
   }
 
   <S extends StateStore> S open(S store) {
@@ -105,12 +108,12 @@ final class TestTask implements StateStoreContext {
 
   @Override
   public File stateDir() {
-    return new File(DIRECTORY);
+    return directory;
   }
 
   @Override
   public StreamsMetrics metrics() {
-    return null;
+    return metrics;
   }
 
   @Override
