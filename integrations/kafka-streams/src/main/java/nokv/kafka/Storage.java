@@ -72,6 +72,7 @@ final class Storage {
   private final ValueStore values;
   private final StorageEngine engine;
   private final VersionRetention retention;
+  private final InterleavedWrites interleaved;
   private final boolean transactional;
   private volatile long committedVersion;
   private volatile boolean closed;
@@ -81,6 +82,7 @@ final class Storage {
   private boolean started;
   private long lastVersion;
   private long lastSequence;
+  private long unreportedBytes;
   private long sequenceAtLastMaintenance;
   private Timer.@Nullable Cancellable maintenance;
 
@@ -92,6 +94,7 @@ final class Storage {
     this.engine = engine;
     this.transactional = transactional;
     retention = new VersionRetention(engine);
+    interleaved = InterleavedWrites.of(environment.memory());
     lastVersion = Math.max(engine.maxVersion(), now());
     Entry commit = engine.getEntry(COMMITS, COMMIT_KEY, Timestamp.MAX);
     if (commit != null) {
@@ -209,6 +212,10 @@ final class Storage {
     lastSequence = applyWhenAdmitted(batch);
     if (started && !transactional && lastVersion - retention.bound() >= RETAIN_EVERY_WRITES)
       retention.raise(lastVersion);
+    unreportedBytes += batch.byteSize();
+    if (unreportedBytes < InterleavedWrites.REPORT_BYTES) return;
+    if (interleaved.report(directory, unreportedBytes)) startFlush();
+    unreportedBytes = 0;
   }
 
   /** The queue of an engine refuses a batch while it holds the request for a flush, and other stores use the rest. */
@@ -270,13 +277,15 @@ final class Storage {
       committedVersion = lastVersion;
       retention.raise(lastVersion);
     }
-    if (sequenceAtLastMaintenance > flushed) {
-      engine.flush().whenComplete((done, failure) -> {
-        if (failure != null && !closed)
-          LOG.warn("cannot flush the state store in {}: {}", directory, failure.toString());
-      });
-    }
+    if (sequenceAtLastMaintenance > flushed) startFlush();
     sequenceAtLastMaintenance = lastSequence;
+  }
+
+  private void startFlush() {
+    engine.flush().whenComplete((done, failure) -> {
+      if (failure != null && !closed)
+        LOG.warn("cannot flush the state store in {}: {}", directory, failure.toString());
+    });
   }
 
   private long now() {

@@ -1,6 +1,7 @@
 package nokv.kafka;
 
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import nokv.spi.MemoryBudget;
 import nokv.spi.Options;
@@ -47,6 +48,8 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
             + "remove the setting");
       }
     }
+    // Kafka writes a list as text with commas.
+    if (engine.get("compression") instanceof String list) engine.put("compression", List.of(list.split("\\s*,\\s*")));
     try {
       Options engineOptions = Options.parse(PREFIX + "engine", StoreHost.ENGINE.options(), engine);
       StoreHost host = all.get(HOST_CONFIG) instanceof StoreHost given ? given : StoreHost.PROCESS;

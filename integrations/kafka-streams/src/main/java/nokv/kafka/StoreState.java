@@ -275,17 +275,17 @@ final class StoreState {
         else offsets.put(partition, offset);
       });
       try {
-        commit(store, offsets);
+        commit(store, offsets, store.position);
       } catch (NoKVException e) {
         throw failure("commit", e);
       }
     }
   }
 
-  private void commit(Opened store, Map<TopicPartition, Long> offsets) {
+  private void commit(Opened store, Map<TopicPartition, Long> offsets, Position reached) {
     var position = new HashMap<TopicPartition, Long>();
-    for (String topic : store.position.getTopics()) {
-      store.position.getPartitionPositions(topic)
+    for (String topic : reached.getTopics()) {
+      reached.getPartitionPositions(topic)
           .forEach((partition, offset) -> position.put(new TopicPartition(topic, partition), offset));
     }
     long streamTime = segments == null ? -1 : segments.streamTime();
@@ -298,19 +298,22 @@ final class StoreState {
     Opened store = opened();
     synchronized (store.storage) {
       try {
+        Position position = store.position.copy();
         ConsumerRecord<byte[], byte[]> last = null;
         for (ConsumerRecord<byte[], byte[]> record : records) {
           checkKey(record.key().length - (segments == null ? 0 : segments.suffixBytes));
           byte[] key = segments == null ? record.key() : segments.fromChangelog(record.key());
           if (segments == null || segments.observe(key)) store.storage.add(key, record.value());
           ChangelogRecordDeserializationHelper.applyChecksAndUpdatePosition(record,
-              store.settings.positionInChangelog(), store.position);
+              store.settings.positionInChangelog(), position);
           last = record;
         }
         if (last == null) return;
         var offsets = new HashMap<>(offsets(store.storage));
         offsets.put(new TopicPartition(last.topic(), last.partition()), last.offset());
-        commit(store, offsets);
+        commit(store, offsets, position);
+        // Only now: Kafka's cache reads the position without the lock, and then expects the data to be there.
+        store.position.merge(position);
       } catch (NoKVException e) {
         throw failure("restore", e);
       }

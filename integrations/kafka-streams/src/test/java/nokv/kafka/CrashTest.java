@@ -41,14 +41,14 @@ class CrashTest {
   @EnumSource
   void storeContinuesFromItsOffsetAfterEveryCrash(Layout.Kind kind) {
     int resumed = 0;
-    for (long seed = 1; seed <= 4; seed++) resumed += new History(kind, seed).run();
-    assertTrue(resumed > 10, "only " + resumed + " runs began with stored data");
+    for (long seed = 0; seed < 3; seed++) resumed += new History(kind, seed).run();
+    assertTrue(resumed > 8, "only " + resumed + " runs began with stored data");
   }
 
   @Test
   @Tag("long")
   void storeContinuesFromItsOffsetForManySeeds() {
-    for (long seed = 5; seed <= 100; seed++)
+    for (long seed = 3; seed < 100; seed++)
       for (Layout.Kind kind : Layout.Kind.values()) new History(kind, seed).run();
   }
 

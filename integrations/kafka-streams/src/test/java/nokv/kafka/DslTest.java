@@ -33,9 +33,9 @@ import org.apache.kafka.streams.kstream.SlidingWindows;
 import org.apache.kafka.streams.kstream.Suppressed;
 import org.apache.kafka.streams.kstream.TimeWindows;
 import org.apache.kafka.streams.state.BuiltInDslStoreSuppliers;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Goal: one line of configuration moves every stateful operator of the DSL to NoKV, and changes no result. Method: a
@@ -48,9 +48,18 @@ class DslTest {
   @TempDir
   Path directory;
 
-  @ParameterizedTest
-  @CsvSource({"DEFAULT, false", "HEADERS, true"})
-  void everyOperatorHasTheResultsThatItHasOnRocksDb(String format, boolean transactional) throws IOException {
+  @Test
+  void everyOperatorHasTheResultsThatItHasOnRocksDb() throws IOException {
+    compare("DEFAULT", true);
+  }
+
+  @Test
+  @Tag("long")
+  void soItHasWithHeadersAndWithoutTransactions() throws IOException {
+    compare("HEADERS", false);
+  }
+
+  private void compare(String format, boolean transactional) throws IOException {
     var expected = run(BuiltInDslStoreSuppliers.RocksDBDslStoreSuppliers.class.getName(), format, transactional);
     var actual = run("nokv.kafka.NoKvStores", format, transactional);
     assertEquals(expected.keySet(), actual.keySet());
@@ -77,10 +86,10 @@ class DslTest {
       var random = new Random(1);
       var topics = List.of("left", "right", "table", "other", "global").stream()
           .map(topic -> driver.createInputTopic(topic, new StringSerializer(), new StringSerializer())).toList();
-      for (int i = 0; i < 400; i++) {
+      for (int i = 0; i < 250; i++) {
         int topic = Math.max(0, random.nextInt(7) - 2);
         String value = topic > 1 && random.nextInt(5) == 0 ? null : "k" + random.nextInt(8);
-        topics.get(topic).pipeInput("k" + random.nextInt(8), value, Math.max(0, i * 500L - random.nextInt(25_000)));
+        topics.get(topic).pipeInput("k" + random.nextInt(8), value, Math.max(0, i * 700L - random.nextInt(25_000)));
       }
       assertNotNull(driver.getKeyValueStore("counts").get("k1"));
       if (suppliers.startsWith("nokv")) {

@@ -23,10 +23,12 @@ class StoreBench {
     var results = new LinkedHashMap<String, Map<String, List<Double>>>();
     int rounds = Integer.getInteger("rounds", 3);
     for (int round = 0; round < rounds; round++) {
-      for (String part : List.of("speed", "memory")) {
+      // Memory does not depend on what else the machine does.
+      for (String part : round == 0 ? List.of("speed", "memory") : List.of("speed")) {
         for (String engine : round % 2 == 0 ? ENGINES : ENGINES.reversed()) {
           var command = new ArrayList<>(List.of(Program.jdkTool("java"), "-Xms512m", "-Xmx512m", "-XX:+UseG1GC",
-              "-XX:+AlwaysPreTouch", "--enable-native-access=ALL-UNNAMED", "-cp", System.getProperty("java.class.path"),
+              "-XX:+AlwaysPreTouch", "-XX:-UseDynamicNumberOfCompilerThreads", "--enable-native-access=ALL-UNNAMED",
+              "-cp", System.getProperty("java.class.path"),
               StoreLoad.class.getName(), engine, part, directory.toString()));
           for (String line : Program.run(new ProcessBuilder(command)).successfulOutput().lines().toList()) {
             String[] row = line.split("=");

@@ -60,29 +60,30 @@ final class StoreLoad {
 
   /** Takes the engine, the part, and a directory. */
   public static void main(String[] args) throws IOException {
+    Applications.silenceLog();
     var load = new StoreLoad(args[0].equals("nokv"), Path.of(args[2], "state"));
     if (args[1].equals("memory")) {
       load.memory();
       return;
     }
-    load.speed(5);
+    load.speed(4);
     load.warm = true;
     load.speed(1);
   }
 
   private void speed(int divisor) throws IOException {
-    topology("aggregate, 300,000 keys", 600_000 / divisor, 300_000, 100,
+    topology("aggregate of 100 B, 200,000 keys", 400_000 / divisor, 200_000, 100,
         events -> events.groupByKey().reduce((old, value) -> value, plain()));
-    topology("count in windows", 300_000 / divisor, 50_000, 0,
+    topology("count in windows", 200_000 / divisor, 50_000, 0,
         events -> events.groupByKey().windowedBy(TimeWindows.ofSizeAndGrace(MINUTE, MINUTE)).count(plain()));
-    topology("count in sessions", 100_000 / divisor, 20_000, 0, events -> events.groupByKey()
+    topology("count in sessions", 80_000 / divisor, 20_000, 0, events -> events.groupByKey()
         .windowedBy(SessionWindows.ofInactivityGapAndGrace(Duration.ofSeconds(10), MINUTE)).count(plain()));
-    topology("join of two streams", 150_000 / divisor, 50_000, 100,
+    topology("join of two streams", 120_000 / divisor, 50_000, 100,
         events -> events.filter((key, value) -> value.charAt(0) < '5')
             .join(events.filter((key, value) -> value.charAt(0) >= '5'), (a, b) -> a,
                 JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(30), MINUTE),
                 StreamJoined.<String, String, String>with(null, null, null).withLoggingDisabled()));
-    restore(1_000_000 / divisor);
+    restore(600_000 / divisor);
   }
 
   private static <V, S extends StateStore> Materialized<String, V, S> plain() {
@@ -137,7 +138,7 @@ final class StoreLoad {
     Utils.delete(directory.toFile());
   }
 
-  private void measure(String row, int records, Runnable work) {
+  private void measure(String row, int records, Runnable work) throws IOException {
     long cpu = cpuNanos();
     long start = System.nanoTime();
     work.run();
@@ -146,8 +147,20 @@ final class StoreLoad {
     System.out.println(row + ": records / processor second=" + records * 1e9 / (cpuNanos() - cpu));
   }
 
-  private static long cpuNanos() {
-    return ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos();
+  /** Of all threads but the JVM's compilers, which an application that runs for days does not need. */
+  private static long cpuNanos() throws IOException {
+    long nanos = ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos();
+    try (var threads = Files.newDirectoryStream(Path.of("/proc/self/task"))) {
+      for (Path thread : threads) {
+        try {
+          if (Files.readString(thread.resolve("comm")).contains("Compiler"))
+            nanos -= Long.parseLong(Files.readString(thread.resolve("schedstat")).split(" ")[0]);
+        } catch (IOException e) {
+          if (Files.exists(thread)) throw e;
+        }
+      }
+    }
+    return nanos;
   }
 
   /** The heap has a fixed size, so memory is what is live in it plus what the process has gained beside it. */

@@ -17,6 +17,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -29,6 +30,7 @@ import nokv.spi.Vfs;
 import nokv.testkit.ManualClock;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigException;
@@ -45,6 +47,7 @@ import org.apache.kafka.streams.query.QueryConfig;
 import org.apache.kafka.streams.query.QueryResult;
 import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.WindowStore;
+import org.apache.kafka.streams.state.internals.PositionSerde;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -139,6 +142,30 @@ class StoreTest {
     assertEquals(position(5), query(task.open(store), READ_UNCOMMITTED, 5).getPosition());
   }
 
+  /** Kafka's cache asks for the position at any moment, here while the store takes the next record of a batch. */
+  @Test
+  void positionOfAStandbyIsNeverAheadOfItsData() {
+    var task = new TestTask(host, Guarantee.TRANSACTIONAL);
+    task.configs.put("__iq.consistency.offset.vector.enabled__", true);
+    var store = keyValue(task);
+    task.restore(new AbstractList<>() {
+      @Override
+      public ConsumerRecord<byte[], byte[]> get(int offset) {
+        assertTrue(store.getPosition().isEmpty() || store.get(KEY) != null);
+        var record = TestTask.record(offset, KEY.get(), bytes("v"));
+        record.headers().add("v", new byte[1]).add("c", PositionSerde.serialize(position(offset)).array());
+        return record;
+      }
+
+      @Override
+      public int size() {
+        return 3;
+      }
+    });
+    assertEquals(position(2), store.getPosition());
+    assertEquals(2, store.committedOffset(CHANGELOG));
+  }
+
   private static Position position(long offset) {
     return Position.emptyPosition().withComponent("input", 0, offset);
   }
@@ -213,6 +240,20 @@ class StoreTest {
     clock.runAllTimers();
     assertEquals(Map.of(), memory.claims());
     assertEquals(List.of(), disk.openPaths());
+  }
+
+  /** What is not on disk is in memtables. No single one gets full. */
+  @Test
+  void storesThatFillEvenlyStayWithinTheBudget() {
+    var task = new TestTask(host, Guarantee.AT_LEAST_ONCE);
+    task.configs.put("nokv.engine.memory_budget", 8 << 20);
+    var stores = new ArrayList<KeyValueStore<Bytes, byte[]>>();
+    for (int i = 0; i < 24; i++) stores.add(task.open(NoKvStores.keyValue("s" + i, PLAIN).get()));
+    long empty = bytesOnDisk();
+    for (int i = 1; i <= 18_000; i++) {
+      stores.get(i % stores.size()).put(key("k" + i), new byte[1000]);
+      if (i % 1000 == 0) assertTrue(i * 1000L - (bytesOnDisk() - empty) < 8 << 20, "after " + i + " writes");
+    }
   }
 
   @Test
@@ -299,6 +340,7 @@ class StoreTest {
   @Test
   void mistakesAreRefusedWithTheirRemedy() {
     var suppliers = new NoKvStores();
+    suppliers.configure(Map.of("nokv.engine.compression", "lz4", "nokv.vlog.threshold", "4KiB"));
     assertRefused(ConfigException.class, "memory_budget",
         () -> suppliers.configure(Map.of("nokv.engine.memory_budgt", "1GiB")));
     assertRefused(ConfigException.class, "nokv.engine.", () -> suppliers.configure(Map.of("nokv.budget", "1GiB")));
