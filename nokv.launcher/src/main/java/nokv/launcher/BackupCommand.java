@@ -19,6 +19,7 @@ import nokv.spi.Backup;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import nokv.spi.StorageEngineProvider;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -86,18 +87,19 @@ final class BackupCommand implements Callable<Integer> {
   private int follow(StoreAccess access, NodeConfig config) {
     if (after != null) throw new ConfigException("--after does not apply to --follow, which continues what --to has");
     if (!config.topology().embedded()) {
-      return withNode(config, cluster -> follow(cluster.store(), cluster,
+      return withNode(config, cluster -> follow(config, cluster.store(), cluster,
           (directory, previous) -> copy(cluster, 0, directory, previous)));
     }
     AdminClient running = access.run(false, stopped -> {
       throw new ConfigException("--follow needs a running node; start it first");
     }, node -> node).answer();
-    return withNode(config.withDirectory(to.toString()).withReadOnly(true), files -> follow(new AdminStore(running),
-        files, (directory, previous) -> copyNode(config, running, directory, previous)));
+    return withNode(config.withDirectory(to.toString()).withReadOnly(true), files -> follow(config,
+        new AdminStore(running), files, (directory, previous) -> copyNode(config, running, directory, previous)));
   }
 
-  private int follow(KvStore store, Node node, BackupSeries.Copier copier) {
-    new BackupSeries(store, node.vfs(), to.toString(), copier, spec.commandLine().getOut())
+  private int follow(NodeConfig config, KvStore store, Node node, BackupSeries.Copier copier) {
+    var tables = plugins.get(StorageEngineProvider.class, config.plugins().engine());
+    new BackupSeries(store, node.vfs(), tables, to.toString(), copier, spec.commandLine().getOut())
         .run(spec.commandLine().getErr());
     return 0;
   }

@@ -6,13 +6,17 @@ import java.io.PrintWriter;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
 import nokv.api.ColumnFamily;
 import nokv.api.Feed;
 import nokv.api.FeedEndedException;
+import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -22,6 +26,9 @@ import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.spi.Backup;
 import nokv.spi.BackupChain;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import nokv.spi.StorageEngineProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
@@ -38,6 +45,9 @@ import org.jspecify.annotations.Nullable;
  * The directory has the name of the feed, with random digits. So a store without that feed is another one, and its
  * backups do not get in between. If the feed is there but has ended, because the process was away for too long or the
  * store was restored, the series continues with a full backup.
+ *
+ * No backup is ever empty, because the feed's position is written in between. One that has nothing else is replaced by
+ * a descriptor without tables. While the store stays idle, this descriptor is extended, and no directory is added.
  */
 
 /** Numbered backups in one directory: a full one, and an incremental one every minute. */
@@ -49,9 +59,12 @@ final class BackupSeries {
   private static final String NAME_FILE = "FEED";
   private static final String LOCK_FILE = "LOCK";
   private static final int MAX_DIGITS = 12;
+  /** A larger backup is not searched for changes of data. */
+  private static final long MAX_IDLE_BYTES = 1 << 20;
 
   private final KvStore store;
   private final Vfs vfs;
+  private final StorageEngineProvider tables;
   private final String directory;
   private final Copier copier;
   private final PrintWriter out;
@@ -59,6 +72,8 @@ final class BackupSeries {
   private @Nullable String last;
   private int number;
   private @Nullable ChangeBatch reached;
+  /** The other feeds that the backups have. A restore ends them, wherever they are. */
+  private List<String> savedFeeds = List.of();
 
   /** Writes one backup. */
   interface Copier {
@@ -70,7 +85,9 @@ final class BackupSeries {
     Backup copy(String to, @Nullable String after);
   }
 
-  BackupSeries(KvStore store, Vfs vfs, String directory, Copier copier, PrintWriter out) {
+  BackupSeries(KvStore store, Vfs vfs, StorageEngineProvider tables, String directory, Copier copier,
+      PrintWriter out) {
+    this.tables = tables;
     this.store = store;
     this.vfs = vfs;
     this.directory = directory;
@@ -107,7 +124,7 @@ final class BackupSeries {
   }
 
   /** Continues the series of the directory, or begins one. */
-  private void open() {
+  void open() {
     String nameFile = directory + "/" + NAME_FILE;
     if (!vfs.exists(nameFile)) {
       if (VfsFiles.listContent(vfs, directory).stream().anyMatch(file -> !file.equals(LOCK_FILE))) {
@@ -146,10 +163,12 @@ final class BackupSeries {
     store.dropFeed(name);
   }
 
-  private void addBackup() {
+  /** Adds the changes since the last backup. */
+  void addBackup() {
     String next = String.format(Locale.ROOT, "%s/%06d", directory, number + 1);
     // What an interrupted backup has left.
-    if (vfs.exists(next)) for (String file : VfsFiles.listContent(vfs, next)) vfs.delete(next + "/" + file);
+    delete(next);
+    List<String> feeds = store.feeds().stream().map(FeedStatus::name).toList();
     Backup backup;
     try {
       if (reached == null) reached = present();
@@ -160,16 +179,57 @@ final class BackupSeries {
       reached = present();
       backup = copier.copy(next, null);
     }
-    last = next;
-    number++;
+    String target = isIdle(backup, next) ? replaceByEmpty(backup, next) : next;
+    if (target.equals(next)) number++;
+    last = target;
+    savedFeeds = feeds;
     ChangeBatch before = reached;
     if (before != null && before.resolved() != 0 && before.resolved() < backup.to()) {
       release(before);
       reached = null;
     }
-    out.printf("%s has every state up to %s%n", next,
+    out.printf("%s has every state up to %s%n", target,
         Instant.ofEpochMilli(Timestamp.physicalMillis(backup.to() - 1)));
     out.flush();
+  }
+
+  /** Returns true if an incremental backup has nothing that a restore needs. */
+  private boolean isIdle(Backup backup, String path) {
+    if (backup.from() == 0 || backup.bytes() > MAX_IDLE_BYTES) return false;
+    var needed = new AtomicBoolean();
+    for (String table : backup.paths(vfs, path)) {
+      tables.readTable(vfs, table, version -> {
+        if (!isPosition(version) && !ClusterRestore.isOfGateway(version)) needed.set(true);
+      });
+    }
+    return !needed.get();
+  }
+
+  private boolean isPosition(EngineBatch.Entry version) {
+    if (version.family() != ColumnFamily.FEED.id() || version.kind() != Kind.PUT) return false;
+    String feed = new String(version.key(), UTF_8);
+    return feed.equals(name) || savedFeeds.contains(feed);
+  }
+
+  /** Returns the directory that ends where the backup did: its own, or the one before if that has no tables. */
+  private String replaceByEmpty(Backup backup, String path) {
+    String previous = Objects.requireNonNull(last);
+    Backup before = Backup.read(vfs, previous);
+    boolean extend = before.from() > 0 && before.tables().isEmpty();
+    delete(path);
+    String target = extend ? previous : path;
+    Backup.writeEmpty(vfs, target, extend ? before.from() : backup.from(), backup.to());
+    return target;
+  }
+
+  /** Deletes the descriptor first, so that a crash leaves no complete backup without its tables. */
+  private void delete(String backup) {
+    if (!vfs.exists(backup)) return;
+    if (vfs.exists(backup + "/" + Backup.DESCRIPTOR)) {
+      vfs.delete(backup + "/" + Backup.DESCRIPTOR);
+      vfs.syncDirectory(backup);
+    }
+    VfsFiles.deleteTree(vfs, backup);
   }
 
   private Feed openFeed() {

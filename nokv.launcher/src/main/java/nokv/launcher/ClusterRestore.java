@@ -86,35 +86,20 @@ final class ClusterRestore {
   }
 
   /**
-   * Verifies the backups and reads all their tables, so that a damaged one is found before anything is written.
-   *
-   * @param directories a full backup, then its incremental ones in order
-   */
-  void verify(List<String> directories) {
-    long end = 0;
-    for (String directory : directories) {
-      Backup backup = Backup.read(vfs, directory);
-      if (backup.from() != end) {
-        throw new InvalidArgumentException(directory + " begins at version " + backup.from() + ", expected " + end
-            + "; give the full backup and then each incremental one in order");
-      }
-      end = backup.to();
-      for (String path : backup.paths(vfs, directory)) engine.readTable(vfs, path, version -> {});
-    }
-  }
-
-  /**
    * Writes one backup. After a failure, the cluster contains a part of it.
    *
+   * @param at later versions are left out; 0 = none
    * @param progress called after each table with the number of bytes read so far
    */
-  Backup write(String directory, LongConsumer progress) {
+  Backup write(String directory, long at, LongConsumer progress) {
     Backup backup = Backup.read(vfs, directory);
     long bytes = 0;
     List<String> paths = backup.paths(vfs, directory);
     first = true;
     for (int i = 0; i < paths.size(); i++) {
-      engine.readTable(vfs, paths.get(i), version -> add(version, backup.from() > 0));
+      engine.readTable(vfs, paths.get(i), version -> {
+        if (at == 0 || version.version() <= at) add(version, backup.from() > 0);
+      });
       bytes += backup.tables().get(i).bytes();
       progress.accept(bytes);
     }
@@ -123,11 +108,16 @@ final class ClusterRestore {
     return backup;
   }
 
+  /** Returns true if a version describes a running gateway. */
+  static boolean isOfGateway(EngineBatch.Entry version) {
+    return version.family() == ColumnFamily.REDIS_SYSTEM.id() && GATEWAYS.contains(version.key());
+  }
+
   /** @param deletes true if an earlier backup may have written the key */
   private void add(EngineBatch.Entry version, boolean deletes) {
     if (Limits.isInternal(version.family()) || version.kind() == Kind.LOCK_ONLY || version.kind() == Kind.ROLLBACK)
       return;
-    if (version.family() == ColumnFamily.REDIS_SYSTEM.id() && GATEWAYS.contains(version.key())) return;
+    if (isOfGateway(version)) return;
     if (!first && version.family() == lastFamily && Arrays.equals(version.key(), lastKey)) return;
     first = false;
     lastFamily = version.family();

@@ -105,18 +105,16 @@ final class RestoreCommand implements Callable<Integer> {
   private void restoreCluster(NodeConfig config, List<Map<String, Object>> restored) {
     try (var threads = ProcessEnvironment.ofCommand(config, plugins);
         var node = Node.assemble(config, threads.environment(), plugins)) {
-      var restore = new ClusterRestore(node.store(), node.vfs(),
-          plugins.get(StorageEngineProvider.class, config.plugins().engine()));
-      if (version() != 0) {
-        throw new InvalidArgumentException("--at restores only into a directory; remove it, or add --workdir");
-      }
-      List<String> chain = BackupChain.read(node.vfs(), backups).until(0).directories();
-      restore.verify(chain);
+      long version = version();
+      BackupChain chain = BackupChain.read(node.vfs(), backups).until(version);
+      var tables = plugins.get(StorageEngineProvider.class, config.plugins().engine());
+      var restore = new ClusterRestore(node.store(), node.vfs(), tables);
+      chain.verify(tables, 0);
       restore.requireEmpty();
-      for (String backup : chain) {
+      for (String backup : chain.directories()) {
         try (var progress = new ProgressPrinter(spec.commandLine().getErr(), "restore " + backup,
             Backup.read(node.vfs(), backup).bytes())) {
-          restored.add(BackupCommand.describe(restore.write(backup, progress), backup));
+          restored.add(BackupCommand.describe(restore.write(backup, version, progress), backup));
         }
       }
     }

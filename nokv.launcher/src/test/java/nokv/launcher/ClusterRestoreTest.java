@@ -18,6 +18,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.WriteBatch;
 import nokv.spi.Backup;
+import nokv.spi.BackupChain;
 import nokv.spi.Environment;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -43,8 +44,10 @@ class ClusterRestoreTest {
           .with("txn", "keep_versions", "1h"),
       threads.environment(), plugins);
   private final KvStore target = NoKV.options().vfs("mem").open();
-  private final ClusterRestore restore = new ClusterRestore(target, source.vfs(),
-      plugins.get(StorageEngineProvider.class, "lsm"));
+  private final StorageEngineProvider tables = plugins.get(StorageEngineProvider.class, "lsm");
+  private final ClusterRestore restore = new ClusterRestore(target, source.vfs(), tables);
+  /** The version of the last deletion, before the keys were overwritten. */
+  private long deleted;
   private long expiry;
 
   private static byte[] key(int number) {
@@ -59,7 +62,7 @@ class ClusterRestoreTest {
     for (int i = 0; i < KEYS; i++) store.put(OWN, key(i), new byte[] {1}, expiry);
     store.put(key(1), new byte[2 << 20]);
     long end = store.backup(Path.of("full"), 0, bytes -> {});
-    for (int i = 0; i < KEYS; i += 3) store.delete(OWN, key(i));
+    for (int i = 0; i < KEYS; i += 3) deleted = store.delete(OWN, key(i));
     for (int i = 1; i < KEYS; i += 3) store.put(OWN, key(i), new byte[] {2});
     store.backup(Path.of("later"), end, bytes -> {});
   }
@@ -71,11 +74,21 @@ class ClusterRestoreTest {
     }
   }
 
+  private void verify(String... backups) {
+    BackupChain.read(source.vfs(), List.of(backups)).verify(tables, 0);
+  }
+
+  @Test
+  void writesAfterTheGivenVersionAreLeftOut() {
+    for (String backup : List.of("full", "later")) restore.write(backup, deleted, bytes -> {});
+    for (int i = 0; i < KEYS; i++) assertArrayEquals(i % 3 == 0 ? null : new byte[] {1}, target.get(OWN, key(i)));
+  }
+
   @Test
   void everyKeyHasTheStateOfTheLastBackup() {
     restore.requireEmpty();
-    restore.verify(List.of("full", "later"));
-    for (String backup : List.of("full", "later")) restore.write(backup, bytes -> {});
+    verify("full", "later");
+    for (String backup : List.of("full", "later")) restore.write(backup, 0, bytes -> {});
     for (int i = 0; i < KEYS; i++) {
       var entry = target.getEntry(OWN, key(i));
       if (i % 3 == 0) {
@@ -102,7 +115,7 @@ class ClusterRestoreTest {
     target.write(new WriteBatch().put(ColumnFamily.REDIS_SYSTEM, secret, new byte[] {2}));
 
     restore.requireEmpty();
-    restore.write("gateways", bytes -> {});
+    restore.write("gateways", 0, bytes -> {});
 
     assertNull(target.get(ColumnFamily.REDIS_SYSTEM, gateway));
     assertArrayEquals(new byte[] {2}, target.get(ColumnFamily.REDIS_SYSTEM, secret));
@@ -111,13 +124,13 @@ class ClusterRestoreTest {
 
   @Test
   void anIncompleteChainAndADamagedTableAreRefused() {
-    assertThrows(InvalidArgumentException.class, () -> restore.verify(List.of("later")));
+    assertThrows(InvalidArgumentException.class, () -> verify("later"));
     Vfs files = source.vfs();
     String table = Backup.read(files, "full").paths(files, "full").getFirst();
     try (var file = files.open(table, Vfs.Mode.READ_WRITE)) {
       file.write(1000, MemorySegment.ofArray(new byte[] {1, 2, 3, 4, 5, 6, 7, 8}));
     }
-    String message = assertThrows(CorruptException.class, () -> restore.verify(List.of("full", "later"))).getMessage();
+    String message = assertThrows(CorruptException.class, () -> verify("full", "later")).getMessage();
     assertTrue(message.contains(table), message);
   }
 }

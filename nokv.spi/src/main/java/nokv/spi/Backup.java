@@ -149,7 +149,18 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     return complete(vfs, directory, from, to, files, false);
   }
 
-  private static Backup complete(Vfs vfs, String directory, long from, long to, List<String> files,
+  /**
+   * Like {@link #complete(Vfs, String, long, long, List)}, for any kind of backup.
+   *
+   * @param vfs the file system
+   * @param directory the directory, which contains the synced tables
+   * @param from the first version (inclusive)
+   * @param to the end of the versions (exclusive)
+   * @param files names of the tables in key order
+   * @param everyVersion true if the tables have every version since {@code from}
+   * @return the descriptor
+   */
+  public static Backup complete(Vfs vfs, String directory, long from, long to, List<String> files,
       boolean everyVersion) {
     try {
       vfs.syncDirectory(directory);
@@ -160,16 +171,39 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
         }
       }
       var backup = new Backup(from, to, List.copyOf(tables), everyVersion);
-      try (VfsFile file = vfs.open(directory + "/" + DESCRIPTOR, Vfs.Mode.CREATE)) {
-        file.write(0, MemorySegment.ofArray(backup.encode()));
-        file.sync();
-      }
+      backup.writeTo(vfs, directory + "/" + DESCRIPTOR);
       vfs.syncDirectory(directory);
       vfs.syncDirectory(parent(directory));
       return backup;
     } catch (VfsException e) {
       delete(vfs, directory, files, e);
       throw e;
+    }
+  }
+
+  /**
+   * Writes a backup without tables, which says that nothing has changed. It replaces an earlier one of this kind
+   * atomically. Blocks.
+   *
+   * @param vfs the file system
+   * @param directory the directory, which is created if it is missing
+   * @param from the first version (inclusive)
+   * @param to the end of the versions (exclusive)
+   */
+  public static void writeEmpty(Vfs vfs, String directory, long from, long to) {
+    vfs.createDirectories(directory);
+    String next = directory + "/" + DESCRIPTOR + ".new";
+    if (vfs.exists(next)) vfs.delete(next);
+    new Backup(from, to, List.of(), true).writeTo(vfs, next);
+    vfs.rename(next, directory + "/" + DESCRIPTOR);
+    vfs.syncDirectory(directory);
+    vfs.syncDirectory(parent(directory));
+  }
+
+  private void writeTo(Vfs vfs, String path) {
+    try (VfsFile file = vfs.open(path, Vfs.Mode.CREATE)) {
+      file.write(0, MemorySegment.ofArray(encode()));
+      file.sync();
     }
   }
 
@@ -330,7 +364,8 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     long end = restoredTo(engine);
     if (engine.maxVersion() >= Math.max(1, end))
       throw new InvalidArgumentException("the store was written to after the restore; restore into an empty directory");
-    if (backup.from != end) {
+    // A backup without tables may have been extended since the store was restored from it.
+    if (backup.from != end && !(backup.tables.isEmpty() && backup.from < end && end <= backup.to)) {
       throw new InvalidArgumentException(directory + " begins at version " + backup.from + ", but the store ends at "
           + end + "; restore the full backup and then each incremental one in order");
     }

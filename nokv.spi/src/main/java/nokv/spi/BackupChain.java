@@ -7,6 +7,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Timestamp;
 import nokv.spi.txn.Stages;
@@ -91,7 +92,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     Backup partial = backups.get(end - 1);
     if (!partial.everyVersion() && partial.to() > at + 1) {
       throw new InvalidArgumentException(directories.get(end - 1) + " has only the state at its end, "
-          + describe(partial.to() - 1) + ", because it is of a cluster or of an earlier release");
+          + describe(partial.to() - 1) + ", because it is of an earlier release");
     }
     return part(begin, end);
   }
@@ -114,8 +115,28 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
   }
 
   /**
-   * Restores the state at a version. Like {@link Backup#restore}; but if it fails within the last backup, begin again
-   * with an empty directory. Blocks.
+   * Checks that each backup begins where the one before it ends, and reads all tables. Blocks.
+   *
+   * @param tables reads the tables
+   * @param first index of the first backup to check
+   * @throws InvalidArgumentException if a backup is missing; the first of the chain must be a full one
+   * @throws nokv.api.CorruptException if a table is damaged or missing
+   */
+  public void verify(StorageEngineProvider tables, int first) {
+    for (int i = first; i < backups.size(); i++) {
+      Backup backup = backups.get(i);
+      long end = i == 0 ? 0 : backups.get(i - 1).to();
+      if (backup.from() != end) {
+        throw new InvalidArgumentException(directories.get(i) + " begins at version " + backup.from() + ", expected "
+            + end + "; give the full backup and then each incremental one in order");
+      }
+      for (String path : backup.paths(vfs, directories.get(i))) tables.readTable(vfs, path, version -> {});
+    }
+  }
+
+  /**
+   * Restores the state at a version. Like {@link Backup#restore}: if a backup is damaged or missing, nothing is added.
+   * After other failures, begin again with an empty directory. Blocks.
    *
    * @param engine the target; the backups are in its file system
    * @param tables reads the tables
@@ -138,16 +159,28 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
 
   private void restoreAt(StorageEngine engine, StorageEngineProvider tables, long at, LongConsumer progress) {
     BackupChain needed = until(at);
+    // The engine takes the first backup as a whole or not at all, so that one need not be read twice.
+    needed.verify(tables, 1);
     long done = 0;
     for (int i = 0; i < needed.backups.size(); i++) {
       String directory = needed.directories.get(i);
       Backup backup = needed.backups.get(i);
       long before = done;
       LongConsumer restored = bytes -> progress.accept(before + bytes);
-      if (at == 0 || backup.to() <= at + 1) Stages.await(Backup.restore(engine, directory, restored));
-      else restorePart(engine, tables, backup, directory, at, restored);
+      try {
+        if (isWhole(backup, at)) Stages.await(Backup.restore(engine, directory, restored));
+        else restorePart(engine, tables, backup, directory, at, restored);
+      } catch (DiskFullException e) {
+        if (i == 0) throw e;
+        throw new DiskFullException("no disk space to restore " + directory + ". The target has the backups before it; "
+            + "delete it, make room, and start again", e);
+      }
       done += backup.bytes();
     }
+  }
+
+  private static boolean isWhole(Backup backup, long at) {
+    return at == 0 || backup.to() <= at + 1;
   }
 
   private void restorePart(StorageEngine engine, StorageEngineProvider tables, Backup backup, String directory,

@@ -83,7 +83,8 @@ public interface StorageEngine extends AutoCloseable {
 
   /**
    * Opens a forward cursor over all versions of all keys, newest version first. Range tombstones appear as deletes of
-   * the keys that they cover. With a pin, used for backups and replication snapshots, which bypass the block cache.
+   * the keys that they cover; they should be left out for keys that were deleted already. With a pin, used for backups
+   * and replication snapshots, which bypass the block cache.
    *
    * @param family ID of the column family
    * @param range the user keys

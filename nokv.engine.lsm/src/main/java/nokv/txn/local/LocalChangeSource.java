@@ -35,17 +35,23 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
   }
 
   @Override
-  public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until,
-      boolean previous) {
+  public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail) {
     return Stages.on(store.io, () -> {
       store.check();
       if (after == 0) return readStored(family, range, until);
-      Page page = readRecent(family, range, after, until.timestamp(), previous);
-      if (page == null) page = readChanges(family, range, after, until.timestamp(), previous);
+      Page page = changes(family, range, after, until.timestamp(), detail);
       // Checked last: until here, no version that the page needs was dropped.
       store.snapshots.checkRetained(after);
       return page;
     });
+  }
+
+  /** Reads a page of the versions above {@code after}. Blocks. The caller checks that none of them was dropped. */
+  Page changes(ColumnFamily family, KeyRange range, long after, long until, Detail detail) {
+    Page recent = readRecent(family, range, after, until, detail == Detail.PREVIOUS_VALUES);
+    return recent != null && (recent.version() == until || detail != Detail.LAST_VERSION)
+        ? recent
+        : readChanges(family, range, after, until, detail);
   }
 
   private static Page readStored(ColumnFamily family, KeyRange range, Snapshot until) {
@@ -111,7 +117,7 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
     return new Change(family, key, value, expiryMillis, before, version, version);
   }
 
-  private Page readChanges(ColumnFamily family, KeyRange range, long after, long until, boolean previous) {
+  private Page readChanges(ColumnFamily family, KeyRange range, long after, long until, Detail detail) {
     var changes = new ArrayList<Change>();
     long bytes = 0;
     try (EngineCursor cursor = store.engine.versionsAfter(after, family.id(), range, null)) {
@@ -119,9 +125,9 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
       while (found) {
         byte[] key = cursor.key();
         if (bytes >= PAGE_BYTES) return new Page(changes, new KeyRange(range.start(), key), until);
-        var versions = new Versions(family, key, previous);
+        var versions = new Versions(family, key, detail);
         do {
-          if (cursor.version() <= until) versions.addOlder(cursor, after);
+          if (cursor.version() > after && cursor.version() <= until) versions.addOlder(cursor);
           found = cursor.next();
         } while (found && Arrays.equals(cursor.key(), key));
         if (versions.oldestFirst.isEmpty()) continue;
@@ -143,29 +149,22 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
   private final class Versions {
     private final ColumnFamily family;
     private final byte[] key;
-    private final boolean previous;
+    private final Detail detail;
     private final Deque<Change> oldestFirst = new ArrayDeque<>();
     private long bytes;
     private boolean incomplete;
-    /** True if a version was passed that is not wanted. */
-    private boolean complete;
 
-    Versions(ColumnFamily family, byte[] key, boolean previous) {
+    Versions(ColumnFamily family, byte[] key, Detail detail) {
       this.family = family;
       this.key = key;
-      this.previous = previous;
+      this.detail = detail;
     }
 
-    /** Leaves out deletions of a deleted key: each range delete shows all keys that others have deleted before. */
-    void addOlder(EngineCursor cursor, long after) {
-      if (complete) return;
-      complete = cursor.version() <= after;
-      if (cursor.kind() != Kind.PUT && !oldestFirst.isEmpty() && oldestFirst.getFirst().value() == null) {
-        bytes -= bytes(oldestFirst.removeFirst());
-      }
-      if (complete) return;
+    void addOlder(EngineCursor cursor) {
+      if (detail == Detail.LAST_VERSION && !oldestFirst.isEmpty()) return;
       byte[] value = cursor.kind() == Kind.PUT ? cursor.value() : null;
-      Change change = change(family, key, value, cursor.expiryMillis(), cursor.version(), previous);
+      Change change = change(family, key, value, cursor.expiryMillis(), cursor.version(),
+          detail == Detail.PREVIOUS_VALUES);
       oldestFirst.addFirst(change);
       bytes += bytes(change);
       while (bytes > PAGE_BYTES && oldestFirst.size() > 1) {

@@ -11,6 +11,9 @@ import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.WriteBatch;
+import nokv.spi.feed.ChangeSource.Detail;
+import nokv.spi.feed.ChangeSource.Page;
+import nokv.spi.feed.LastStates;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +72,13 @@ final class LocalSnapshot extends AbstractLocalReader implements Snapshot {
     if (!(earlier instanceof LocalSnapshot before) || before.store != store || before.timestamp() > timestamp()) {
       throw new InvalidArgumentException("changes are listed since an earlier snapshot of the same store");
     }
-    return () -> new ChangeIterator(before, this, family, range);
+    var source = new LocalChangeSource(store);
+    return () -> new LastStates(range, timestamp(), rest -> {
+      Page page = source.changes(family, rest, before.timestamp(), timestamp(), Detail.LAST_VERSION);
+      before.check();
+      check();
+      return page;
+    });
   }
 
   @Override

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,6 +34,9 @@ import nokv.api.NoKV;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.WriteBatch;
 import nokv.conformance.InMemoryEngine;
+import nokv.spi.EngineCursor;
+import nokv.spi.Kind;
+import nokv.spi.StorageEngine;
 import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.AfterEach;
@@ -267,6 +271,36 @@ final class FeedTest {
         for (int i = 0; i < 3; i++) next(first);
       });
     }
+  }
+
+  /** The engine passes over the table with the old value, but not over the one with the deletion before it. */
+  @Test
+  void aDeletionArrivesWhicheverOlderVersionsTheEngineLeavesOut() {
+    byte[] key = "a".getBytes(UTF_8);
+    put("a", "1");
+    store.delete(key);
+    put("a", "2");
+    opened.close();
+    opened = world.open((StorageEngine) Proxy.newProxyInstance(getClass().getClassLoader(),
+        new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> switch (method.getName()) {
+          case "visitRecent" -> false;
+          case "versionsAfter" -> withoutPuts((EngineCursor) method.invoke(engine, arguments));
+          default -> method.invoke(engine, arguments);
+        }));
+    store = opened.store();
+    try (ChangeStream stream = store.changes(FAMILY, KeyRange.ALL, 0, ChangeOption.ONLY_NEW)) {
+      store.delete(key);
+      assertEquals("a=-", text(next(stream)));
+    }
+  }
+
+  private EngineCursor withoutPuts(EngineCursor cursor) {
+    return (EngineCursor) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {EngineCursor.class},
+        (proxy, method, arguments) -> {
+          if (!method.getName().equals("next")) return method.invoke(cursor, arguments);
+          while (cursor.next()) if (cursor.kind() != Kind.PUT) return true;
+          return false;
+        });
   }
 
   /** As in a queue that deletes everything up to its first job. */

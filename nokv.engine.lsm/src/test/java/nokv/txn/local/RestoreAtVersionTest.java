@@ -4,12 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import nokv.api.ColumnFamily;
+import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -97,6 +100,44 @@ final class RestoreAtVersionTest {
         store.put(new byte[] {4}, new byte[0]);
         store.backup(directory.resolve("later" + i), next, bytes -> {});
       }
+    }
+  }
+
+  @Test
+  void aDamagedIncrementalBackupIsFoundBeforeTheFullOneIsRestored() throws IOException {
+    Path full = directory.resolve("full");
+    Path later = directory.resolve("later");
+    try (KvStore store = NoKV.options().directory(directory.resolve("data")).set("txn.keep_versions", "1h").open()) {
+      store.put(new byte[] {1}, new byte[0]);
+      long next = store.backup(full, 0, bytes -> {});
+      store.put(new byte[] {2}, new byte[0]);
+      store.backup(later, next, bytes -> {});
+    }
+    Path table = later.resolve("000001.sst");
+    byte[] intact = Files.readAllBytes(table);
+    byte[] damaged = intact.clone();
+    damaged[damaged.length / 4] ^= 1;
+    Files.write(table, damaged);
+    Path restored = directory.resolve("restored");
+    assertThrows(CorruptException.class, () -> NoKV.restore(restored, List.of(full, later)));
+    Files.write(table, intact);
+    NoKV.restore(restored, List.of(full, later));
+    try (KvStore store = NoKV.open(restored)) {
+      assertEquals(2, store.count(FAMILY, KeyRange.ALL));
+    }
+  }
+
+  @Test
+  void anIncrementalBackupLacksTheKeysThatAnEarlierRangeDeleteHadRemoved() throws IOException {
+    try (KvStore store = NoKV.options().directory(directory.resolve("data")).set("txn.keep_versions", "1h").open()) {
+      store.put(new byte[] {1}, new byte[0]);
+      store.deleteRange(FAMILY, KeyRange.ALL);
+      long next = store.backup(directory.resolve("full"), 0, bytes -> {});
+      store.deleteRange(FAMILY, KeyRange.ALL);
+      store.backup(directory.resolve("later"), next, bytes -> {});
+    }
+    try (var files = Files.list(directory.resolve("later"))) {
+      assertEquals(List.of("BACKUP"), files.map(file -> file.getFileName().toString()).toList());
     }
   }
 

@@ -7,11 +7,15 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
@@ -20,6 +24,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Reader;
+import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
@@ -39,6 +44,7 @@ final class ClusterBackupIT {
   private static final long BALANCE = 1000;
   private static final int FILLERS = 2000;
   private static final int CLIENTS = 4;
+  private static final int TIMEOUT_MILLIS = 60_000;
 
   @TempDir
   Path directory;
@@ -51,10 +57,14 @@ final class ClusterBackupIT {
     return ((char) ('b' + number % 24) + "%05d".formatted(number)).getBytes(StandardCharsets.US_ASCII);
   }
 
-  private static void fill(KvStore store) {
+  private static void fillAccounts(KvStore store) {
     var batch = new WriteBatch();
     for (int i = 0; i < ACCOUNTS; i++) batch.put(ColumnFamily.DEFAULT, account(i), Codec.LONG.encode(BALANCE));
     store.write(batch);
+  }
+
+  private static void fill(KvStore store) {
+    fillAccounts(store);
     for (int i = 0; i < FILLERS; i++) {
       byte[] value = new byte[10_000];
       ThreadLocalRandom.current().nextBytes(value);
@@ -79,8 +89,12 @@ final class ClusterBackupIT {
   }
 
   private static Map<ByteBuffer, ByteBuffer> content(Reader reader) {
+    return content(reader, ColumnFamily.DEFAULT);
+  }
+
+  private static Map<ByteBuffer, ByteBuffer> content(Reader reader, ColumnFamily family) {
     var content = new TreeMap<ByteBuffer, ByteBuffer>();
-    reader.stream(ColumnFamily.DEFAULT, KeyRange.ALL)
+    reader.stream(family, KeyRange.ALL)
         .forEach(entry -> content.put(ByteBuffer.wrap(entry.key()), ByteBuffer.wrap(entry.value())));
     return content;
   }
@@ -140,11 +154,78 @@ final class ClusterBackupIT {
       assertEquals(ACCOUNTS * BALANCE, sum(store));
       assertEquals(expected, content(store));
     }
-    restoreIntoAnotherCluster(List.of(backup, changes), expected);
+    restoreIntoAnotherCluster(List.of(backup, changes), (restored, redis) -> {
+      assertEquals(ACCOUNTS * BALANCE, sum(restored));
+      assertEquals(expected, content(restored));
+      assertEquals("value", redis.hget("hash", "field"));
+      assertTrue(redis.aclUsers().contains("reader"));
+    });
+  }
+
+  /** The command is killed after each backup; only its feed keeps the versions until it is started again. */
+  @Test
+  void aFollowedClusterUnderLoadIsRestoredToTheMomentBeforeAFlushAll() throws Exception {
+    String series = directory.resolve("series").toString();
+    long moment;
+    Map<ByteBuffer, ByteBuffer> accounts;
+    Map<ByteBuffer, ByteBuffer> records;
+    try (var machines = new TestCluster(Files.createDirectory(directory.resolve("old")), 3, false)) {
+      machines.startAll("-Draft.safe_point_interval=1s");
+      try (KvStore store = NoKV.fromConfig(machines.file(TestCluster.CLIENT));
+          var clients = new ClientThreads();
+          var writer = new Jedis("127.0.0.1", machines.gatewayPort(), TIMEOUT_MILLIS);
+          var redis = new Jedis("127.0.0.1", machines.gatewayPort(), TIMEOUT_MILLIS)) {
+        fillAccounts(store);
+        for (int i = 0; i < CLIENTS; i++) clients.add(() -> transfer(store));
+        clients.add(() -> writer.hincrBy("counts" + ThreadLocalRandom.current().nextInt(50), "field", 1) > 0);
+        redis.set("text", "first");
+        follow(machines, series);
+        for (int i = 0; i < 200; i++) redis.set("text" + i, "value" + i);
+        redis.set("text", "last");
+        try (Snapshot state = store.snapshot()) {
+          moment = state.timestamp();
+          accounts = content(state);
+          records = content(state, ColumnFamily.REDIS);
+        }
+        redis.flushAll();
+        redis.set("text", "after the mistake");
+        // Longer than raft.client_lease, for which versions are kept anyway.
+        Thread.sleep(Duration.ofSeconds(15));
+        follow(machines, series);
+        clients.end("two backups were taken");
+      }
+    }
+    Consumer<KvStore> check = store -> {
+      assertEquals(ACCOUNTS * BALANCE, sum(store));
+      assertEquals(accounts, content(store));
+      assertEquals(records, content(store, ColumnFamily.REDIS));
+    };
+    succeeds("restore", series, "--at", "" + moment, "--workdir", directory.resolve("embedded").toString());
+    try (KvStore store = NoKV.open(directory.resolve("embedded"))) {
+      check.accept(store);
+    }
+    restoreIntoAnotherCluster(List.of(series, "--at", "" + moment), (restored, redis) -> {
+      check.accept(restored);
+      assertEquals("last", redis.get("text"));
+      for (int i = 0; i < 200; i++) assertEquals("value" + i, redis.get("text" + i));
+    });
+  }
+
+  /** Runs the command until it has added a backup. */
+  private static void follow(TestCluster machines, String series) throws Exception {
+    Process process = new ProcessBuilder(ServerProcess.DISTRIBUTION.resolve("bin/nokv-launcher").toString(), "backup",
+        "--follow", "--config", machines.file(TestCluster.CLIENT).toString(), "--to", series)
+        .redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    try (var output = process.inputReader()) {
+      String line = output.readLine();
+      assertTrue(line != null && line.contains("has every state up to"), line);
+    } finally {
+      process.destroyForcibly().waitFor();
+    }
   }
 
   /** One store and three regions, with other bounds. */
-  private void restoreIntoAnotherCluster(List<String> backups, Map<ByteBuffer, ByteBuffer> expected) throws Exception {
+  private void restoreIntoAnotherCluster(List<String> arguments, BiConsumer<KvStore, Jedis> check) throws Exception {
     int store = FreePorts.free();
     int tso = FreePorts.free();
     var regions = new StringBuilder();
@@ -163,14 +244,11 @@ final class ClusterBackupIT {
     try (var cluster = ServerProcess.launch(ServerProcess.DISTRIBUTION, Map.of(),
         List.of("cluster", "--config", file.toString(), "--workdir", directory.resolve("new").toString(),
             "-Dresp.listen_addr=127.0.0.1:" + FreePorts.free(), "-Dmetrics.listen_addr=127.0.0.1:0"))) {
-      succeeds("restore", backups.get(0), backups.get(1), "--config", file.toString());
-      try (KvStore restored = NoKV.fromConfig(file)) {
-        assertEquals(ACCOUNTS * BALANCE, sum(restored));
-        assertEquals(expected, content(restored));
-      }
-      try (Jedis redis = RedisClients.connect(cluster)) {
-        assertEquals("value", redis.hget("hash", "field"));
-        assertTrue(redis.aclUsers().contains("reader"));
+      var command = new ArrayList<>(List.of("restore", "--config", file.toString()));
+      command.addAll(arguments);
+      succeeds(command.toArray(String[]::new));
+      try (KvStore restored = NoKV.fromConfig(file); Jedis redis = RedisClients.connect(cluster)) {
+        check.accept(restored, redis);
       }
       cluster.terminate();
     }

@@ -41,7 +41,7 @@ class ChangeReader implements ChangeStream {
   final KeyRange range;
   private final Clock clock;
   private final ColumnFamily family;
-  private final boolean previous;
+  private final ChangeSource.Detail detail;
 
   /** Null = begin with the entries of the first target. */
   private @Nullable Position position;
@@ -60,7 +60,9 @@ class ChangeReader implements ChangeStream {
     this.feeds = feeds;
     this.family = family;
     this.range = range;
-    this.previous = options.contains(ChangeOption.PREVIOUS_VALUES);
+    detail = options.contains(ChangeOption.PREVIOUS_VALUES)
+        ? ChangeSource.Detail.PREVIOUS_VALUES
+        : ChangeSource.Detail.VERSIONS;
     this.position = position;
     this.held = held;
     clock = feeds.environment().clock();
@@ -121,7 +123,7 @@ class ChangeReader implements ChangeStream {
       return (waits ? awaitWrite(until) : openTarget(until)).thenCompose(opened -> read(waitEndNanos, true));
     }
     Snapshot seen = unread.until() == until.timestamp() ? until : snapshotAt(unread.until());
-    return feeds.source().read(family, unread.range(), unread.after(), seen, previous).thenCompose(page -> {
+    return feeds.source().read(family, unread.range(), unread.after(), seen, detail).thenCompose(page -> {
       Position next = reached.with(page.range(), page.version());
       position = next;
       return page.changes().isEmpty() && clock.nanos() - waitEndNanos < 0

@@ -18,6 +18,16 @@ public interface ChangeSource {
    */
   record Page(List<Change> changes, KeyRange range, long version) {}
 
+  /** What a page tells about a key. */
+  enum Detail {
+    /** Its last version. Earlier ones may be left out, and the page reaches the version of {@code until}. */
+    LAST_VERSION,
+    /** Every version. */
+    VERSIONS,
+    /** Every version, with the value before it. */
+    PREVIOUS_VALUES
+  }
+
   /**
    * Reads up to about 1 MiB of changes, or one.
    *
@@ -25,11 +35,11 @@ public interface ChangeSource {
    * @param range the keys; not empty
    * @param after only later versions; 0 = the entries that exist at {@code until}
    * @param until only versions up to that of this snapshot, which stays open meanwhile
-   * @param previous true to add the previous values
+   * @param detail what is needed of each key
    * @return completes with a page; fails with {@link nokv.api.SnapshotTooOldException} if versions above {@code after}
    *     may have been dropped
    */
-  CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, boolean previous);
+  CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail);
 
   /**
    * Keeps every version above a given one from being dropped.

@@ -164,10 +164,19 @@ public final class InMemoryEngine implements StorageEngine {
     for (byte[] key : keys(family, range)) {
       for (Version v = newest(family, key, Long.MAX_VALUE, sequence); v != null; v = newest(family, key,
           v.version() - 1, sequence)) {
-        all.add(v);
+        if (!isRepeatedRangeDelete(v, sequence)) all.add(v);
       }
     }
     return new ListCursor(all, Direction.FORWARD);
+  }
+
+  /** Returns true if a version stands for a range delete that found its key deleted already. */
+  private boolean isRepeatedRangeDelete(Version version, long sequence) {
+    if (version.kind() != Kind.DELETE) return false;
+    Key own = entries.ceilingKey(new Key(version.family(), version.key(), version.version(), sequence));
+    if (own != null && own.isOf(version.family(), version.key()) && own.version == version.version()) return false;
+    Version older = newest(version.family(), version.key(), version.version() - 1, sequence);
+    return older != null && older.kind() == Kind.DELETE;
   }
 
   private Iterable<byte[]> keys(int family, KeyRange range) {

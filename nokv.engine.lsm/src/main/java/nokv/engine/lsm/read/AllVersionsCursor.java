@@ -60,13 +60,27 @@ public final class AllVersionsCursor extends AbstractCursor {
       if (entry.sequence() <= pin.sequence()) add(VersionCopy.from(entry, header));
     } while (afterMove(iterator.next()) && isAtRememberedKey());
     if (versions.isEmpty() || !hasRangeTombstones) return;
-    var all = new ArrayList<>(versions);
+    var rangeDeletes = new ArrayList<VersionCopy>();
     pin.superVersion.forEachRangeTombstone(family, rememberedKey(), delete -> {
-      if (delete.sequence() <= pin.sequence()) all.add(VersionCopy.delete(delete.version(), delete.sequence()));
+      if (delete.sequence() <= pin.sequence())
+        rangeDeletes.add(VersionCopy.delete(delete.version(), delete.sequence()));
     });
-    all.sort(NEWEST_FIRST);
-    versions.clear();
-    all.forEach(this::add);
+    if (!rangeDeletes.isEmpty()) sortIn(rangeDeletes);
+  }
+
+  /** Leaves out those that found the key deleted already. Otherwise each would list the keys of all earlier ones. */
+  private void sortIn(List<VersionCopy> rangeDeletes) {
+    rangeDeletes.sort(NEWEST_FIRST);
+    var oldestFirst = new ArrayList<VersionCopy>();
+    boolean deleted = false;
+    while (!versions.isEmpty() || !rangeDeletes.isEmpty()) {
+      boolean ofRange = versions.isEmpty()
+          || !rangeDeletes.isEmpty() && NEWEST_FIRST.compare(rangeDeletes.getLast(), versions.getLast()) >= 0;
+      VersionCopy next = (ofRange ? rangeDeletes : versions).removeLast();
+      if (!ofRange || !deleted) oldestFirst.add(next);
+      if (next.isFinal()) deleted = next.kind() == Kind.DELETE;
+    }
+    oldestFirst.reversed().forEach(this::add);
   }
 
   /** Among entries with the same version, the newest PUT or DELETE hides the others. */

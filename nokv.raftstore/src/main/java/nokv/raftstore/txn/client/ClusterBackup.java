@@ -21,6 +21,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.TableExport;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -32,8 +33,9 @@ import org.jspecify.annotations.Nullable;
  * replica, and writes it to tables of its own. The descriptor lists the tables in the order of the parts, which is that
  * of the keys. A region that splits or merges meanwhile changes nothing: a part is a range of keys.
  *
- * An incremental backup has only the keys whose newest version is not in the earlier one, and those that were deleted
- * since. The stores must still have all versions from the end of the earlier backup on, so both timestamps are pinned.
+ * An incremental backup has every version since the earlier one, so that the state at any moment can be restored. The
+ * stores must still have all of them, so both timestamps are pinned. Tables need the versions of a key from new to old:
+ * a key with more of them than fit on a page is read again at lower versions, until all are written.
  *
  * Memory: one page per copier, at most 1 MiB or one entry. Tables are written on the background executor, never on a
  * thread of the network.
@@ -88,7 +90,7 @@ final class ClusterBackup {
       return CompletableFuture.allOf(copiers);
     }).thenApplyAsync(done -> {
       List<String> files = tables.values().stream().flatMap(List::stream).toList();
-      return Backup.complete(target.vfs(), directory, since, timestamp + 1, files);
+      return Backup.complete(target.vfs(), directory, since, timestamp + 1, files, since != 0);
     }, environment.background());
   }
 
@@ -127,6 +129,8 @@ final class ClusterBackup {
     private int family;
     private int attempts;
     private long reportedBytes;
+    /** Below the timestamp = the first key of the rest lacks only its versions up to this one. */
+    private long until = timestamp;
     private @Nullable TableExport output;
 
     CompletableFuture<@Nullable Void> start() {
@@ -145,11 +149,12 @@ final class ClusterBackup {
     }
 
     private void copy(KeyRange rest) {
-      reader.changes(family, rest, PAGE_ENTRIES, since, timestamp)
+      KeyRange next = until == timestamp ? rest : new KeyRange(rest.start(), ReadSet.behind(rest.start()));
+      reader.changes(family, next, PAGE_ENTRIES, since, until)
           .handleAsync((page, error) -> {
             store.check();
             if (error != null) retry(rest, Stages.cause(error));
-            else write(page);
+            else write(page, advance(rest, page));
             return true;
           }, environment.background())
           .exceptionally(error -> {
@@ -184,7 +189,19 @@ final class ClusterBackup {
       });
     }
 
-    private void write(ClusterReader.Page<EngineBatch.Entry> page) {
+    /** Returns what is left of the part after a page, or null. */
+    private @Nullable KeyRange advance(KeyRange rest, ClusterReader.Page<EngineBatch.Entry> page) {
+      if (page.version() < until) {
+        until = page.version();
+        return rest;
+      }
+      if (until == timestamp) return page.rest();
+      until = timestamp;
+      var behind = new KeyRange(ReadSet.behind(rest.start()), rest.end());
+      return behind.isEmpty() ? null : behind;
+    }
+
+    private void write(ClusterReader.Page<EngineBatch.Entry> page, @Nullable KeyRange rest) {
       attempts = 0;
       for (EngineBatch.Entry entry : page.entries()) {
         if (output == null) {
@@ -193,7 +210,6 @@ final class ClusterBackup {
         }
         output.add(entry);
       }
-      KeyRange rest = page.rest();
       if (rest == null) finish();
       if (output != null) {
         report(output.bytes() - reportedBytes);

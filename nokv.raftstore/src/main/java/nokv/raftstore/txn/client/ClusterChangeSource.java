@@ -38,10 +38,9 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
   }
 
   @Override
-  public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until,
-      boolean previous) {
+  public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail) {
     return store.checked(() -> store.clusterReader.divide(range, MAX_REGIONS).thenCompose(parts -> {
-      var reading = new Reading(family, range, after, until.timestamp(), previous);
+      var reading = new Reading(family, range, after, until.timestamp(), detail);
       for (KeyRange part : parts) reading.answers.add(reading.request(part, PAGE_BYTES / parts.size()));
       return reading.join();
     }));
@@ -55,23 +54,23 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
     private final KeyRange range;
     private final long after;
     private final long until;
-    private final boolean previous;
+    private final Detail detail;
     /** In the order of the keys, without gaps. */
     private final Deque<Answer> answers = new ArrayDeque<>();
     private final List<Change> changes = new ArrayList<>();
     private long bytes;
 
-    Reading(ColumnFamily family, KeyRange range, long after, long until, boolean previous) {
+    Reading(ColumnFamily family, KeyRange range, long after, long until, Detail detail) {
       this.family = family;
       this.range = range;
       this.after = after;
       this.until = until;
-      this.previous = previous;
+      this.detail = detail;
     }
 
     Answer request(KeyRange part, long size) {
       return new Answer(part,
-          store.clusterReader.history(family, part, after, until, previous, size).toCompletableFuture());
+          store.clusterReader.history(family, part, after, until, detail, size).toCompletableFuture());
     }
 
     CompletionStage<Page> join() {

@@ -30,6 +30,7 @@ import nokv.raftstore.store.RecentWrites;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.Timer;
+import nokv.spi.feed.ChangeSource.Detail;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
@@ -139,7 +140,8 @@ final class ClusterReader {
    *
    * @param <E> type of the entries
    * @param rest the unread part of the range; null = the range is finished
-   * @param version the version that was read; if lower than requested, the page has some versions of the first key only
+   * @param version the version that was read; if lower than requested, the page has some versions of the first key
+   *     only, see {@link ScanResult#getUntil}
    */
   record Page<E>(List<E> entries, @Nullable KeyRange rest, long version) {}
 
@@ -154,11 +156,11 @@ final class ClusterReader {
   /**
    * Reads the next entries of a range, as they are in a backup.
    *
-   * @param since 0 = all entries; otherwise only those with this version or a later one, and deletes since then
+   * @param since 0 = all entries; otherwise this version and all later ones, with deletes, those of a key from new to old
    */
   CompletionStage<Page<EngineBatch.Entry>> changes(int family, KeyRange range, int limit, long since, long version) {
     var scan = Scan.newBuilder().setFamily(family).setLimit(limit).setMaxBytes(PAGE_BYTES).setVersion(version)
-        .setSince(since);
+        .setSince(since).setHistory(since != 0).setNewestFirst(since != 0);
     return page(scan.build(), range,
         entry -> new EngineBatch.Entry(family, entry.getKey().toByteArray(), entry.getVersion(),
             entry.getDeleted() ? Kind.DELETE : Kind.PUT, 0, entry.getExpiryMillis(), entry.getValue().toByteArray()),
@@ -168,14 +170,14 @@ final class ClusterReader {
   /**
    * Reads the next changes of a range, for a feed.
    *
-   * @param after only later versions, but all of them; 0 = the entries that exist at {@code version}
-   * @param previous true to add the previous values
+   * @param after only later versions; 0 = the entries that exist at {@code version}
    * @param bytes size of the page, which has at least one change if there is any
    */
   CompletionStage<Page<Change>> history(ColumnFamily family, KeyRange range, long after, long version,
-      boolean previous, long bytes) {
+      Detail detail, long bytes) {
     var scan = Scan.newBuilder().setFamily(family.id()).setLimit(Integer.MAX_VALUE).setMaxBytes(bytes)
-        .setVersion(version).setSince(after == 0 ? 0 : after + 1).setHistory(true).setPrevious(previous && after != 0);
+        .setVersion(version).setSince(after == 0 ? 0 : after + 1).setHistory(detail != Detail.LAST_VERSION)
+        .setPrevious(detail == Detail.PREVIOUS_VALUES && after != 0);
     return page(scan.build(), range, entry -> ProtoConversions.change(family, entry), parts.begin());
   }
 
@@ -270,9 +272,10 @@ final class ClusterReader {
           // The region was split meanwhile, and this is its lower half.
           if (direction == Direction.REVERSE && !Arrays.equals(part.end(), range.end()))
             return page(scan, range, conversion, operation);
-          if (result.getSince() != scan.getSince() || result.getHistory() != scan.getHistory())
+          if (result.getSince() != scan.getSince() || result.getHistory() != scan.getHistory()
+              || result.getNewestFirst() != scan.getNewestFirst())
             return CompletableFuture.failedFuture(new InvalidArgumentException("a store runs a release without "
-                + (scan.getHistory() ? "feeds" : "incremental backups") + " of clusters; upgrade all stores first"));
+                + (scan.getNewestFirst() ? "incremental backups" : "feeds") + " of clusters; upgrade all stores first"));
           List<E> entries = result.getEntriesList().stream().map(conversion).toList();
           return CompletableFuture.completedFuture(new Page<>(entries, remainingRange(range, part, direction, result),
               result.getUntil() == 0 ? scan.getVersion() : result.getUntil()));

@@ -14,7 +14,10 @@ import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
+import nokv.spi.feed.ChangeSource.Detail;
+import nokv.spi.feed.LastStates;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** A consistent view of the cluster at one timestamp. Thread-safe. */
@@ -76,7 +79,12 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot {
     if (!(earlier instanceof RaftSnapshot before) || before.store != store || before.timestamp > timestamp) {
       throw new InvalidArgumentException("changes are listed since an earlier snapshot of the same store");
     }
-    return () -> new ChangeIterator(before, this, family, range);
+    var source = new ClusterChangeSource(store);
+    return () -> new LastStates(range, timestamp, rest -> {
+      before.check();
+      check();
+      return Stages.await(source.read(family, rest, before.timestamp, this, Detail.LAST_VERSION));
+    });
   }
 
   @Override

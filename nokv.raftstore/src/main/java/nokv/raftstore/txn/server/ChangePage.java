@@ -30,12 +30,11 @@ final class ChangePage {
   private final ScanResult.Builder result;
   private long bytes;
   private int visited;
-  /** The changes of the current key, which are found from new to old. */
-  private final Deque<Entry> oldestFirst = new ArrayDeque<>();
+  /** The changes of the current key in the order of the page. They are found from new to old. */
+  private final Deque<Entry> versions = new ArrayDeque<>();
   private long keyBytes;
-  private boolean incomplete;
-  /** True if a version of the current key was passed that is older than wanted. */
-  private boolean complete;
+  /** Not 0 = the current key has too many versions; see {@link ScanResult#getUntil}. */
+  private long until;
 
   ChangePage(MvccRecords records, Scan scan, ScanResult.Builder result) {
     this.records = records;
@@ -79,10 +78,7 @@ final class ChangePage {
           key = next;
         }
         visited++;
-        if (cursor.version() > scan.getVersion() || !isChange(cursor.kind())) continue;
-        if (scan.getHistory() && !complete && cursor.kind() != Kind.PUT) removeRepeatedDeletion();
-        complete |= cursor.version() < scan.getSince();
-        if (!isWanted(cursor.version())) continue;
+        if (cursor.version() > scan.getVersion() || !isChange(cursor.kind()) || !isWanted(cursor.version())) continue;
         addOlder(next, cursor.version(), cursor.kind(), cursor.startTimestamp(), cursor.expiryMillis(),
             cursor.kind() == Kind.PUT ? cursor.value() : new byte[0]);
       }
@@ -90,16 +86,10 @@ final class ChangePage {
     return key != null && finishKey(key);
   }
 
-  /**
-   * Called for an older deletion of the current key. Each range delete shows all keys that others have deleted before.
-   */
-  private void removeRepeatedDeletion() {
-    if (!oldestFirst.isEmpty() && oldestFirst.getFirst().getDeleted()) keyBytes -= bytes(oldestFirst.removeFirst());
-  }
-
   /** Returns true if the next older version of the current key belongs to the page. */
   private boolean isWanted(long version) {
-    return version >= scan.getSince() && (scan.getHistory() || oldestFirst.isEmpty());
+    if (version < scan.getSince() || scan.getNewestFirst() && until != 0) return false;
+    return scan.getHistory() || versions.isEmpty();
   }
 
   private static boolean isChange(Kind kind) {
@@ -107,6 +97,10 @@ final class ChangePage {
   }
 
   private void addOlder(byte[] key, long version, Kind kind, long start, long expiryMillis, byte[] value) {
+    if (scan.getNewestFirst() && keyBytes > MAX_KEY_BYTES) {
+      until = version;
+      return;
+    }
     var entry = Entry.newBuilder().setKey(RegionOrderedKey.bytes(key)).setVersion(version);
     boolean expired = !scan.getHistory() && Timestamp.expired(expiryMillis, scan.getVersion());
     if (kind != Kind.PUT || expired) entry.setDeleted(true);
@@ -114,11 +108,16 @@ final class ChangePage {
     if (scan.getHistory()) entry.setStartVersion(start);
     byte[] previous = scan.getPrevious() ? records.engine.get(scan.getFamily(), key, version - 1) : null;
     if (previous != null) entry.setPrevious(RegionOrderedKey.bytes(previous));
-    oldestFirst.addFirst(entry.build());
-    keyBytes += bytes(oldestFirst.getFirst());
-    while (keyBytes > MAX_KEY_BYTES && oldestFirst.size() > 1) {
-      keyBytes -= bytes(oldestFirst.removeLast());
-      incomplete = true;
+    Entry older = entry.build();
+    keyBytes += bytes(older);
+    if (scan.getNewestFirst()) {
+      versions.addLast(older);
+      return;
+    }
+    versions.addFirst(older);
+    while (keyBytes > MAX_KEY_BYTES && versions.size() > 1) {
+      keyBytes -= bytes(versions.removeLast());
+      until = versions.getLast().getVersion();
     }
   }
 
@@ -129,18 +128,16 @@ final class ChangePage {
 
   /** Adds the changes of the current key to the page. Returns true if the page ends before or within this key. */
   private boolean finishKey(byte[] key) {
-    boolean ends = incomplete;
-    if (incomplete && !RegionOrderedKey.bytes(key).equals(scan.getStartKey())) {
+    boolean ends = until != 0;
+    if (ends && !RegionOrderedKey.bytes(key).equals(scan.getStartKey())) {
       result.setNextKey(RegionOrderedKey.bytes(key));
     } else {
-      if (incomplete) result.setUntil(oldestFirst.getLast().getVersion());
-      result.addAllEntries(oldestFirst);
+      result.setUntil(until).addAllEntries(versions);
       bytes += keyBytes;
     }
-    oldestFirst.clear();
+    versions.clear();
     keyBytes = 0;
-    incomplete = false;
-    complete = false;
+    until = 0;
     return ends;
   }
 }

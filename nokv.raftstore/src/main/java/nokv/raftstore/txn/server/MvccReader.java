@@ -215,7 +215,8 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       return ScanResult.newBuilder().setError(snapshotTooOld(safePoint)).build();
     return locked != null && result.getEntriesCount() == 0 && result.getNextKey().isEmpty()
         ? ScanResult.newBuilder().setError(locked).build()
-        : result.setMore(more || locked != null).setSince(scan.getSince()).setHistory(scan.getHistory()).build();
+        : result.setMore(more || locked != null).setSince(scan.getSince()).setHistory(scan.getHistory())
+            .setNewestFirst(scan.getNewestFirst()).build();
   }
 
   /** Adds a page of entries to the result. Returns true if the range may hold more. */
