@@ -1,5 +1,6 @@
 package nokv.raftstore.client;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -44,6 +45,11 @@ final class RegionCache {
     for (var old : overlapped) routes.remove(old.start);
     routes.put(route.start, route);
     return true;
+  }
+
+  /** Returns the known regions that overlap a range, in order. */
+  synchronized List<Route> overlapping(ByteString start, ByteString end) {
+    return overlapping(new Route(Region.newBuilder().setStartKey(start).setEndKey(end).build(), null));
   }
 
   private List<Route> overlapping(Route route) {

@@ -481,6 +481,11 @@ public final class Router {
     return directory.status(StoreStatusRequest.getDefaultInstance(), timeout);
   }
 
+  /** Creates a client for the requests about changes that go to stores instead of regions. */
+  public StoreChanges storeChanges() {
+    return new StoreChanges(environment.timer(), network, cache);
+  }
+
   /** Returns the stores that this process knows. */
   public KnownStores stores() {
     return directory.stores;

@@ -56,7 +56,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Silence: gRPC's keepalive takes at least 10 s. Therefore an empty frame is sent if nothing was received for most of a
  * second, and the other side's loop responds with an empty frame. A stopped process is detected after two seconds, a
- * killed one at once by the connection reset.
+ * killed one at once by the connection reset. A request that waits for a write is silent on purpose, so it alone causes
+ * no such frames.
  *
  * Errors: a call that was not yet written to the stream was certainly not received ({@code UnavailableException}). A
  * call that was written may have been received ({@code OutcomeUnknownException}).
@@ -98,6 +99,8 @@ final class StoreConnection {
   private final StreamWriteQueue<RaftMessage> messages;
   private final LargeMessageConnection largeMessages;
   private final LongObjectHashMap<Call> pending = new LongObjectHashMap<>();
+  /** How many of them wait for a write. */
+  private int pendingWaits;
   /** The exception with which calls fail immediately; null = the store is not known to be down. */
   private volatile @Nullable NoKVException down;
   private volatile long lastUsedNanos;
@@ -220,7 +223,7 @@ final class StoreConnection {
       loop.execute(() -> {
         ensureConnected();
         // This connection was not watched while there were no requests.
-        if (pending.isEmpty() && !largeMessages.hasCalls()) lastReceivedNanos = clock.nanos();
+        if (!expectsResponse() && !largeMessages.hasCalls()) lastReceivedNanos = clock.nanos();
         largeMessages.call(request, timeout, answer);
         var lost = down;
         if (lost != null) largeMessages.disconnect(lost);
@@ -365,7 +368,7 @@ final class StoreConnection {
 
   private void writeCalls(List<Call> frame, long bytes) {
     long now = clock.nanos();
-    if (pending.isEmpty()) lastReceivedNanos = now;
+    if (!expectsResponse()) lastReceivedNanos = now;
     var out = RequestFrame.newBuilder();
     for (var call : frame) {
       if (call.answer.isDone()) {
@@ -373,6 +376,7 @@ final class StoreConnection {
         continue;
       }
       pending.put(++lastId, call);
+      if (call.request.hasAwaitWrite()) pendingWaits++;
       out.addRequests(RequestFrame.One.newBuilder().setId(lastId).setRequest(call.request));
     }
     recordFrame(out.getRequestsCount(), bytes);
@@ -397,7 +401,8 @@ final class StoreConnection {
       var call = pending.remove(one.getId());
       if (call == null) continue;
       calls.release(call.bytes);
-      latencies.record(lastReceivedNanos - call.startNanos);
+      if (call.request.hasAwaitWrite()) pendingWaits--;
+      else latencies.record(lastReceivedNanos - call.startNanos);
       call.answer.complete(one.getResponse());
     }
   }
@@ -440,7 +445,11 @@ final class StoreConnection {
 
   /** Returns true if it matters whether the store is alive. */
   private boolean isWatched() {
-    return ownStoreId != 0 || !pending.isEmpty() || largeMessages.hasCalls();
+    return ownStoreId != 0 || expectsResponse() || largeMessages.hasCalls();
+  }
+
+  private boolean expectsResponse() {
+    return pending.size() > pendingWaits;
   }
 
   private void expire(long now) {
@@ -452,6 +461,7 @@ final class StoreConnection {
     var late = new ArrayList<Call>();
     pending.values().removeIf(call -> call.deadlineNanos - now <= 0 && late.add(call));
     for (var call : late) {
+      if (call.request.hasAwaitWrite()) pendingWaits--;
       calls.release(call.bytes);
       call.answer.completeExceptionally(new OutcomeUnknownException("no answer from " + this + " in time"));
     }
@@ -511,6 +521,7 @@ final class StoreConnection {
     raft = null;
     var sent = new ArrayList<>(pending.values());
     pending.clear();
+    pendingWaits = 0;
     for (var call : sent) {
       calls.release(call.bytes);
       call.answer.completeExceptionally(forSent);

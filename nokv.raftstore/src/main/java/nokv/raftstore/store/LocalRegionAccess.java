@@ -1,5 +1,6 @@
 package nokv.raftstore.store;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -51,6 +52,20 @@ record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk) im
   @Override
   public @Nullable Leadership knownLeadership(Context context) {
     return peers.leadership.find(context);
+  }
+
+  @Override
+  public CompletionStage<List<PeerState>> peerStates() {
+    var done = new CompletableFuture<List<PeerState>>();
+    boolean accepted = loop.offer(READ_COST_BYTES, () -> {
+      var states = new ArrayList<PeerState>();
+      for (RegionPeer peer : peers.activePeers()) {
+        states.add(new PeerState(peer.region(), peer.self().getPeerId(), peer.node.term(), peer.leads(),
+            peer.appliedIndex(), peer.node.lastIndex()));
+      }
+      loop.complete(done, states);
+    });
+    return accepted ? done : CompletableFuture.failedFuture(RegionErrors.busy("the store's mailbox is full"));
   }
 
   @Override

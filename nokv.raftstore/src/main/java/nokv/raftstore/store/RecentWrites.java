@@ -7,14 +7,17 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.KeyRange;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.StorageEngine;
+import nokv.spi.Timer;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Writes that reach a region in another way end its recording: a snapshot, or a merge. It then starts anew, and the next
  * reader reads the whole region once. A split needs nothing: one half keeps the list, the other begins without one.
+ *
+ * A client that waits for a write asks each store once, not each region. The first peer that applies one answers.
  */
 
 /** The keys that were written lately in the regions of a store, while clients ask for them. Thread-safe. */
@@ -42,8 +47,8 @@ public final class RecentWrites {
   private static final long WRITE_BYTES = 80;
   /** Recording ends after so long without a request for changes. */
   private static final Duration MAX_IDLE = Duration.ofMinutes(1);
-  /** Time after which {@link #awaitWrite} ends without a write; shorter than a client waits for a response. */
-  public static final Duration MAX_WAIT = Duration.ofSeconds(2);
+  /** Time after which {@link #awaitWrite} ends without a write. */
+  public static final Duration MAX_WAIT = Duration.ofSeconds(10);
 
   /**
    * Keys of which some have changed.
@@ -57,23 +62,23 @@ public final class RecentWrites {
     }
   }
 
-  private record Write(int family, Span keys, long version) {
+  /** @param newest the greatest version of this write and of those that were remembered before it */
+  private record Write(int family, Span keys, long version, long newest) {
     private long bytes() {
       byte[] end = keys.end;
       return WRITE_BYTES + keys.start.length + (end == null ? 0 : end.length);
     }
   }
 
-  private record Waiter(int family, long since, CompletableFuture<Void> written) {
+  private record Waiter(int family, KeyRange range, long since, CompletableFuture<Long> written) {
     private boolean awaits(Write write) {
-      return write.family == family && write.version >= since;
+      return write.family == family && write.version >= since && clip(write.keys, range) != null;
     }
   }
 
   /** The writes of one region. Guarded by itself. */
   private static final class Recording {
     private final ArrayDeque<Write> writes = new ArrayDeque<>();
-    private final List<Waiter> waiters = new ArrayList<>();
     private boolean active;
     /** True while the region's applier passes a batch to the engine. */
     private boolean applying;
@@ -83,6 +88,7 @@ public final class RecentWrites {
   private final StorageEngine engine;
   private final Environment environment;
   private final Map<Long, Recording> recordings = new ConcurrentHashMap<>();
+  private final Queue<Waiter> waiters = new ConcurrentLinkedQueue<>();
   private final AtomicLong bytes = new AtomicLong();
   /** True while clients ask for changes, the last time at {@link #lastReadNanos}. */
   private volatile boolean wanted;
@@ -122,7 +128,7 @@ public final class RecentWrites {
       recording.applying = true;
       if (!recording.active) return;
       for (EngineBatch.Entry entry : entries) {
-        Write write = toWrite(entry);
+        Write write = toWrite(entry, recording.writes.isEmpty() ? 0 : recording.writes.getLast().newest);
         if (write == null) continue;
         recording.writes.add(write);
         bytes.addAndGet(write.bytes());
@@ -137,31 +143,25 @@ public final class RecentWrites {
   /** Called when the engine has applied them, and before a read is confirmed that has to see them. */
   public void onApplied(long region, List<EngineBatch.Entry> entries) {
     Recording recording = recording(region);
-    var due = new ArrayList<Waiter>();
     synchronized (recording) {
       recording.applying = false;
       if (recording.active) begin(recording);
-      if (recording.waiters.isEmpty()) return;
-      for (EngineBatch.Entry entry : entries) {
-        Write write = toWrite(entry);
-        if (write != null) recording.waiters.stream().filter(waiter -> waiter.awaits(write)).forEach(due::add);
-        recording.waiters.removeAll(due);
-      }
     }
-    for (Waiter waiter : due) waiter.written.complete(null);
+    if (waiters.isEmpty()) return;
+    for (EngineBatch.Entry entry : entries.reversed()) {
+      Write write = toWrite(entry, 0);
+      if (write == null) continue;
+      for (Waiter waiter : waiters) if (waiter.awaits(write)) waiter.written.complete(write.version);
+    }
   }
 
   /** Called when a region has received data in another way, or has ended. */
   void forget(long region) {
     Recording recording = recordings.remove(region);
     if (recording == null) return;
-    List<Waiter> waiters;
     synchronized (recording) {
       stop(recording);
-      waiters = List.copyOf(recording.waiters);
-      recording.waiters.clear();
     }
-    for (Waiter waiter : waiters) waiter.written.complete(null);
   }
 
   private void stop(Recording recording) {
@@ -171,22 +171,21 @@ public final class RecentWrites {
     recording.completeFrom = Long.MAX_VALUE;
   }
 
-  private static @Nullable Write toWrite(EngineBatch.Entry entry) {
+  /** @param before the greatest version so far */
+  private static @Nullable Write toWrite(EngineBatch.Entry entry, long before) {
     if (Limits.isInternal(entry.family())) return null;
-    return switch (entry.kind()) {
-      case PUT, DELETE -> new Write(entry.family(), new Span(entry.key(), null, true), entry.version());
-      case DELETE_RANGE -> {
-        byte[] end = entry.value().length == 0 ? null : entry.value();
-        yield new Write(entry.family(), new Span(entry.key(), end, false), entry.version());
-      }
+    Span keys = switch (entry.kind()) {
+      case PUT, DELETE -> new Span(entry.key(), null, true);
+      case DELETE_RANGE -> new Span(entry.key(), entry.value().length == 0 ? null : entry.value(), false);
       case LOCK_ONLY, ROLLBACK -> null;
     };
+    return keys == null ? null : new Write(entry.family(), keys, entry.version(), Math.max(before, entry.version()));
   }
 
   // ---- readers
 
   /** Begins to remember the writes of all regions, or continues. */
-  private void want() {
+  public void want() {
     lastReadNanos = environment.clock().nanos();
     if (wanted) return;
     wanted = true;
@@ -208,7 +207,8 @@ public final class RecentWrites {
     synchronized (recording) {
       begin(recording);
       if (recording.completeFrom > since) return null;
-      for (Write write : recording.writes) {
+      for (Write write : recording.writes.reversed()) {
+        if (write.newest < since) break;
         if (write.family != family || write.version < since) continue;
         Span clipped = clip(write.keys, range);
         if (clipped != null) spans.add(clipped);
@@ -242,24 +242,37 @@ public final class RecentWrites {
     return joined;
   }
 
-  /** Completes when a key of a family may have been written since a version, or after some time. */
-  public CompletionStage<Void> awaitWrite(long region, int family, long since) {
+  /**
+   * Waits until a key of a range may have been written since a version, in any region.
+   *
+   * @return completes with a version up to which there may be such writes, or with 0 after {@link #MAX_WAIT}
+   */
+  public CompletionStage<Long> awaitWrite(int family, KeyRange range, long since) {
     want();
-    Recording recording = recording(region);
-    var waiter = new Waiter(family, since, new CompletableFuture<>());
+    var waiter = new Waiter(family, range, since, new CompletableFuture<>());
+    // Added first, so that a write which is being applied is either found below or finds the waiter.
+    waiters.add(waiter);
+    long found = 0;
+    for (Recording recording : recordings.values()) found = Math.max(found, newest(recording, waiter));
+    if (found != 0) waiter.written.complete(found);
+    Timer.Cancellable end = environment.timer().schedule(MAX_WAIT, () -> waiter.written.complete(0L));
+    return waiter.written.whenComplete((version, error) -> {
+      end.cancel();
+      waiters.remove(waiter);
+    });
+  }
+
+  /** Returns a version up to which a region may have writes for a waiter; 0 = it has none. */
+  private long newest(Recording recording, Waiter waiter) {
     synchronized (recording) {
       begin(recording);
-      if (recording.completeFrom > since || recording.writes.stream().anyMatch(waiter::awaits)) {
-        return CompletableFuture.completedFuture(null);
+      for (Write write : recording.writes.reversed()) {
+        if (write.newest < waiter.since) break;
+        if (waiter.awaits(write)) return write.version;
       }
-      recording.waiters.add(waiter);
+      // A recording without a beginning has a batch in progress, which then finds the waiter.
+      long unknown = recording.completeFrom == Long.MAX_VALUE ? 0 : recording.completeFrom - 1;
+      return unknown >= waiter.since ? unknown : 0;
     }
-    environment.timer().schedule(MAX_WAIT, () -> {
-      synchronized (recording) {
-        recording.waiters.remove(waiter);
-      }
-      waiter.written.complete(null);
-    });
-    return waiter.written;
   }
 }

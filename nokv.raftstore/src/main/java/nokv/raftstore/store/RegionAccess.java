@@ -42,6 +42,9 @@ public interface RegionAccess {
   @Nullable
   Leadership knownLeadership(Context context);
 
+  /** Returns the state of all peers on this store, as of a moment after this call. Wakes no region. */
+  CompletionStage<List<PeerState>> peerStates();
+
   /**
    * Replicates a batch of versions and completes when it is applied to the local engine. Concurrent proposals share a
    * log entry. Each batch is applied as a whole, or not at all if the region's epoch version has changed
@@ -60,6 +63,15 @@ public interface RegionAccess {
    * @param applied the local engine contains the log at least up to this index
    */
   record Leadership(Region region, long term, long applied) {}
+
+  /**
+   * A peer of this store.
+   *
+   * @param leads true if it is the leader, as far as it knows
+   * @param applied the index up to which the engine contains the log
+   * @param last the last index of the log
+   */
+  record PeerState(Region region, long peerId, long term, boolean leads, long applied, long last) {}
 
   /** Receives leadership changes, on the thread of the store loop. Implementations must return immediately. */
   interface LeadershipListener {

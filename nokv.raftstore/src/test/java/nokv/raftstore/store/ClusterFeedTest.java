@@ -10,24 +10,36 @@ import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
 import nokv.api.ColumnFamily;
+import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Snapshot;
+import nokv.api.Timestamp;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
+import nokv.raftstore.txn.client.ClusterChangeSource;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.spi.feed.ChangeSource;
+import nokv.spi.feed.Feeds;
+import nokv.spi.feed.LastStates;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -165,5 +177,121 @@ final class ClusterFeedTest {
         assertTrue(millis < 60, () -> "the change at " + last + " took " + millis + " ms");
       }
     }
+  }
+
+  /** Reads batches for some time, and returns the last resolved version. */
+  private static long idle(ScriptedCluster script, ChangeStream stream, Duration time) {
+    long end = script.cluster.world.nanos() + time.toNanos();
+    long resolved = 0;
+    while (script.cluster.world.nanos() < end) resolved = script.get(stream.nextAsync()).resolved();
+    return resolved;
+  }
+
+  @Test
+  void anIdleStreamLetsRegionsSleepAndFollowsTheirLeadersAfterACrash() {
+    var script = new ScriptedCluster(6, 3, "b", "c", "d", "e", "f", "g", "h", "i");
+    try (var stream = script.client.changes(FAMILY, KeyRange.ALL, put(script, "a", bytes("0")))) {
+      idle(script, stream, Duration.ofSeconds(6));
+      var requests = new ArrayList<Request.CommandCase>();
+      script.cluster.network.filter = (from, to, said) -> {
+        if (from > 3 && said instanceof Request request) requests.add(request.getCommandCase());
+        return false;
+      };
+      assertTrue(ageMillis(script, idle(script, stream, Duration.ofSeconds(10))) < 100);
+      assertTrue(requests.size() <= 3 * 13, requests::toString);
+      for (long region = 1; region <= 9; region++) assertTrue(script.peer(1, region).ticker.isAsleep());
+
+      script.store(1).crash();
+      script.cluster.network.breakConnections(1);
+      var next = stream.nextAsync();
+      script.runUntil("new leaders", () -> LongStream.rangeClosed(1, 9).allMatch(region -> script.leader(region) != 0));
+      long moved = script.cluster.world.millis();
+      script.get(next);
+      while (Timestamp.physicalMillis(script.get(stream.nextAsync()).resolved()) < moved) {
+        assertTrue(script.cluster.world.millis() - moved < 3_000);
+      }
+      assertTrue(script.cluster.world.millis() - moved < 3_000);
+
+      next = stream.nextAsync();
+      script.pass(Duration.ofMillis(300));
+      put(script, "a", bytes("1"));
+      long written = script.cluster.world.millis();
+      assertEquals(1, script.get(next).changes().size());
+      assertTrue(script.cluster.world.millis() - written < 50);
+    }
+  }
+
+  private static long ageMillis(ScriptedCluster script, long version) {
+    return script.cluster.world.millis() - Timestamp.physicalMillis(version);
+  }
+
+  /** The old leader sleeps, so it does not notice that it is cut off. It answers before the others. */
+  @Test
+  void aDeposedLeaderCannotConfirmThatNothingHasChanged() {
+    var script = new ScriptedCluster(7, 3);
+    try (var stream = script.client.changes(FAMILY, KeyRange.ALL, put(script, "a", bytes("0")))) {
+      idle(script, stream, Duration.ofSeconds(5));
+      script.store(1).store.loop.post(() -> script.peer(1, 1).ticker.suspend(1_000_000));
+      script.partition(List.of(Set.of(1L), Set.of(2L, 3L)));
+      script.elect(2, 1, (from, to, said) -> to == 1 && said instanceof Request request && !request.hasFindChanges()
+          || from > 1 && said instanceof Response response && response.getFindChanges().getPeersCount() > 0
+              && response.getFindChanges().getPeers(0).hasLed());
+      long last = put(script, "b", bytes("1"));
+      assertEquals(List.of("b:>1"), read(script, stream, last).stream().map(ClusterFeedTest::text).toList());
+      assertTrue(script.peer(1, 1).leads());
+    }
+  }
+
+  @Test
+  void theWritesBetweenTwoSnapshotsAreTheLastStatesInTheOrderOfTheKeys() {
+    var script = new ScriptedCluster(8, 1, "g", "p");
+    put(script, "h", bytes("0"));
+    Snapshot earlier = script.get(script.client.snapshotAsync());
+    put(script, "z", bytes("1"));
+    for (int i = 1; i <= 3; i++) put(script, "b", bytes("" + i));
+    script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, bytes("a"), bytes("1"), 1)));
+    script.get(script.client.writeAsync(new WriteBatch().deleteRange(FAMILY, KeyRange.prefix(bytes("h")))));
+    Snapshot later = script.get(script.client.snapshotAsync());
+    var source = new ClusterChangeSource(script.client);
+    var writes = new ArrayList<String>();
+    new LastStates(KeyRange.ALL, later.timestamp(),
+        rest -> script.get(source.read(FAMILY, rest, earlier.timestamp(), later, ChangeSource.Detail.LAST_VERSION)))
+        .forEachRemaining(write -> writes.add(write instanceof WriteBatch.Put put
+            ? text(put.key()) + "=" + text(put.value())
+            : text(((WriteBatch.Delete) write).key())));
+    assertEquals(List.of("a", "b=3", "h", "z=1"), writes);
+  }
+
+  /**
+   * Counts what the stores send. Each interruption loses a batch that was not acknowledged, up to 1 MiB. {@code
+   * -Dnokv.copy_mib} is the size of the data.
+   */
+  @Tag("long")
+  @Test
+  void aFirstCopyThatIsInterruptedTenTimesReadsLittleMoreThanTheData() {
+    int entries = Integer.getInteger("nokv.copy_mib", 160) * 16;
+    var script = new ScriptedCluster(9, 1, "2", "4", "6", "8");
+    for (int i = 0; i < entries; i++) put(script, i % 10 + "-" + i, new byte[64 << 10]);
+    var sent = new AtomicLong();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Response response) sent.addAndGet(response.getScan().getSerializedSize());
+      return false;
+    };
+    var feeds = new Feeds(SteppingStore.of(script.client, script::get), new ClusterChangeSource(script.client),
+        script.cluster.world.start().environment());
+    var copied = new HashSet<String>();
+    for (int run = 1; run <= 11; run++) {
+      try (Feed feed = feeds.open("copy", FAMILY, KeyRange.ALL)) {
+        while (copied.size() < (long) entries * run / 11) {
+          ChangeBatch batch = script.get(feed.nextAsync());
+          batch.changes().forEach(change -> copied.add(text(change.key())));
+          feed.acknowledge(batch);
+        }
+        script.get(feed.nextAsync());
+      }
+    }
+    double read = (double) sent.get() / ((long) entries << 16);
+    System.out.printf("the copy has read %.3f times the data%n", read);
+    assertTrue(read >= 1 && read <= 1.1, read + " times the data");
   }
 }

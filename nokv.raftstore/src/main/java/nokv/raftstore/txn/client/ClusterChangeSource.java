@@ -12,6 +12,7 @@ import nokv.api.Change;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
+import nokv.raftstore.client.UnchangedRegions;
 import nokv.spi.feed.ChangeSource;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
@@ -19,9 +20,13 @@ import org.jspecify.annotations.Nullable;
 /*
  * How the changes of many regions are read
  *
- * Few regions have changes, but all must confirm that there are no others up to the version. So many regions are asked
- * at once, each for its share of a page. One that has more is asked again until the page is full. Then the answers of
- * the regions behind it are dropped, which are at most as much as the page.
+ * Few regions have changes, but all must confirm that there are no others up to the version. So the stores are asked
+ * first, each once for all its regions (StoreChanges). Many of the remaining regions are then asked at once, each for
+ * its share of a page. One that has more is asked again until the page is full. Then the answers of the regions behind
+ * it are dropped, which are at most as much as the page.
+ *
+ * Stored entries are copied from one region at a time: most regions fill pages, so half of the answers would be
+ * dropped.
  */
 
 /** Reads changes from the leaders of the regions. The start version of a transaction identifies it. */
@@ -39,11 +44,14 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
 
   @Override
   public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail) {
-    return store.checked(() -> store.clusterReader.divide(range, MAX_REGIONS).thenCompose(parts -> {
+    return store.checked(() -> {
       var reading = new Reading(family, range, after, until.timestamp(), detail);
-      for (KeyRange part : parts) reading.answers.add(reading.request(part, PAGE_BYTES / parts.size()));
-      return reading.join();
-    }));
+      return after == 0
+          ? store.clusterReader.divide(range, MAX_REGIONS).thenCompose(reading::copy)
+          : store.storeChanges.unchanged(family.id(), range, after, until.timestamp())
+              .thenCompose(unchanged -> store.clusterReader.divide(range, Integer.MAX_VALUE)
+                  .thenCompose(parts -> reading.start(parts, unchanged)));
+    });
   }
 
   private record Answer(KeyRange part, CompletableFuture<ClusterReader.Page<Change>> page) {}
@@ -57,6 +65,8 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
     private final Detail detail;
     /** In the order of the keys, without gaps. */
     private final Deque<Answer> answers = new ArrayDeque<>();
+    /** The parts behind them that are asked in turn, while the page has room. */
+    private final Deque<KeyRange> unasked = new ArrayDeque<>();
     private final List<Change> changes = new ArrayList<>();
     private long bytes;
 
@@ -66,6 +76,26 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
       this.after = after;
       this.until = until;
       this.detail = detail;
+    }
+
+    /** @param parts the beginning of the range, divided at the bounds of the regions */
+    CompletionStage<Page> copy(List<KeyRange> parts) {
+      unasked.addAll(parts);
+      answers.add(request(unasked.removeFirst(), PAGE_BYTES));
+      return join();
+    }
+
+    /** @param parts the range, divided at the bounds of the regions */
+    CompletionStage<Page> start(List<KeyRange> parts, UnchangedRegions unchanged) {
+      long changed = Math.min(MAX_REGIONS, parts.stream().filter(part -> !unchanged.contains(part)).count());
+      var empty = CompletableFuture.completedFuture(new ClusterReader.Page<Change>(List.of(), null, until));
+      int requests = 0;
+      for (KeyRange part : parts) {
+        if (unchanged.contains(part)) answers.add(new Answer(part, empty));
+        else if (requests++ < changed) answers.add(request(part, PAGE_BYTES / changed));
+        else break;
+      }
+      return join();
     }
 
     Answer request(KeyRange part, long size) {
@@ -81,7 +111,7 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
         if (page.version() < until) return CompletableFuture.completedFuture(pageOfKey(first.part.start(), page));
         for (Change change : page.entries()) add(change);
         answers.removeFirst();
-        KeyRange rest = page.rest();
+        KeyRange rest = page.rest() != null ? page.rest() : unasked.poll();
         if (rest != null && bytes < PAGE_BYTES) answers.addFirst(request(rest, PAGE_BYTES - bytes));
         else if (rest != null) return CompletableFuture.completedFuture(pageUntil(rest.start()));
         else if (answers.isEmpty()) return CompletableFuture.completedFuture(pageUntil(first.part.end()));

@@ -1,7 +1,6 @@
 package nokv.raftstore.txn.client;
 
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -9,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import nokv.api.Change;
 import nokv.api.ColumnFamily;
@@ -26,14 +24,10 @@ import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Scan;
 import nokv.raftstore.proto.ScanResult;
-import nokv.raftstore.store.RecentWrites;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
-import nokv.spi.Timer;
 import nokv.spi.feed.ChangeSource.Detail;
-import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,16 +36,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClusterReader {
   private static final int PAGE_BYTES = 1 << 20;
-  private static final Duration MAX_WRITE_WAIT = Duration.ofSeconds(1);
 
   private final Operation.Parts parts;
   /** Null = read from leaders. */
   private final @Nullable FollowerReads followers;
-  /** By column family and key in the region: the request that the region answers after a write. */
-  private final Map<FamilyKey, WriteWait> writeWaits = new ConcurrentHashMap<>();
-
-  /** @param since the version since which a write counts */
-  private record WriteWait(long since, CompletableFuture<Boolean> written) {}
 
   ClusterReader(Operation.Parts parts) {
     this(parts, null);
@@ -205,52 +193,6 @@ final class ClusterReader {
       rest = end == null || isAtOrAbove(end, range.end()) ? null : new KeyRange(end, range.end());
     }
     return CompletableFuture.completedFuture(found);
-  }
-
-  /** Completes when a key of the range may have been written after a version, or after a second. */
-  CompletionStage<Void> awaitWrite(int family, KeyRange range, long version) {
-    var written = new CompletableFuture<Void>();
-    Timer.Cancellable end = parts.environment().timer().schedule(MAX_WRITE_WAIT, () -> written.complete(null));
-    divide(range, Integer.MAX_VALUE).whenComplete((found, error) -> {
-      if (error != null) written.completeExceptionally(Stages.cause(error));
-      else for (KeyRange part : found) awaitWrite(new FamilyKey(family, part.start()), version + 1, written);
-    });
-    return written.whenComplete((done, error) -> end.cancel());
-  }
-
-  private void awaitWrite(FamilyKey key, long since, CompletableFuture<Void> written) {
-    writeWait(key, since).whenComplete((found, error) -> {
-      if (error != null) written.completeExceptionally(Stages.cause(error));
-      else if (found) written.complete(null);
-      else if (!written.isDone()) awaitWrite(key, since, written);
-    });
-  }
-
-  /**
-   * Asks a region to answer after a write. While one region answers often, the others still have the request that they
-   * got first.
-   *
-   * @return completes with false if the region had no write until it answered
-   */
-  private CompletionStage<Boolean> writeWait(FamilyKey key, long since) {
-    WriteWait known = writeWaits.get(key);
-    if (known != null && known.since <= since) return known.written;
-    var wait = new WriteWait(since, new CompletableFuture<>());
-    writeWaits.put(key, wait);
-    long began = parts.environment().clock().nanos();
-    // Changes since a version above the one that is read do not exist yet.
-    var scan = Scan.newBuilder().setFamily(key.family()).setStartKey(ProtoConversions.bytes(key.key()))
-        .setVersion(since - 1).setSince(since);
-    parts.router().send(key.key(), Request.newBuilder().setScan(scan)).whenComplete((answer, error) -> {
-      writeWaits.remove(key, wait);
-      // If a write came at the last moment, the next request is answered at once.
-      if (error == null) {
-        wait.written.complete(parts.environment().clock().nanos() - began < RecentWrites.MAX_WAIT.toNanos());
-      } else {
-        wait.written.completeExceptionally(Stages.cause(error));
-      }
-    });
-    return wait.written;
   }
 
   /** Reads a page with a scan that lacks only its keys. */

@@ -91,7 +91,7 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot {
   public CompletionStage<Void> awaitWriteAsync(ColumnFamily family, KeyRange range) {
     return checked(() -> {
       Limits.checkRange(range);
-      return clusterReader.awaitWrite(family.id(), range, timestamp);
+      return store.storeChanges.awaitWrite(family.id(), range, timestamp);
     });
   }
 

@@ -33,6 +33,7 @@ import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
+import nokv.raftstore.client.StoreChanges;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.BatchRollback;
 import nokv.raftstore.proto.Key;
@@ -65,6 +66,7 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
 
   final Environment environment;
   final Operation.Parts operationParts;
+  final StoreChanges storeChanges;
   final long maxTransactionBytes;
   final Counter committed;
   final Counter conflicts;
@@ -104,6 +106,7 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
     this.maxTransactionBytes = maxTransactionBytes;
     this.backupTarget = backupTarget;
     operationParts = parts;
+    storeChanges = router.storeChanges();
     committed = environment.metrics().counter("txn.committed");
     conflicts = environment.metrics().counter("txn.conflicts");
     timestampReporter = new ReadTimestampReporter(environment, router, oracle, activeTimestamps, lease);

@@ -13,6 +13,8 @@ import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.net.ByteLimit;
+import nokv.raftstore.proto.AwaitWrite;
+import nokv.raftstore.proto.AwaitWriteResult;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
@@ -22,8 +24,6 @@ import nokv.raftstore.proto.ReadIndexResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
-import nokv.raftstore.proto.Scan;
-import nokv.raftstore.proto.ScanResult;
 import nokv.raftstore.store.RecentWrites;
 import nokv.raftstore.store.RegionAccess;
 import nokv.raftstore.store.RegionErrors;
@@ -77,6 +77,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private final RegionLoadStats loadStats = new RegionLoadStats();
   private final Latches latches = new Latches();
   private final MvccReader mvccReader;
+  private final ChangeFinder changeFinder;
   private final TransactionActions transactionActions;
   private final RegisterActions registers;
   private final MemoryBudget.Claim memory;
@@ -101,6 +102,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     maxReadTimestamp = new MaxReadTimestamp(environment);
     regions.listen(maxReadTimestamp);
     mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, safePoint, recentWrites);
+    changeFinder = new ChangeFinder(io, regions, mvccReader);
     transactionActions = new TransactionActions(records, safePoint);
     registers = new RegisterActions(records);
     metrics = new OwnMetrics(environment.metrics());
@@ -145,10 +147,11 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       case BATCH_GET ->
         read(request, (lead, now) -> Response.newBuilder().setBatchGet(mvccReader.batchGet(request.getBatchGet(), now))
             .build());
-      case SCAN -> isForFuture(request.getScan())
-          ? awaitWrite(request)
-          : read(request, (lead, now) -> Response.newBuilder()
-              .setScan(mvccReader.scan(request.getScan(), lead.region())).build());
+      case SCAN -> read(request, (lead, now) -> Response.newBuilder()
+          .setScan(mvccReader.scan(request.getScan(), lead.region())).build());
+      case FIND_CHANGES -> changeFinder.find(request.getFindChanges())
+          .thenApply(found -> Response.newBuilder().setFindChanges(found).build());
+      case AWAIT_WRITE -> awaitWrite(request.getAwaitWrite());
       case REFRESH ->
         read(request, (lead, now) -> Response.newBuilder()
             .setRefresh(mvccReader.refresh(request.getRefresh(), lead.region())).build());
@@ -281,16 +284,10 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     return Stages.on(brief ? inlineExecutor : io, work);
   }
 
-  /** Returns true if a scan for changes can have no result yet. */
-  private static boolean isForFuture(Scan scan) {
-    return scan.getVersion() != 0 && scan.getSince() > scan.getVersion();
-  }
-
-  private CompletionStage<Response> awaitWrite(Request request) {
-    Scan scan = request.getScan();
-    return regions.confirmLeadership(request.getContext())
-        .thenCompose(lead -> recentWrites.awaitWrite(lead.region().getId(), scan.getFamily(), scan.getSince()))
-        .thenApply(written -> Response.newBuilder().setScan(ScanResult.newBuilder().setSince(scan.getSince())).build());
+  private CompletionStage<Response> awaitWrite(AwaitWrite request) {
+    var range = new KeyRange(request.getStartKey().toByteArray(), RegionRange.end(request.getEndKey()));
+    return recentWrites.awaitWrite(request.getFamily(), range, request.getSince()).thenApply(
+        version -> Response.newBuilder().setAwaitWrite(AwaitWriteResult.newBuilder().setVersion(version)).build());
   }
 
   // Writes

@@ -117,6 +117,11 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
   }
 
   @Override
+  public CompletionStage<List<PeerState>> peerStates() {
+    return CompletableFuture.completedFuture(List.of());
+  }
+
+  @Override
   public List<Region> ledRegions() {
     return List.of(region);
   }

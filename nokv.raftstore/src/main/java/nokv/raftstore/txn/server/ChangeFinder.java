@@ -1,0 +1,107 @@
+package nokv.raftstore.txn.server;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import nokv.api.KeyRange;
+import nokv.raftstore.key.RegionRange;
+import nokv.raftstore.proto.Context;
+import nokv.raftstore.proto.FindChanges;
+import nokv.raftstore.proto.FindChangesResult;
+import nokv.raftstore.proto.Region;
+import nokv.raftstore.store.RecentWrites;
+import nokv.raftstore.store.RegionAccess;
+
+/*
+ * How a store confirms that regions have no changes, without waking them
+ *
+ * The steps are those of any read at a version, in the same order (MvccReader): raise the greatest read timestamp, look
+ * for pending writes, check leadership, look at the locks, and last at the data. But a region that would have to wait
+ * for anything counts as changed, and the client reads it as usual.
+ *
+ * Only leadership is checked differently. A read index would wake the region, so the client confirms it: every store
+ * reports the terms of its peers. If a majority has no later term than the leader, no other leader was elected before
+ * the client got its timestamp. A leader that is elected afterwards commits only above it (MaxReadTimestamp). And this
+ * one has applied its whole log, which ends with an entry of its own term, so it has every earlier commit.
+ *
+ * No clock is involved, and nothing is promised beyond the timestamp of one request.
+ */
+
+/** Answers {@link FindChanges} for all regions of a store. Thread-safe; never blocks the caller. */
+final class ChangeFinder {
+  private final Executor io;
+  private final RegionAccess regions;
+  private final MvccReader reader;
+  /** By region: an applied index at which it had no locks, so that an idle one is searched only once. */
+  private volatile Map<Long, Long> withoutLocks = Map.of();
+
+  ChangeFinder(Executor io, RegionAccess regions, MvccReader reader) {
+    this.io = io;
+    this.regions = regions;
+    this.reader = reader;
+  }
+
+  CompletionStage<FindChangesResult> find(FindChanges request) {
+    var range = new KeyRange(request.getStartKey().toByteArray(), RegionRange.end(request.getEndKey()));
+    reader.maxReadTimestamp().raise(request.getVersion());
+    reader.recentWrites().want();
+    // By region without pending writes: its epoch version.
+    var calm = new HashMap<Long, Long>();
+    for (Region region : regions.ledRegions()) {
+      KeyRange part = RegionRange.clip(range, region);
+      var keys = new MemoryLockTable.Range(request.getFamily(), part.start(), part.end());
+      if (reader.memoryLocks().findBlocking(keys, request.getVersion()) == null) {
+        calm.put(region.getId(), region.getEpoch().getVersion());
+      }
+    }
+    return regions.peerStates().thenApplyAsync(peers -> describe(request, range, calm, peers), io);
+  }
+
+  private FindChangesResult describe(FindChanges request, KeyRange range, Map<Long, Long> calm,
+      List<RegionAccess.PeerState> peers) {
+    var result = FindChangesResult.newBuilder();
+    Map<Long, Long> known = withoutLocks;
+    var unlocked = new HashMap<Long, Long>();
+    for (RegionAccess.PeerState peer : peers) {
+      Region region = peer.region();
+      long id = region.getId();
+      if (known.getOrDefault(id, 0L) == peer.applied()) unlocked.put(id, peer.applied());
+      KeyRange part = RegionRange.clip(range, region);
+      if (part.isEmpty()) continue;
+      var state = FindChangesResult.PeerState.newBuilder().setRegionId(id).setPeerId(peer.peerId()).setTerm(peer.term());
+      if (peer.leads()) state.setLed(region);
+      boolean settled = peer.leads() && peer.applied() == peer.last() && !region.hasMerge()
+          && calm.getOrDefault(id, -1L) == region.getEpoch().getVersion();
+      if (settled && (unlocked.containsKey(id) || !hasLocks(region))) {
+        unlocked.put(id, peer.applied());
+        state.setUnchanged(isUnchanged(request, part, peer));
+      }
+      result.addPeers(state);
+    }
+    withoutLocks = unlocked;
+    return result.build();
+  }
+
+  private boolean hasLocks(Region region) {
+    KeyRange keys = RegionRange.of(region);
+    var found = new boolean[1];
+    reader.records().scanLocks(keys.start(), keys.end(), (key, lock) -> {
+      found[0] = true;
+      return false;
+    });
+    return found[0];
+  }
+
+  private boolean isUnchanged(FindChanges request, KeyRange part, RegionAccess.PeerState peer) {
+    Region region = peer.region();
+    List<RecentWrites.Span> written = reader.recentWrites().since(region.getId(), request.getFamily(), part,
+        request.getSince());
+    if (written == null || !written.isEmpty() || request.getSince() - 1 < reader.safePoint().get()) return false;
+    // After a split or a move, locks and writes could have been elsewhere.
+    var lead = regions.knownLeadership(
+        Context.newBuilder().setRegionId(region.getId()).setEpoch(region.getEpoch()).build());
+    return lead != null && lead.term() == peer.term();
+  }
+}
