@@ -153,7 +153,7 @@ groups:
           summary: "a feed of {{ $labels.instance }} was not read for hours"
           description: >-
             The reader of a feed is away, and old versions are kept for it. nokv-launcher feed list shows which. Start
-            it, or drop the feed; otherwise it ends at txn.feed_history.
+            it, or drop the feed; otherwise it ends at feed_history or feed_history_size.
       - alert: OldSnapshot
         expr: nokv_txn_oldest_snapshot_age_millis > 3.6e6
         labels:

@@ -124,7 +124,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
               store.recentWrites(), settings.commandBytes));
       var placement = closeLater(parts,
           new PlacementService(environment, settings.placement, config.topology(), stores, store.identities(),
-              store.safePoint(), opened, regions, store.admin(), commands.loadStats()));
+              store.safePoint(), store.feedHistory(), opened, regions, store.admin(), commands.loadStats()));
       store.start();
       var endpoint = store.endpoint(
           request -> PlacementService.isFor(request) ? placement.handle(request) : commands.handle(request));

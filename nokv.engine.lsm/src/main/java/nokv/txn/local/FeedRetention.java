@@ -1,11 +1,8 @@
 package nokv.txn.local;
 
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -19,6 +16,7 @@ import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.feed.WriteTotals;
 
 /*
  * How feeds keep old versions
@@ -27,9 +25,6 @@ import nokv.spi.feed.FeedRecord;
  * commit passes here when it becomes visible; if it has written a feed's record, the versions kept for that feed
  * change. The reader closes the snapshot at its new position only afterwards, so at every moment one of the two keeps
  * what follows.
- *
- * The size of the history is measured in bytes written since the position. For this, the total is remembered at some
- * versions, and in the manifest, since a restart must not forget it.
  */
 
 /** The versions that must be kept for feeds, and which feeds exceed their limits. Thread-safe. */
@@ -38,27 +33,19 @@ final class FeedRetention {
   static final long NONE = Long.MAX_VALUE;
 
   private static final String TOTALS = "txn.feed_totals";
-  private static final int MAX_TOTALS = 64;
 
-  private final StorageEngine engine;
   private final long maxAgeMillis;
   private final long maxBytes;
   private final Map<String, Long> versions = new ConcurrentHashMap<>();
   private volatile long oldest = NONE;
-
-  /** @param bytes written to the store when it was at this version */
-  private record Total(long version, long bytes) {}
-
-  private final Deque<Total> totals = new ArrayDeque<>();
-  private long written;
-  private boolean unsaved;
+  private final WriteTotals totals;
 
   /**
    * @param maxAge a feed that holds older versions is ended
    * @param maxBytes a feed is ended when this much was written after its position
    */
   FeedRetention(StorageEngine engine, Duration maxAge, long maxBytes) {
-    this.engine = engine;
+    totals = new WriteTotals(engine, TOTALS, maxBytes);
     this.maxAgeMillis = maxAge.toMillis();
     this.maxBytes = maxBytes;
     try (EngineCursor records = engine.scan(ColumnFamily.FEED.id(), KeyRange.ALL, Direction.FORWARD, Timestamp.MAX,
@@ -66,11 +53,6 @@ final class FeedRetention {
       while (records.next()) put(records.key(), records.value());
     }
     updateOldest();
-    byte[] stored = engine.metadata(TOTALS);
-    if (stored == null) return;
-    var buffer = ByteBuffer.wrap(stored);
-    while (buffer.remaining() >= 2 * Long.BYTES) totals.add(new Total(buffer.getLong(), buffer.getLong()));
-    if (!totals.isEmpty()) written = totals.getLast().bytes;
   }
 
   /** Every version above this one must be kept; {@link #NONE} = no feed needs any. */
@@ -114,37 +96,14 @@ final class FeedRetention {
   }
 
   /** Counts written bytes. */
-  synchronized void written(long version, long bytes) {
-    written += bytes;
-    if (oldest == NONE) {
-      totals.clear();
-      return;
-    }
-    Total last = totals.peekLast();
-    if (last != null && written - last.bytes < maxBytes / MAX_TOTALS) return;
-    if (totals.size() == 2 * MAX_TOTALS) totals.removeFirst();
-    totals.add(new Total(version, written));
-    unsaved = true;
+  void written(long version, long bytes) {
+    if (oldest == NONE) totals.clear();
+    else totals.add(version, bytes);
   }
 
   /** Saves the totals if they have changed. */
   void save() {
-    byte[] value;
-    synchronized (this) {
-      if (!unsaved) return;
-      unsaved = false;
-      var buffer = ByteBuffer.allocate(totals.size() * 2 * Long.BYTES);
-      for (Total total : totals) buffer.putLong(total.version).putLong(total.bytes);
-      value = buffer.array();
-    }
-    engine.putMetadata(TOTALS, value);
-  }
-
-  /** Bytes written since a version, to within a 64th of the limit. */
-  synchronized long bytesSince(long version) {
-    long before = totals.isEmpty() ? written : totals.getFirst().bytes;
-    for (Total total : totals) if (total.version <= version) before = total.bytes;
-    return written - before;
+    totals.save();
   }
 
   /** The time between the oldest position and the newest version; 0 = no feed holds versions. */
@@ -156,7 +115,7 @@ final class FeedRetention {
   /** The bytes written since the oldest position; 0 = no feed holds versions. */
   long heldBytes() {
     long held = oldest;
-    return held == NONE ? 0 : bytesSince(held);
+    return held == NONE ? 0 : totals.bytesSince(held);
   }
 
   /**
@@ -169,7 +128,7 @@ final class FeedRetention {
     var names = new ArrayList<String>();
     versions.forEach((name, version) -> {
       long ageMillis = Timestamp.physicalMillis(newest) - Timestamp.physicalMillis(version);
-      if (checkAge && ageMillis > maxAgeMillis || bytesSince(version) > maxBytes) names.add(name);
+      if (checkAge && ageMillis > maxAgeMillis || totals.bytesSince(version) > maxBytes) names.add(name);
     });
     return names;
   }

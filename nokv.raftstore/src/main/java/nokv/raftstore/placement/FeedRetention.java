@@ -2,23 +2,46 @@ package nokv.raftstore.placement;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.Timestamp;
 import nokv.spi.EventLog;
 import nokv.spi.feed.Feeds;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The versions that must be kept for feeds. Thread-safe; no method blocks.
- *
- * @param feeds the feeds of the cluster
- * @param events receives the feeds that have ended
- * @param maxAge a feed that holds older versions is ended
- */
-record FeedRetention(Feeds feeds, EventLog events, Duration maxAge) {
+/** The versions that must be kept for feeds. Thread-safe; no method blocks. */
+final class FeedRetention {
+  private final Feeds feeds;
+  private final EventLog events;
+  private final Duration maxAge;
+  /** Since this version, a store has applied more than its limit. */
+  private final AtomicLong floor = new AtomicLong();
+  private volatile OptionalLong oldestPosition = OptionalLong.empty();
+
   /**
-   * Returns the version above which all versions must be kept. Feeds that hold too old ones are ended, so they no longer
+   * @param events receives the feeds that have ended
+   * @param maxAge a feed that holds older versions is ended
+   */
+  FeedRetention(Feeds feeds, EventLog events, Duration maxAge) {
+    this.feeds = feeds;
+    this.events = events;
+    this.maxAge = maxAge;
+  }
+
+  /** Makes the next {@link #limit} end the feeds below a version, because they hold too many bytes on a store. */
+  void raiseFloor(long version) {
+    floor.accumulateAndGet(version, Math::max);
+  }
+
+  /** Returns the oldest position that {@link #limit} has found; 0 = there was no feed; empty = it has not run yet. */
+  OptionalLong oldestPosition() {
+    return oldestPosition;
+  }
+
+  /**
+   * Returns the version above which all versions must be kept. Feeds that exceed a limit are ended, so they no longer
    * count the next time.
    *
    * @param safePoint older versions may have been dropped already
@@ -26,18 +49,23 @@ record FeedRetention(Feeds feeds, EventLog events, Duration maxAge) {
    * @param now the present timestamp
    */
   CompletionStage<Long> limit(long safePoint, long target, long now) {
+    // Read before the positions, which may have passed a later one.
+    long oldestAllowed = floor.get();
     return feeds.heldAsync().thenCompose(held -> {
+      oldestPosition = OptionalLong.of(held.values().stream().mapToLong(Long::longValue).min().orElse(0));
       long lowest = target;
       var ending = new ArrayList<CompletionStage<?>>();
       for (var feed : held.entrySet()) {
         long version = feed.getValue();
         if (version < safePoint) {
           // Until its first position was stored, only the reader's connection kept the versions.
-          ending.add(end(feed.getKey(), target, "had no connection for longer than raft.client_lease when it began"));
+          ending.add(end(feed.getKey(), Math.max(safePoint, target), "had no connection for longer than raft.client_lease when it began"));
           continue;
         }
         lowest = Math.min(lowest, version);
-        if (version < target && now - version > Timestamp.of(maxAge.toMillis(), 0)) {
+        if (version < oldestAllowed) {
+          ending.add(end(feed.getKey(), oldestAllowed, "is more than raft.feed_history_size behind on a store"));
+        } else if (version < target && now - version > Timestamp.of(maxAge.toMillis(), 0)) {
           ending.add(end(feed.getKey(), target, "was not read for longer than raft.feed_history"));
         }
       }

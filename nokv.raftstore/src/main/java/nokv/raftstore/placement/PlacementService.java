@@ -18,6 +18,7 @@ import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.proto.StoreReportResult;
+import nokv.raftstore.store.FeedHistory;
 import nokv.raftstore.store.RegionAccess;
 import nokv.raftstore.store.RegionErrors;
 import nokv.raftstore.store.RequestHandler;
@@ -59,7 +60,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
    *
    * @param id identifies this term to the stores
    */
-  private record PlacementTerm(long region, long term, long id, SafePointManager safePoint,
+  private record PlacementTerm(long region, long term, long id, SafePointManager safePoint, FeedRetention feeds,
       OperatorScheduler scheduler) {}
 
   private final Environment environment;
@@ -67,6 +68,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
   private final RegionAccess regions;
   private final long storeId;
   private final SafePoint safePoint;
+  private final FeedHistory feedHistory;
   private final Topology topology;
   private final StoreReporter reports;
   private final KnownStores stores;
@@ -81,22 +83,24 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
    * @param stores the stores that this process knows
    * @param identities the identities of this store and of the others
    * @param safePoint this store's safe point, raised according to the responses to its reports
+   * @param feedHistory what feeds hold on this store
    * @param engine the engine of this store
    * @param regions the regions of this store
    * @param admin answers status requests about this store
    * @param traffic load statistics of this store's regions
    */
   public PlacementService(Environment environment, PlacementOptions options, Topology topology, KnownStores stores,
-      StoreIdentities identities, SafePoint safePoint, StorageEngine engine, RegionAccess regions, RequestHandler admin,
-      RegionLoadStats traffic) {
+      StoreIdentities identities, SafePoint safePoint, FeedHistory feedHistory, StorageEngine engine,
+      RegionAccess regions, RequestHandler admin, RegionLoadStats traffic) {
     this.environment = environment;
     this.options = options;
     this.topology = topology;
     this.regions = regions;
     this.stores = stores;
     this.safePoint = safePoint;
+    this.feedHistory = feedHistory;
     storeId = identities.own().getStoreId();
-    reports = new StoreReporter(identities, topology, admin, traffic, environment.clock());
+    reports = new StoreReporter(identities, topology, admin, traffic, feedHistory, environment.clock());
     registry = new StoreRegistry(engine, regions, identities, stores);
   }
 
@@ -162,10 +166,10 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
     PlacementTerm known = activeTerm;
     if (known != null && known.region == region && known.term == term) return known;
     var register = new RaftRegister(available.router, PlacementKey.SAFE_POINT);
+    var feeds = new FeedRetention(available.feeds, environment.events(), options.feedHistory());
     var keeper = new SafePointManager(environment.clock(), available.oracle, register,
-        new LockGarbageCollector(available.router, available.oracle),
-        new FeedRetention(available.feeds, environment.events(), options.feedHistory()), options);
-    var started = new PlacementTerm(region, term, environment.random().getAsLong() | 1, keeper,
+        new LockGarbageCollector(available.router, available.oracle), feeds, options);
+    var started = new PlacementTerm(region, term, environment.random().getAsLong() | 1, keeper, feeds,
         new OperatorScheduler(environment, options, available.router, topology, stores));
     activeTerm = started;
     return started;
@@ -182,6 +186,8 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
         var result = StoreReportResult.newBuilder().setStores(stores.list());
         if (registry.accepts(report)) {
           registry.onReport(lead, report);
+          duty.feeds.raiseFloor(report.getFeedFloor());
+          duty.feeds.oldestPosition().ifPresent(result::setFeedPosition);
           duty.safePoint.onReport(report);
           duty.safePoint.tick();
           duty.scheduler.onReport(report);
@@ -205,6 +211,9 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
         .send(PlacementKey.bytes(), Request.newBuilder().setStoreReport(report)).thenCompose(response -> {
           stores.update(response.getStoreReport().getStores());
           reports.onAcknowledged(report, response.getStoreReport());
+          if (response.getStoreReport().hasFeedPosition()) {
+            feedHistory.setPosition(response.getStoreReport().getFeedPosition());
+          }
           return safePoint.raise(response.getStoreReport().getSafePoint());
         })).whenComplete((done, error) -> {
           if (error != null) LOG.debug("the report of store {} to placement failed", storeId, error);

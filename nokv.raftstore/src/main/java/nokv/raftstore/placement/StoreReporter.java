@@ -13,6 +13,7 @@ import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.proto.StoreReportResult;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
+import nokv.raftstore.store.FeedHistory;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.StoreIdentities;
 import nokv.raftstore.txn.server.RegionLoadStats.Counts;
@@ -36,6 +37,7 @@ final class StoreReporter {
   private final StoreMember member;
   private final RequestHandler admin;
   private final RegionLoadStats traffic;
+  private final FeedHistory feedHistory;
   private final Clock clock;
   private final Map<Long, RegionStatus> acknowledged = new HashMap<>();
   private final Map<Long, Counts> lastCounts = new HashMap<>();
@@ -43,13 +45,14 @@ final class StoreReporter {
   private long placementTermId;
 
   StoreReporter(StoreIdentities identities, Topology config, RequestHandler admin, RegionLoadStats traffic,
-      Clock clock) {
+      FeedHistory feedHistory, Clock clock) {
     this.identities = identities;
     storeId = identities.own().getStoreId();
     Topology.Store own = config.stores().stream().filter(each -> each.storeId() == storeId).findFirst().orElseThrow();
     member = StoreMember.newBuilder().setStoreId(storeId).setAddr(own.addr()).setZone(own.zone()).build();
     this.admin = admin;
     this.traffic = traffic;
+    this.feedHistory = feedHistory;
     this.clock = clock;
     lastCountNanos = clock.nanos();
   }
@@ -75,7 +78,7 @@ final class StoreReporter {
       if (hasChanged && report.getRegionsCount() < MAX_REGIONS) report.addRegions(stated);
     }
     retainRegions(present);
-    return report.setWrites(traffic.writes()).build();
+    return report.setWrites(traffic.writes()).setFeedFloor(feedHistory.floor()).build();
   }
 
   private RegionStatus withRates(RegionStatus region, double seconds) {

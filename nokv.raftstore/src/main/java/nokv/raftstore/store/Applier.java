@@ -21,6 +21,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
+import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -71,10 +72,11 @@ final class Applier {
    * @param staleProposals proposals made at another epoch version, which were skipped
    * @param mergedTombstones tombstones of regions that were merged into this one
    * @param sequence the engine's sequence number of the batch
+   * @param dataBytes size of the keys and values that were written, without locks
    */
   record ApplyResult(RegionState state, Message.Applied appliedMessage, List<AppliedConfiguration> configurations,
       List<RegionState> newRegions,
-      List<PendingProposal> staleProposals, List<RegionState> mergedTombstones, long sequence) {}
+      List<PendingProposal> staleProposals, List<RegionState> mergedTombstones, long sequence, long dataBytes) {}
 
   /** A configuration that is in effect from an entry on. */
   record AppliedConfiguration(long index, Configuration configuration) {}
@@ -289,7 +291,7 @@ final class Applier {
     }
     for (RegionState ended : mergedTombstones) recentWrites.forget(ended.region().getId());
     var applied = new ApplyResult(state, work.appliedMessage, changes, newRegions, staleProposals, mergedTombstones,
-        sequence);
+        sequence, dataBytes());
     var callbacks = completions;
     writes = new ArrayList<>();
     changes = new ArrayList<>();
@@ -299,6 +301,14 @@ final class Applier {
     staleProposals = new ArrayList<>();
     onApplied.accept(applied);
     callbacks.forEach(Runnable::run);
+  }
+
+  private long dataBytes() {
+    long bytes = 0;
+    for (EngineBatch.Entry write : writes) {
+      if (!Limits.isInternal(write.family())) bytes += write.key().length + write.value().length;
+    }
+    return bytes;
   }
 
   private void prepare(EntriesTask work) {

@@ -42,6 +42,7 @@ public final class Store implements AutoCloseable {
   private final OwnMetrics metrics;
   private final SafePoint safePoint;
   private final RecentWrites recentWrites;
+  private final FeedHistory feedHistory;
 
   final StoreLoop loop;
   final StoreIdentities identities;
@@ -67,6 +68,7 @@ public final class Store implements AutoCloseable {
     EventLog events = environment.events();
     safePoint = new SafePoint(engine);
     recentWrites = new RecentWrites(engine, environment);
+    feedHistory = new FeedHistory(engine, options.feedHistoryBytes());
     loop = new StoreLoop(storeId, environment, tasks, options, this::endRound, this::stopRegions);
     identities = new StoreIdentities(loop, engine, own, known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
@@ -77,7 +79,7 @@ public final class Store implements AutoCloseable {
         (registry, state) -> new RegionPeer(loop, options, registry, identities, messenger, logWriter,
             logs.region(state.region().getId()), state, random.split(),
             peer -> new Applier(environment, tasks, engine, installer, recentWrites, state,
-                done -> loop.post(() -> peer.onApplied(done)),
+                done -> onApplied(peer, done),
                 installed -> loop.post(() -> peer.onInstalled(installed)),
                 error -> loop.post(() -> registry.stopBroken(peer, error)),
                 commit -> registry.catchUpSource(commit.step().getOther()))));
@@ -93,6 +95,8 @@ public final class Store implements AutoCloseable {
     metrics.gauge("region.count", () -> peers.regions().size());
     metrics.gauge("region.mailbox_bytes", loop::pendingBytes);
     metrics.gauge("region.disk_unwritable", () -> disk.problem() == null ? 0 : 1);
+    metrics.gauge("feed.lag_millis", feedHistory::lagMillis);
+    metrics.gauge("feed.held_bytes", feedHistory::heldBytes);
     peers.restore(states);
     engine.onFlush(sequence -> loop.post(() -> peers.flushed(sequence)));
     stores.listen(list -> {
@@ -100,6 +104,11 @@ public final class Store implements AutoCloseable {
       loop.post(greeter::onStoresChanged);
     });
     network.onUnreachable(store -> loop.post(() -> messages.unreachable(store)));
+  }
+
+  private void onApplied(RegionPeer peer, Applier.ApplyResult result) {
+    feedHistory.onApplied(result.dataBytes());
+    loop.post(() -> peer.onApplied(result));
   }
 
   /**
@@ -217,6 +226,11 @@ public final class Store implements AutoCloseable {
   /** Returns the keys that were written lately in the regions of this store. */
   public RecentWrites recentWrites() {
     return recentWrites;
+  }
+
+  /** Returns the measure of what feeds hold on this store. */
+  public FeedHistory feedHistory() {
+    return feedHistory;
   }
 
   /** Notifies a hook of all further changes to the regions on this store. */

@@ -18,9 +18,10 @@ import nokv.spi.Options;
  * @param keepBytes bytes of a region's log kept for slow peers
  * @param pinnedBytes bytes of the log that may be kept for raft alone
  * @param mailboxBytes maximum bytes of events waiting for the store loop
+ * @param feedHistoryBytes bytes that may be applied after the position of a feed
  */
 public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks, long entryBytes, long cacheBytes,
-    long keepBytes, long pinnedBytes, long mailboxBytes) {
+    long keepBytes, long pinnedBytes, long mailboxBytes, long feedHistoryBytes) {
   /** The options that the provider declares. */
   public static final List<Option> DECLARED = List.of(
       Option.of("tick", Option.Type.DURATION, "50ms",
@@ -42,7 +43,10 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
       Option.of("mailbox_size", Option.Type.SIZE, "8MiB",
           "Maximum size of pending messages and commands. Above it, messages are dropped, which raft tolerates, and "
               + "commands are refused as busy. Those above 256 KiB are counted apart.")
-          .within("64KiB", ""));
+          .within("64KiB", ""),
+      Option.of("feed_history_size", Option.Type.SIZE, "10GiB",
+          "How much may be written to this store after the position of a feed. Beyond that on any store, the feed ends.")
+          .within("1MiB", ""));
 
   /**
    * Reads and validates the options of a config block.
@@ -59,7 +63,7 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
     }
     return new StoreOptions(tick, (int) election, (int) heartbeat, options.size("entry_size"),
         options.size("entry_cache_size"), options.size("log_keep"), options.size("log_limit"),
-        options.size("mailbox_size"));
+        options.size("mailbox_size"), options.size("feed_history_size"));
   }
 
   RaftOptions raft(long peer) {

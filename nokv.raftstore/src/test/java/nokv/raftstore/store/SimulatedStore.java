@@ -105,8 +105,8 @@ final class SimulatedStore {
         store.recentWrites(), 1 << 20);
     var placed = placement == null
         ? null
-        : new PlacementService(environment, placement, topology, known, store.identities, store.safePoint(), engine,
-            regions, store.admin(), commands.loadStats());
+        : new PlacementService(environment, placement, topology, known, store.identities, store.safePoint(),
+            store.feedHistory(), engine, regions, store.admin(), commands.loadStats());
     endpoint = store.endpoint(request -> placed != null && PlacementService.isFor(request)
         ? placed.handle(request)
         : commands.handle(request));

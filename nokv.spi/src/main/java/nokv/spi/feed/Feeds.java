@@ -109,8 +109,8 @@ public record Feeds(KvStore store, ChangeSource source, Environment environment)
 
   static FeedEndedException endedException(String name, FeedRecord record) {
     return new FeedEndedException("feed \"" + name + "\" has ended: changes up to version " + record.oldest()
-        + " may be lost, because it was not read for longer than feed_history, or feed_history_size of an embedded "
-        + "store, or because the store was restored from a backup. Drop the feed and begin anew", record.oldest());
+        + " may be lost, because it was not read within the limits feed_history and feed_history_size, "
+        + "or because the store was restored from a backup. Drop the feed and begin anew", record.oldest());
   }
 
   /**

@@ -1,0 +1,55 @@
+package nokv.raftstore.store;
+
+import java.util.concurrent.atomic.LongAdder;
+import nokv.api.Timestamp;
+import nokv.spi.StorageEngine;
+import nokv.spi.feed.WriteTotals;
+
+/**
+ * The history that feeds hold on one store, measured in the bytes that its peers have applied. Each store counts for
+ * itself, because it is its disk that fills; so placement needs no state that outlives its leader. Thread-safe; no method
+ * blocks.
+ */
+public final class FeedHistory {
+  private static final String TOTALS = "raft.feed_totals";
+
+  private final StorageEngine engine;
+  private final WriteTotals totals;
+  /** Applied since the last report. */
+  private final LongAdder applied = new LongAdder();
+  /** The oldest position of a feed; 0 = none. */
+  private volatile long position;
+
+  /** @param limit bytes that may be applied after the position of a feed */
+  FeedHistory(StorageEngine engine, long limit) {
+    this.engine = engine;
+    totals = new WriteTotals(engine, TOTALS, limit);
+  }
+
+  void onApplied(long bytes) {
+    applied.add(bytes);
+  }
+
+  /** Counts what was applied since the last call. Returns the version below which feeds exceed the limit, or 0. */
+  public long floor() {
+    long bytes = applied.sumThenReset();
+    totals.add(engine.maxVersion(), bytes);
+    totals.save();
+    return totals.versionAtLimit();
+  }
+
+  /** Sets the oldest position of a feed; 0 = no feed holds versions. */
+  public void setPosition(long oldest) {
+    position = oldest;
+  }
+
+  long heldBytes() {
+    long held = position;
+    return held == 0 ? 0 : totals.bytesSince(held);
+  }
+
+  long lagMillis() {
+    long held = position;
+    return held == 0 ? 0 : Math.max(0, Timestamp.physicalMillis(engine.maxVersion()) - Timestamp.physicalMillis(held));
+  }
+}
