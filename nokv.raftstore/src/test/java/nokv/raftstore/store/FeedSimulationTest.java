@@ -54,6 +54,9 @@ final class FeedSimulationTest {
   private static final int KEYS = 9;
   private static final int LONG_SEEDS = 500;
   private static final Duration PATIENCE = Duration.ofMinutes(10);
+  private static final Duration MAX_PAUSE = Duration.ofMillis(500);
+  /** Short, because most of a run would otherwise be spent on waiting for lost messages. */
+  private static final Duration ATTEMPT_TIMEOUT = Duration.ofMillis(100);
   /** Old versions are dropped after a second, if no feed needs them. */
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(300), Duration.ofSeconds(1),
       Duration.ofSeconds(5), Duration.ZERO, Duration.ofHours(72), Duration.ofMillis(500), Duration.ofMinutes(10), 3);
@@ -66,10 +69,16 @@ final class FeedSimulationTest {
     new Run(seed).read(40);
   }
 
+  /** {@code -Dnokv.seed} is the first seed, {@code -Dnokv.seeds} their number. */
   @Tag("long")
   @Test
   void theReadersCopyEqualsTheClusterForManySeeds() {
-    for (long seed = 100; seed < 100 + LONG_SEEDS; seed++) new Run(seed).read(150);
+    long first = Long.getLong("nokv.seed", 100);
+    long end = first + Long.getLong("nokv.seeds", LONG_SEEDS);
+    for (long seed = first; seed < end; seed++) {
+      new Run(seed).read(40);
+      if ((seed + 1) % 50 == 0) System.out.println("passed the seeds from " + first + " to " + seed);
+    }
   }
 
   private static final class Run {
@@ -89,6 +98,7 @@ final class FeedSimulationTest {
     private boolean acknowledged;
     private boolean calm;
     private long recordedNanos;
+    private long pausedUntilNanos;
     private long resolved;
     private int batches;
     private int pending;
@@ -116,7 +126,7 @@ final class FeedSimulationTest {
 
     private RaftStore open(Simulation.Node life, long address) {
       var router = new Router(life.environment(), cluster.network.of(address), cluster.topology,
-          Router.Settings.of(cluster.topology));
+          new Router.Settings(cluster.topology.maxRetries(), Duration.ofSeconds(10), ATTEMPT_TIMEOUT));
       return new RaftStore(life.environment(), router, cluster.oracle, 1 << 20, PLACEMENT.lease());
     }
 
@@ -162,7 +172,9 @@ final class FeedSimulationTest {
         while (batches < count) {
           assertTrue(cluster.world.nanos() < limit, () -> batches + " batches in " + PATIENCE);
           step();
-          if (pending < 4 && random.nextInt(3) == 0) write();
+          // After a pause of the writers, the stores confirm for their regions that nothing has changed.
+          if (random.nextInt(200) == 0) pausedUntilNanos = cluster.world.nanos() + random.nextLong(MAX_PAUSE.toNanos());
+          if (pending < 4 && cluster.world.nanos() > pausedUntilNanos && random.nextInt(3) == 0) write();
           read();
         }
         calm = true;

@@ -1,7 +1,7 @@
 package nokv.conformance;
 
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -105,11 +105,11 @@ public final class ChangeChecker {
     }
     // Deletions of absent keys may arrive or not.
     var arrived = new ArrayList<>(state.arrived);
-    arrived.retainAll(versions);
+    arrived.retainAll(new HashSet<>(versions));
     versions.sort(null);
     arrived.sort(null);
     if (!arrived.equals(versions)) {
-      versions.removeAll(arrived);
+      versions.removeAll(new HashSet<>(arrived));
       throw new AssertionError("at " + version + ", these versions are missing or came twice: " + versions);
     }
   }
