@@ -64,8 +64,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Stages fail with {@link UnavailableException}, {@link DiskFullException} or {@link ReadOnlyException} if the
  * request certainly had no effect, with {@link ClosedException} if the process closes its store meanwhile, with
- * {@link InvalidArgumentException} if a store rejects it as invalid, and with {@link OutcomeUnknownException} if a write
- * may have taken effect. They complete on a thread of the network or the timer.
+ * {@link InvalidArgumentException} if a store rejects it as invalid, and with {@link OutcomeUnknownException} if a
+ * write may have taken effect. They complete on a thread of the network or the timer.
  */
 public final class Router {
   private static final long FIRST_WAIT_MICROS = 4_000;

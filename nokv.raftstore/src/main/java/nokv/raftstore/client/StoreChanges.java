@@ -49,7 +49,8 @@ public final class StoreChanges {
   }
 
   /**
-   * Finds regions in which no key of a range has a version above {@code after} and up to {@code until}, or will get one.
+   * Finds regions in which no key of a range has a version above {@code after} and up to {@code until}, or will get
+   * one.
    *
    * @param until a timestamp that the oracle has returned, or an earlier one
    * @return completes with some of these regions; never fails
@@ -69,7 +70,8 @@ public final class StoreChanges {
     for (long store : stores) {
       network.call(store, request, FIND_TIMEOUT).whenComplete((response, error) -> {
         if (found.isDone()) return;
-        UnchangedRegions complete = answers.add(store, error == null ? response.getFindChanges().getPeersList() : List.of());
+        UnchangedRegions complete = answers.add(store,
+            error == null ? response.getFindChanges().getPeersList() : List.of());
         if (complete != null) found.complete(complete);
       });
     }
@@ -110,7 +112,8 @@ public final class StoreChanges {
     waits.put(watched, wait);
     var request = AwaitWrite.newBuilder().setFamily(watched.family).setStartKey(watched.start).setEndKey(watched.end)
         .setSince(since);
-    network.call(watched.store, Request.newBuilder().setAwaitWrite(request).build(), RecentWrites.MAX_WAIT.multipliedBy(2))
+    network
+        .call(watched.store, Request.newBuilder().setAwaitWrite(request).build(), RecentWrites.MAX_WAIT.multipliedBy(2))
         .whenComplete((response, error) -> {
           waits.remove(watched, wait);
           if (error != null) wait.version.completeExceptionally(Stages.cause(error));

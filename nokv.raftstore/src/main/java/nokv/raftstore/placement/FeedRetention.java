@@ -59,7 +59,8 @@ final class FeedRetention {
         long version = feed.getValue();
         if (version < safePoint) {
           // Until its first position was stored, only the reader's connection kept the versions.
-          ending.add(end(feed.getKey(), Math.max(safePoint, target), "had no connection for longer than raft.client_lease when it began"));
+          ending.add(end(feed.getKey(), Math.max(safePoint, target),
+              "had no connection for longer than raft.client_lease when it began"));
           continue;
         }
         lowest = Math.min(lowest, version);

@@ -142,7 +142,8 @@ final class SafePointManager {
       long newest = Math.min(subtract(now, options.lease()), subtract(now, options.keepVersions()));
       long target = Math.max(clients.oldestTimestamp(newest, clock.nanos()),
           subtract(now, options.keepVersions().plus(options.maxSnapshotAge())));
-      // Feeds are checked even if a client holds the safe point back: it may be the reader of one that is too far behind.
+      // Feeds are checked even if a client holds the safe point back: it may be the reader of one that is too far
+      // behind.
       return feeds.limit(before, target, now).thenCompose(limit -> {
         if (limit > before) return move(before, limit);
         if (target > before) restAtFeed();

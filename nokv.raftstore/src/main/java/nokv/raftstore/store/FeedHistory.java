@@ -7,8 +7,8 @@ import nokv.spi.feed.WriteTotals;
 
 /**
  * The history that feeds hold on one store, measured in the bytes that its peers have applied. Each store counts for
- * itself, because it is its disk that fills; so placement needs no state that outlives its leader. Thread-safe; no method
- * blocks.
+ * itself, because it is its disk that fills; so placement needs no state that outlives its leader. Thread-safe; no
+ * method blocks.
  */
 public final class FeedHistory {
   private static final String TOTALS = "raft.feed_totals";

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -27,14 +28,15 @@ import org.jspecify.annotations.Nullable;
  * While a client asks a store again and again for changes, all peers on the store remember the keys that they
  * apply, so that one which becomes a leader has them already. A remembered key is only a hint where to look: the reader
  * takes the versions from the engine. So it does no harm if a write is remembered that the reader must not see yet, and
- * writes are remembered before they are applied. Hence a reader that no longer finds the lock of a transaction finds its
- * writes.
+ * writes are remembered before they are applied. Hence a reader that no longer finds the lock of a transaction finds
+ * its writes.
  *
  * `completeFrom` is the version from which on all writes are remembered. It is read from the engine when the recording
  * has begun and no earlier batch is still being applied: all versions that were not remembered are in the engine then.
  *
- * Writes that reach a region in another way end its recording: a snapshot, or a merge. It then starts anew, and the next
- * reader reads the whole region once. A split needs nothing: one half keeps the list, the other begins without one.
+ * Writes that reach a region in another way end its recording: a snapshot, or a merge. It then starts anew, and the
+ * next reader reads the whole region once. A split needs nothing: one half keeps the list, the other begins without
+ * one.
  *
  * A client that waits for a write asks each store once, not each region. The first peer that applies one answers.
  */
@@ -45,8 +47,8 @@ public final class RecentWrites {
   private static final long MAX_BYTES = 32 << 20;
   /** Memory of a remembered write besides its key. */
   private static final long WRITE_BYTES = 80;
-  /** Recording ends after so long without a request for changes. */
-  private static final Duration MAX_IDLE = Duration.ofMinutes(1);
+  /** Recording ends after so long without a request for changes. A series of backups pauses for a minute. */
+  private static final Duration MAX_IDLE = Duration.ofSeconds(90);
   /** Time after which {@link #awaitWrite} ends without a write. */
   public static final Duration MAX_WAIT = Duration.ofSeconds(10);
 
@@ -215,6 +217,20 @@ public final class RecentWrites {
       }
     }
     return joined(spans);
+  }
+
+  /** Like {@link #since}, but only adds the families that were written to. Returns false if they are not known. */
+  public boolean addFamilies(long region, long since, BitSet families) {
+    want();
+    Recording recording = recording(region);
+    synchronized (recording) {
+      begin(recording);
+      for (Write write : recording.writes.reversed()) {
+        if (write.newest < since) break;
+        families.set(write.family);
+      }
+      return recording.completeFrom <= since;
+    }
   }
 
   private static @Nullable Span clip(Span span, KeyRange range) {

@@ -45,7 +45,8 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
               + "commands are refused as busy. Those above 256 KiB are counted apart.")
           .within("64KiB", ""),
       Option.of("feed_history_size", Option.Type.SIZE, "10GiB",
-          "How much may be written to this store after the position of a feed. Beyond that on any store, the feed ends.")
+          "How much may be written to this store after the position of a feed. Beyond that on any store, the feed "
+              + "ends.")
           .within("1MiB", ""));
 
   /**

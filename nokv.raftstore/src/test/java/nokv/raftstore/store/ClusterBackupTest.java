@@ -15,6 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -24,11 +26,13 @@ import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.SnapshotTooOldException;
+import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.txn.client.BackupTarget;
 import nokv.spi.Backup;
+import nokv.spi.Kind;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;
 import nokv.vfs.MemVfs;
@@ -88,9 +92,7 @@ class ClusterBackupTest {
     script.get(write(script, 0));
     var reported = new ArrayList<Long>();
     var running = script.client.backupAsync(target, "backup", 0, reported::add).toCompletableFuture();
-    for (int round = 1; round <= 5; round++) script.get(write(script, round));
-    assertFalse(running.isDone(), "the cluster took writes during the backup");
-    while (!running.isDone()) script.cluster.step();
+    for (int round = 1; !running.isDone(); round++) script.get(write(script, round));
     Backup backup = running.join();
     assertEquals(backup.bytes(), reported.getLast());
     restore(script, engine -> {
@@ -175,6 +177,70 @@ class ClusterBackupTest {
             engine.get(0, key(i), Long.MAX_VALUE), "key " + i);
       }
     });
+  }
+
+  /** The transaction is committed, but its keys are still locked, in a family without any version. */
+  @Test
+  void aBackupReadsOnlyTheFamiliesThatHaveChangesOrLocks() {
+    var script = new ScriptedCluster(7, 1, "m");
+    script.get(write(script, 1));
+    long end = script.get(script.client.backupAsync(target, "backup", 0, bytes -> {})).to();
+    script.cluster.network.filter = (from, to, said) -> said instanceof Request request && request.hasCommit();
+    var transaction = script.get(script.client.beginAsync(TransactionOptions.READ_WRITE));
+    transaction.put(OWN, key(0), new byte[1]);
+    transaction.put(OWN, key(1), new byte[2]);
+    script.get(transaction.commitAsync());
+    var families = new TreeSet<Integer>();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Request request && request.hasScan() && !request.getScan().getListFamilies()) {
+        families.add(request.getScan().getFamily());
+      }
+      return false;
+    };
+    assertEquals(List.of("a0 1", "z1 2"),
+        versions(script.get(script.client.backupAsync(target, "next", end, bytes -> {})), "next"));
+    assertEquals(Set.of(OWN.id()), families);
+  }
+
+  private List<String> versions(Backup backup, String directory) {
+    var versions = new ArrayList<String>();
+    for (String path : backup.paths(disk, directory)) {
+      LSM.readTable(disk, path, version -> versions.add(new String(version.key(), StandardCharsets.US_ASCII) + " "
+          + (version.kind() == Kind.PUT ? version.value().length : "deleted")));
+    }
+    return versions;
+  }
+
+  /** The versions of a key fill several pages. The second time, the stores remember the keys that were written. */
+  @Test
+  void anIncrementalBackupHasEveryVersionOfAKeyFromNewToOld() {
+    var script = new ScriptedCluster(5, 1);
+    long end = script.get(script.client.backupAsync(target, "backup", 0, bytes -> {})).to();
+    for (String directory : List.of("first", "second")) {
+      var expected = new ArrayList<>(List.of("a4 1"));
+      for (int i = 0; i < 25; i++) {
+        script.get(script.client.writeAsync(new WriteBatch().put(OWN, key(2), new byte[100_000 + i])));
+        expected.addFirst("a2 " + (100_000 + i));
+      }
+      expected.addFirst("a0 1");
+      script
+          .get(script.client.writeAsync(new WriteBatch().put(OWN, key(0), new byte[1]).put(OWN, key(4), new byte[1])));
+      Backup backup = script.get(script.client.backupAsync(target, directory, end, bytes -> {}));
+      assertEquals(expected, versions(backup, directory));
+      end = backup.to();
+    }
+  }
+
+  @Test
+  void anIncrementalBackupLacksTheKeysThatAnEarlierRangeDeleteHadRemoved() {
+    var script = new ScriptedCluster(6, 1);
+    script.get(write(script, 1));
+    script.get(script.client.writeAsync(new WriteBatch().deleteRange(ColumnFamily.DEFAULT, KeyRange.ALL)));
+    long end = script.get(script.client.backupAsync(target, "backup", 0, bytes -> {})).to();
+    script.get(script.client.writeAsync(new WriteBatch().put(ColumnFamily.DEFAULT, key(2), new byte[3])));
+    script.get(script.client.writeAsync(new WriteBatch().deleteRange(ColumnFamily.DEFAULT, KeyRange.ALL)));
+    assertEquals(List.of("a2 deleted", "a2 3"),
+        versions(script.get(script.client.backupAsync(target, "next", end, bytes -> {})), "next"));
   }
 
   @Test

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 /*
  * How a stream is read
  *
- * The reader opens a snapshot, the target, and reads the changes from its position up to there, in pages. Every commit at
- * or below the target is visible by then, and every later commit gets a higher version. So the version of the target is
- * resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
+ * The reader opens a snapshot, the target, and reads the changes from its position up to there, in pages. Every commit
+ * at or below the target is visible by then, and every later commit gets a higher version. So the version of the target
+ * is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
  *
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
  * target is opened only some milliseconds after the last: the changes in between share its cost.

@@ -46,8 +46,8 @@ public interface ChangeSource {
    *
    * @param version the version
    * @return the snapshot at that version; close it
-   * @throws nokv.api.SnapshotTooOldException if such versions may have been dropped already. Where this takes a request,
-   *     the first {@link #read} fails instead
+   * @throws nokv.api.SnapshotTooOldException if such versions may have been dropped already. Where this takes a
+   *     request, the first {@link #read} fails instead
    */
   Snapshot snapshotAt(long version);
 }

@@ -2,6 +2,8 @@ package nokv.raftstore.txn.client;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -29,9 +31,10 @@ import org.jspecify.annotations.Nullable;
  * How a cluster is backed up
  *
  * A backup contains the state of all regions at one timestamp, so it is a snapshot that is read to its end. Each column
- * family of each region is one part. A few copiers take parts in turn; each reads its part page by page, from any
- * replica, and writes it to tables of its own. The descriptor lists the tables in the order of the parts, which is that
- * of the keys. A region that splits or merges meanwhile changes nothing: a part is a range of keys.
+ * family of each region is one part. A few copiers take regions in turn. Each asks which families of its region have
+ * anything, reads these parts page by page, from any replica, and writes them to tables of their own. The descriptor
+ * lists the tables in the order of the parts, which is that of the keys. A region that splits or merges meanwhile
+ * changes nothing: a part is a range of keys.
  *
  * An incremental backup has every version since the earlier one, so that the state at any moment can be restored. The
  * stores must still have all of them, so both timestamps are pinned. Tables need the versions of a key from new to old:
@@ -65,7 +68,7 @@ final class ClusterBackup {
   private final AtomicLong fileNumbers = new AtomicLong();
   /** The tables of the finished parts by number of the part. */
   private final TreeMap<Integer, List<String>> tables = new TreeMap<>();
-  private int partsTaken;
+  private int regionsTaken;
   private long bytes;
   private boolean failed;
 
@@ -103,9 +106,13 @@ final class ClusterBackup {
     }, environment.background());
   }
 
-  /** Returns the number of the next part, or -1 if there is none or the backup has failed. */
-  private synchronized int takePart() {
-    return failed || partsTaken == FAMILIES.size() * regions.size() ? -1 : partsTaken++;
+  /** Returns the index of the next region, or -1 if there is none or the backup has failed. */
+  private synchronized int takeRegion() {
+    return failed || regionsTaken == regions.size() ? -1 : regionsTaken++;
+  }
+
+  private synchronized boolean hasFailed() {
+    return failed;
   }
 
   /** Reports from one thread at a time, so that a listener that pauses limits the rate of the whole backup. */
@@ -125,7 +132,9 @@ final class ClusterBackup {
   /** Copies one part after the other. */
   private final class Copier {
     private final CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
-    private int part;
+    private int region;
+    /** The families of the region that remain to be copied. */
+    private Iterator<Integer> families = Collections.emptyIterator();
     private int family;
     private int attempts;
     private long reportedBytes;
@@ -139,13 +148,23 @@ final class ClusterBackup {
     }
 
     private void copyNextPart() {
-      part = takePart();
-      if (part < 0) {
+      if (families.hasNext() && !hasFailed()) {
+        family = families.next();
+        copy(regions.get(region));
+        return;
+      }
+      region = takeRegion();
+      if (region < 0) {
         done.complete(null);
         return;
       }
-      family = FAMILIES.get(part / regions.size());
-      copy(regions.get(part % regions.size()));
+      reader.families(regions.get(region), since, timestamp).thenAcceptAsync(found -> {
+        store.check();
+        families = FAMILIES.stream().filter(id -> found == null || found.get(id)).iterator();
+        copyNextPart();
+      }, environment.background()).whenComplete((started, error) -> {
+        if (error != null) fail(error);
+      });
     }
 
     private void copy(KeyRange rest) {
@@ -227,7 +246,7 @@ final class ClusterBackup {
     private void finish() {
       if (output == null) return;
       try (TableExport finished = output) {
-        finishPart(part, finished.finish());
+        finishPart(family * regions.size() + region, finished.finish());
       }
     }
   }

@@ -3,6 +3,7 @@ package nokv.raftstore.txn.client;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -144,7 +145,8 @@ final class ClusterReader {
   /**
    * Reads the next entries of a range, as they are in a backup.
    *
-   * @param since 0 = all entries; otherwise this version and all later ones, with deletes, those of a key from new to old
+   * @param since 0 = all entries; otherwise this version and all later ones, with deletes, those of a key from new to
+   *     old
    */
   CompletionStage<Page<EngineBatch.Entry>> changes(int family, KeyRange range, int limit, long since, long version) {
     var scan = Scan.newBuilder().setFamily(family).setLimit(limit).setMaxBytes(PAGE_BYTES).setVersion(version)
@@ -153,6 +155,23 @@ final class ClusterReader {
         entry -> new EngineBatch.Entry(family, entry.getKey().toByteArray(), entry.getVersion(),
             entry.getDeleted() ? Kind.DELETE : Kind.PUT, 0, entry.getExpiryMillis(), entry.getValue().toByteArray()),
         parts.begin());
+  }
+
+  /**
+   * Asks in which families {@link #changes} may find anything.
+   *
+   * @return completes with null if that is not known, because the request has failed or the region has changed
+   */
+  CompletionStage<@Nullable BitSet> families(KeyRange range, long since, long version) {
+    var scan = Scan.newBuilder().setListFamilies(true).setStartKey(ProtoConversions.bytes(range.start()))
+        .setEndKey(ProtoConversions.end(range.end())).setSince(since).setVersion(version).build();
+    return parts.begin().router
+        .sendEach(List.of(range.start()), key -> key, (region, one) -> Request.newBuilder().setScan(scan), followers)
+        .<@Nullable BitSet>handle((answers, error) -> {
+          if (error != null || !RegionRange.clip(range, answers.getFirst().region()).equals(range)) return null;
+          ScanResult result = answers.getFirst().response().getScan();
+          return result.hasFamilies() ? BitSet.valueOf(result.getFamilies().toByteArray()) : null;
+        });
   }
 
   /**
@@ -217,7 +236,8 @@ final class ClusterReader {
           if (result.getSince() != scan.getSince() || result.getHistory() != scan.getHistory()
               || result.getNewestFirst() != scan.getNewestFirst())
             return CompletableFuture.failedFuture(new InvalidArgumentException("a store runs a release without "
-                + (scan.getNewestFirst() ? "incremental backups" : "feeds") + " of clusters; upgrade all stores first"));
+                + (scan.getNewestFirst() ? "incremental backups" : "feeds")
+                + " of clusters; upgrade all stores first"));
           List<E> entries = result.getEntriesList().stream().map(conversion).toList();
           return CompletableFuture.completedFuture(new Page<>(entries, remainingRange(range, part, direction, result),
               result.getUntil() == 0 ? scan.getVersion() : result.getUntil()));

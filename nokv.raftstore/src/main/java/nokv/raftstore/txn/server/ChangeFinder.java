@@ -70,7 +70,8 @@ final class ChangeFinder {
       if (known.getOrDefault(id, 0L) == peer.applied()) unlocked.put(id, peer.applied());
       KeyRange part = RegionRange.clip(range, region);
       if (part.isEmpty()) continue;
-      var state = FindChangesResult.PeerState.newBuilder().setRegionId(id).setPeerId(peer.peerId()).setTerm(peer.term());
+      var state = FindChangesResult.PeerState.newBuilder().setRegionId(id).setPeerId(peer.peerId())
+          .setTerm(peer.term());
       if (peer.leads()) state.setLed(region);
       boolean settled = peer.leads() && peer.applied() == peer.last() && !region.hasMerge()
           && calm.getOrDefault(id, -1L) == region.getEpoch().getVersion();

@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.server;
 
+import java.util.BitSet;
 import java.util.List;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -28,6 +29,7 @@ import nokv.raftstore.store.SafePoint;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Version;
+import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, MemoryLockTable memoryLocks,
     SafePoint safePoint, RecentWrites recentWrites) {
   static final int ENTRY_OVERHEAD_BYTES = 32;
+  private static final int FAMILIES = 256;
 
   /** Thrown if an entry may have expired, but the store's time has to be fetched from the oracle first. */
   static final class TimeUnknownException extends RuntimeException {
@@ -68,10 +71,11 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       }
       case SCAN -> {
         Scan scan = request.getScan();
+        int family = scan.getListFamilies() ? MemoryLockTable.Range.EVERY_FAMILY : scan.getFamily();
         yield registerRead(
             List.of(),
             List.of(new MemoryLockTable.Range(
-                scan.getFamily(), scan.getStartKey().toByteArray(), RegionRange.end(scan.getEndKey()))),
+                family, scan.getStartKey().toByteArray(), RegionRange.end(scan.getEndKey()))),
             scan.getVersion());
       }
       case REFRESH -> {
@@ -204,19 +208,42 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       return ScanResult.newBuilder()
           .setError(PrewriteAction.invalid("a scan needs a version, and finds changes only forwards")).build();
     KeyRange range = RegionRange.clip(scan.getStartKey().toByteArray(), RegionRange.end(scan.getEndKey()), region);
+    if (scan.getListFamilies()) return listFamilies(scan, range, region.getId());
     Direction direction = scan.getReverse() ? Direction.REVERSE : Direction.FORWARD;
     KeyError locked = firstBlockingLock(scan.getFamily(), range, direction, scan.getVersion(), 0);
     var result = ScanResult.newBuilder();
     // The page ends before the lock, so that a client that needs no further entries does not wait for it.
     boolean more = addPage(scan, locked == null ? range : rangeUntilLock(range, direction, locked.getLocked().getKey()),
         direction, region.getId(), result);
-    // The state before the first change must still be complete, or a delete may be missing.
-    if (isTooOld(scan.getSince() == 0 ? scan.getVersion() : scan.getSince() - 1))
-      return ScanResult.newBuilder().setError(snapshotTooOld(safePoint)).build();
+    if (isTooOld(scan)) return ScanResult.newBuilder().setError(snapshotTooOld(safePoint)).build();
     return locked != null && result.getEntriesCount() == 0 && result.getNextKey().isEmpty()
         ? ScanResult.newBuilder().setError(locked).build()
         : result.setMore(more || locked != null).setSince(scan.getSince()).setHistory(scan.getHistory())
             .setNewestFirst(scan.getNewestFirst()).build();
+  }
+
+  /** The state before the first change must still be complete, or a delete may be missing. */
+  private boolean isTooOld(Scan scan) {
+    return isTooOld(scan.getSince() == 0 ? scan.getVersion() : scan.getSince() - 1);
+  }
+
+  private ScanResult listFamilies(Scan scan, KeyRange range, long region) {
+    var families = new BitSet();
+    records.scanLocks(range.start(), range.end(), (key, lock) -> {
+      families.set(key.family());
+      return true;
+    });
+    if (scan.getSince() == 0 || !recentWrites.addFamilies(region, scan.getSince(), families)) {
+      for (int family = 0; family < FAMILIES; family++) {
+        if (Limits.isInternal(family)) continue;
+        try (EngineCursor cursor = records.engine.versionsAfter(scan.getSince() - 1, family, range, null)) {
+          if (cursor.next()) families.set(family);
+        }
+      }
+    }
+    return isTooOld(scan)
+        ? ScanResult.newBuilder().setError(snapshotTooOld(safePoint)).build()
+        : ScanResult.newBuilder().setFamilies(RegionOrderedKey.bytes(families.toByteArray())).build();
   }
 
   /** Adds a page of entries to the result. Returns true if the range may hold more. */
