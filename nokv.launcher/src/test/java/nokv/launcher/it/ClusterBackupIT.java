@@ -158,6 +158,7 @@ final class ClusterBackupIT {
       assertEquals(ACCOUNTS * BALANCE, sum(restored));
       assertEquals(expected, content(restored));
       assertEquals("value", redis.hget("hash", "field"));
+      redis.aclLoad();
       assertTrue(redis.aclUsers().contains("reader"));
     });
   }
