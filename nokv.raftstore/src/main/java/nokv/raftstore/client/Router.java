@@ -64,8 +64,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Stages fail with {@link UnavailableException}, {@link DiskFullException} or {@link ReadOnlyException} if the
  * request certainly had no effect, with {@link ClosedException} if the process closes its store meanwhile, with
- * {@link InvalidArgumentException} if a store rejects it as invalid, and with {@link OutcomeUnknownException} if a write
- * may have taken effect. They complete on a thread of the network or the timer.
+ * {@link InvalidArgumentException} if a store rejects it as invalid, and with {@link OutcomeUnknownException} if a
+ * write may have taken effect. They complete on a thread of the network or the timer.
  */
 public final class Router {
   private static final long FIRST_WAIT_MICROS = 4_000;
@@ -479,6 +479,11 @@ public final class Router {
    */
   public CompletionStage<Map<Long, StoreStatus>> status(Duration timeout) {
     return directory.status(StoreStatusRequest.getDefaultInstance(), timeout);
+  }
+
+  /** Creates a client for the requests about changes that go to stores instead of regions. */
+  public StoreChanges storeChanges() {
+    return new StoreChanges(environment.timer(), network, cache);
   }
 
   /** Returns the stores that this process knows. */

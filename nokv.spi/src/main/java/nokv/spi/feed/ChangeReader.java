@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 /*
  * How a stream is read
  *
- * The reader opens a snapshot, the target, and reads the changes from its position up to there, in pages. Every commit at
- * or below the target is visible by then, and every later commit gets a higher version. So the version of the target is
- * resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
+ * The reader opens a snapshot, the target, and reads the changes from its position up to there, in pages. Every commit
+ * at or below the target is visible by then, and every later commit gets a higher version. So the version of the target
+ * is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
  *
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
  * target is opened only some milliseconds after the last: the changes in between share its cost.
@@ -41,7 +41,7 @@ class ChangeReader implements ChangeStream {
   final KeyRange range;
   private final Clock clock;
   private final ColumnFamily family;
-  private final boolean previous;
+  private final ChangeSource.Detail detail;
 
   /** Null = begin with the entries of the first target. */
   private @Nullable Position position;
@@ -60,7 +60,9 @@ class ChangeReader implements ChangeStream {
     this.feeds = feeds;
     this.family = family;
     this.range = range;
-    this.previous = options.contains(ChangeOption.PREVIOUS_VALUES);
+    detail = options.contains(ChangeOption.PREVIOUS_VALUES)
+        ? ChangeSource.Detail.PREVIOUS_VALUES
+        : ChangeSource.Detail.VERSIONS;
     this.position = position;
     this.held = held;
     clock = feeds.environment().clock();
@@ -121,7 +123,7 @@ class ChangeReader implements ChangeStream {
       return (waits ? awaitWrite(until) : openTarget(until)).thenCompose(opened -> read(waitEndNanos, true));
     }
     Snapshot seen = unread.until() == until.timestamp() ? until : snapshotAt(unread.until());
-    return feeds.source().read(family, unread.range(), unread.after(), seen, previous).thenCompose(page -> {
+    return feeds.source().read(family, unread.range(), unread.after(), seen, detail).thenCompose(page -> {
       Position next = reached.with(page.range(), page.version());
       position = next;
       return page.changes().isEmpty() && clock.nanos() - waitEndNanos < 0

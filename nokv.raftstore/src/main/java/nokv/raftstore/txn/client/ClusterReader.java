@@ -1,15 +1,14 @@
 package nokv.raftstore.txn.client;
 
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import nokv.api.Change;
 import nokv.api.ColumnFamily;
@@ -26,13 +25,10 @@ import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Scan;
 import nokv.raftstore.proto.ScanResult;
-import nokv.raftstore.store.RecentWrites;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
-import nokv.spi.Timer;
-import nokv.spi.txn.FamilyKey;
+import nokv.spi.feed.ChangeSource.Detail;
 import nokv.spi.txn.ReadSet;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,16 +37,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClusterReader {
   private static final int PAGE_BYTES = 1 << 20;
-  private static final Duration MAX_WRITE_WAIT = Duration.ofSeconds(1);
 
   private final Operation.Parts parts;
   /** Null = read from leaders. */
   private final @Nullable FollowerReads followers;
-  /** By column family and key in the region: the request that the region answers after a write. */
-  private final Map<FamilyKey, WriteWait> writeWaits = new ConcurrentHashMap<>();
-
-  /** @param since the version since which a write counts */
-  private record WriteWait(long since, CompletableFuture<Boolean> written) {}
 
   ClusterReader(Operation.Parts parts) {
     this(parts, null);
@@ -139,7 +129,8 @@ final class ClusterReader {
    *
    * @param <E> type of the entries
    * @param rest the unread part of the range; null = the range is finished
-   * @param version the version that was read; if lower than requested, the page has some versions of the first key only
+   * @param version the version that was read; if lower than requested, the page has some versions of the first key
+   *     only, see {@link ScanResult#getUntil}
    */
   record Page<E>(List<E> entries, @Nullable KeyRange rest, long version) {}
 
@@ -154,11 +145,12 @@ final class ClusterReader {
   /**
    * Reads the next entries of a range, as they are in a backup.
    *
-   * @param since 0 = all entries; otherwise only those with this version or a later one, and deletes since then
+   * @param since 0 = all entries; otherwise this version and all later ones, with deletes, those of a key from new to
+   *     old
    */
   CompletionStage<Page<EngineBatch.Entry>> changes(int family, KeyRange range, int limit, long since, long version) {
     var scan = Scan.newBuilder().setFamily(family).setLimit(limit).setMaxBytes(PAGE_BYTES).setVersion(version)
-        .setSince(since);
+        .setSince(since).setHistory(since != 0).setNewestFirst(since != 0);
     return page(scan.build(), range,
         entry -> new EngineBatch.Entry(family, entry.getKey().toByteArray(), entry.getVersion(),
             entry.getDeleted() ? Kind.DELETE : Kind.PUT, 0, entry.getExpiryMillis(), entry.getValue().toByteArray()),
@@ -166,16 +158,33 @@ final class ClusterReader {
   }
 
   /**
+   * Asks in which families {@link #changes} may find anything.
+   *
+   * @return completes with null if that is not known, because the request has failed or the region has changed
+   */
+  CompletionStage<@Nullable BitSet> families(KeyRange range, long since, long version) {
+    var scan = Scan.newBuilder().setListFamilies(true).setStartKey(ProtoConversions.bytes(range.start()))
+        .setEndKey(ProtoConversions.end(range.end())).setSince(since).setVersion(version).build();
+    return parts.begin().router
+        .sendEach(List.of(range.start()), key -> key, (region, one) -> Request.newBuilder().setScan(scan), followers)
+        .<@Nullable BitSet>handle((answers, error) -> {
+          if (error != null || !RegionRange.clip(range, answers.getFirst().region()).equals(range)) return null;
+          ScanResult result = answers.getFirst().response().getScan();
+          return result.hasFamilies() ? BitSet.valueOf(result.getFamilies().toByteArray()) : null;
+        });
+  }
+
+  /**
    * Reads the next changes of a range, for a feed.
    *
-   * @param after only later versions, but all of them; 0 = the entries that exist at {@code version}
-   * @param previous true to add the previous values
+   * @param after only later versions; 0 = the entries that exist at {@code version}
    * @param bytes size of the page, which has at least one change if there is any
    */
   CompletionStage<Page<Change>> history(ColumnFamily family, KeyRange range, long after, long version,
-      boolean previous, long bytes) {
+      Detail detail, long bytes) {
     var scan = Scan.newBuilder().setFamily(family.id()).setLimit(Integer.MAX_VALUE).setMaxBytes(bytes)
-        .setVersion(version).setSince(after == 0 ? 0 : after + 1).setHistory(true).setPrevious(previous && after != 0);
+        .setVersion(version).setSince(after == 0 ? 0 : after + 1).setHistory(detail != Detail.LAST_VERSION)
+        .setPrevious(detail == Detail.PREVIOUS_VALUES && after != 0);
     return page(scan.build(), range, entry -> ProtoConversions.change(family, entry), parts.begin());
   }
 
@@ -205,52 +214,6 @@ final class ClusterReader {
     return CompletableFuture.completedFuture(found);
   }
 
-  /** Completes when a key of the range may have been written after a version, or after a second. */
-  CompletionStage<Void> awaitWrite(int family, KeyRange range, long version) {
-    var written = new CompletableFuture<Void>();
-    Timer.Cancellable end = parts.environment().timer().schedule(MAX_WRITE_WAIT, () -> written.complete(null));
-    divide(range, Integer.MAX_VALUE).whenComplete((found, error) -> {
-      if (error != null) written.completeExceptionally(Stages.cause(error));
-      else for (KeyRange part : found) awaitWrite(new FamilyKey(family, part.start()), version + 1, written);
-    });
-    return written.whenComplete((done, error) -> end.cancel());
-  }
-
-  private void awaitWrite(FamilyKey key, long since, CompletableFuture<Void> written) {
-    writeWait(key, since).whenComplete((found, error) -> {
-      if (error != null) written.completeExceptionally(Stages.cause(error));
-      else if (found) written.complete(null);
-      else if (!written.isDone()) awaitWrite(key, since, written);
-    });
-  }
-
-  /**
-   * Asks a region to answer after a write. While one region answers often, the others still have the request that they
-   * got first.
-   *
-   * @return completes with false if the region had no write until it answered
-   */
-  private CompletionStage<Boolean> writeWait(FamilyKey key, long since) {
-    WriteWait known = writeWaits.get(key);
-    if (known != null && known.since <= since) return known.written;
-    var wait = new WriteWait(since, new CompletableFuture<>());
-    writeWaits.put(key, wait);
-    long began = parts.environment().clock().nanos();
-    // Changes since a version above the one that is read do not exist yet.
-    var scan = Scan.newBuilder().setFamily(key.family()).setStartKey(ProtoConversions.bytes(key.key()))
-        .setVersion(since - 1).setSince(since);
-    parts.router().send(key.key(), Request.newBuilder().setScan(scan)).whenComplete((answer, error) -> {
-      writeWaits.remove(key, wait);
-      // If a write came at the last moment, the next request is answered at once.
-      if (error == null) {
-        wait.written.complete(parts.environment().clock().nanos() - began < RecentWrites.MAX_WAIT.toNanos());
-      } else {
-        wait.written.completeExceptionally(Stages.cause(error));
-      }
-    });
-    return wait.written;
-  }
-
   /** Reads a page with a scan that lacks only its keys. */
   private <E> CompletionStage<Page<E>> page(Scan scan, KeyRange range,
       Function<nokv.raftstore.proto.Entry, E> conversion, Operation operation) {
@@ -270,9 +233,11 @@ final class ClusterReader {
           // The region was split meanwhile, and this is its lower half.
           if (direction == Direction.REVERSE && !Arrays.equals(part.end(), range.end()))
             return page(scan, range, conversion, operation);
-          if (result.getSince() != scan.getSince() || result.getHistory() != scan.getHistory())
+          if (result.getSince() != scan.getSince() || result.getHistory() != scan.getHistory()
+              || result.getNewestFirst() != scan.getNewestFirst())
             return CompletableFuture.failedFuture(new InvalidArgumentException("a store runs a release without "
-                + (scan.getHistory() ? "feeds" : "incremental backups") + " of clusters; upgrade all stores first"));
+                + (scan.getNewestFirst() ? "incremental backups" : "feeds")
+                + " of clusters; upgrade all stores first"));
           List<E> entries = result.getEntriesList().stream().map(conversion).toList();
           return CompletableFuture.completedFuture(new Page<>(entries, remainingRange(range, part, direction, result),
               result.getUntil() == 0 ? scan.getVersion() : result.getUntil()));
