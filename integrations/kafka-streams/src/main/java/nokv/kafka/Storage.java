@@ -72,7 +72,6 @@ final class Storage {
   private final ValueStore values;
   private final StorageEngine engine;
   private final VersionRetention retention;
-  private final InterleavedWrites interleaved;
   private final boolean transactional;
   private volatile long committedVersion;
   private volatile boolean closed;
@@ -82,7 +81,6 @@ final class Storage {
   private boolean started;
   private long lastVersion;
   private long lastSequence;
-  private long unreportedBytes;
   private long sequenceAtLastMaintenance;
   private Timer.@Nullable Cancellable maintenance;
 
@@ -94,7 +92,6 @@ final class Storage {
     this.engine = engine;
     this.transactional = transactional;
     retention = new VersionRetention(engine);
-    interleaved = InterleavedWrites.of(environment.memory());
     lastVersion = Math.max(engine.maxVersion(), now());
     Entry commit = engine.getEntry(COMMITS, COMMIT_KEY, Timestamp.MAX);
     if (commit != null) {
@@ -212,10 +209,6 @@ final class Storage {
     lastSequence = applyWhenAdmitted(batch);
     if (started && !transactional && lastVersion - retention.bound() >= RETAIN_EVERY_WRITES)
       retention.raise(lastVersion);
-    unreportedBytes += batch.byteSize();
-    if (unreportedBytes < InterleavedWrites.REPORT_BYTES) return;
-    if (interleaved.report(directory, unreportedBytes)) startFlush();
-    unreportedBytes = 0;
   }
 
   /** The queue of an engine refuses a batch while it holds the request for a flush, and other stores use the rest. */

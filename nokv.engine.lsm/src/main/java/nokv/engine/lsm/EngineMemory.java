@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
  *
  * - The cache evicts what was not read for the longest time, of whatever store.
  * - The size at which an engine seals its memtable follows from what the memtables of the others take, and is computed
- *   anew whenever one of them is sealed. It is never below an equal share, so a store that starts to write does not
- *   have to wait for the others. Until they have flushed their larger memtables, the sum may exceed the allowance.
+ *   anew whenever one of them has grown by a step or is sealed. It is never below an equal share, so a store that
+ *   starts to write does not have to wait for the others. Until they have flushed their larger memtables, the sum may
+ *   exceed the allowance.
  * - Memtables that got no write since the last time, and that are larger than they would be in an equal share, are
  *   flushed, and their memory is freed.
  */
@@ -29,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 /** The memory that all engines with the same budget share. Thread-safe. */
 final class EngineMemory {
   private static final long MIN_MEMTABLE_BYTES = 64 << 10;
+  /** The memory is divided anew before the memtables together have grown by this part of their allowance. */
+  private static final int GROWTH_STEPS = 16;
 
   /** What the shared memory depends on in an engine that takes writes. */
   private record OpenEngine(RowCache rowCache, CommitQueue commitQueue, VersionSet versions, ManualFlush manualFlush) {}
@@ -127,6 +130,7 @@ final class EngineMemory {
     private volatile long memtableBytes;
     private volatile @Nullable OpenEngine engine;
     private long sequenceAtLastCheck;
+    private long growthBytes;
 
     private Share(EngineOptions options, MemtablePool memtables) {
       this.options = options;
@@ -178,6 +182,17 @@ final class EngineMemory {
     private long queuedBytes() {
       OpenEngine opened = engine;
       return opened == null ? 0 : opened.commitQueue.queuedBytes();
+    }
+
+    /** Called before each write to the memtable, by one thread at a time. Stores that fill evenly seal none for long. */
+    void onWrite(long bytes) {
+      int engines = shares.size();
+      if (engines <= 1) return;
+      growthBytes += bytes;
+      if (growthBytes < Math.max(MIN_MEMTABLE_BYTES, EngineMemory.this.memtableBytes.get() / GROWTH_STEPS / engines))
+        return;
+      growthBytes = 0;
+      divide();
     }
 
     /**

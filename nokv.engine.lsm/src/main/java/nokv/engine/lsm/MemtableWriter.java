@@ -85,6 +85,7 @@ final class MemtableWriter implements CommitTarget {
 
   @Override
   public @Nullable CompletionStage<?> makeRoom(long bytes) {
+    memory.onWrite(bytes);
     SuperVersion superVersion = versions.current();
     FlushableMemtable active = superVersion.active;
     boolean full = active.bytes() > 0 && active.bytes() + bytes > Math.min(memory.memtableBytes(),

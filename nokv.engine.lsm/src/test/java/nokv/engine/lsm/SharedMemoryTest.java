@@ -70,6 +70,20 @@ class SharedMemoryTest {
     assertEquals(Map.of(), memory.claims());
   }
 
+  /** Each store gets less than the memtable that it may have alone, but all together get more than the budget. */
+  @Test
+  void storesThatFillEvenlyFlushBeforeTheyExceedTheBudget() {
+    var stores = new ArrayDeque<KvStore>();
+    var metrics = new MetricRegistry();
+    try {
+      while (stores.size() < 24) stores.push(open(stores.size(), stores.isEmpty() ? metrics : new MetricRegistry()));
+      for (int round = 0; round < 15; round++) for (KvStore store : stores) write(store, 100 * VALUE_BYTES);
+      Await.until("a store has flushed", () -> metrics.counter("flush.count").getCount() > 0);
+    } finally {
+      stores.forEach(KvStore::close);
+    }
+  }
+
   @Test
   void aBusyStoreGetsTheMemtablesAndTheCacheThatIdleOnesDoNotUse() throws Exception {
     var idleMetrics = new MetricRegistry();
