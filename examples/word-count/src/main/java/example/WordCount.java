@@ -30,7 +30,7 @@ public final class WordCount {
   public static void main(String[] args) throws InterruptedException {
     KAFKA_LOG.setLevel(Level.WARNING);
     var settings = new Properties();
-    settings.put("dsl.store.suppliers.class", "nokv.kafka.NoKvStores");
+    settings.put("dsl.store.suppliers.class", "nokv.kafka.NoKVStores");
     settings.put("processing.guarantee", "exactly_once_v2");
     settings.put("enable.transactional.statestores", "true");
     settings.put("application.id", "word-count");

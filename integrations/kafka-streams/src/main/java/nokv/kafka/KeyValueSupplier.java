@@ -36,7 +36,7 @@ sealed class KeyValueSupplier implements KeyValueBytesStoreSupplier {
   public KeyValueStore<Bytes, byte[]> get() {
     var state = new StoreState(name, new Layout(Layout.Kind.KEY_VALUE, format, 0), null);
     return switch (format) {
-      case PLAIN -> new NoKvKeyValueStore(state, false);
+      case PLAIN -> new NoKVKeyValueStore(state, false);
       case TIMESTAMPED -> new TimestampedStore(state);
       case HEADERS -> new HeadersStore(state);
     };
@@ -48,13 +48,13 @@ sealed class KeyValueSupplier implements KeyValueBytesStoreSupplier {
     }
   }
 
-  private static final class TimestampedStore extends NoKvKeyValueStore implements TimestampedBytesStore {
+  private static final class TimestampedStore extends NoKVKeyValueStore implements TimestampedBytesStore {
     TimestampedStore(StoreState state) {
       super(state, false);
     }
   }
 
-  private static final class HeadersStore extends NoKvKeyValueStore implements HeadersBytesStore {
+  private static final class HeadersStore extends NoKVKeyValueStore implements HeadersBytesStore {
     HeadersStore(StoreState state) {
       super(state, false);
     }

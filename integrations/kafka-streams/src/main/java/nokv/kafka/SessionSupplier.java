@@ -46,9 +46,9 @@ sealed class SessionSupplier implements SessionBytesStoreSupplier {
     boolean headers = this instanceof WithHeaders;
     var layout = new Layout(Layout.Kind.SESSION, headers ? DslStoreFormat.HEADERS : DslStoreFormat.PLAIN,
         segmentIntervalMs());
-    var segments = new Segments(retention, segmentIntervalMs(), NoKvSessionStore.SUFFIX_BYTES);
+    var segments = new Segments(retention, segmentIntervalMs(), NoKVSessionStore.SUFFIX_BYTES);
     var state = new StoreState(name, layout, segments);
-    return headers ? new HeadersStore(state, segments) : new NoKvSessionStore(state, segments, false);
+    return headers ? new HeadersStore(state, segments) : new NoKVSessionStore(state, segments, false);
   }
 
   private static final class WithHeaders extends SessionSupplier implements HeadersBytesStoreSupplier {
@@ -57,7 +57,7 @@ sealed class SessionSupplier implements SessionBytesStoreSupplier {
     }
   }
 
-  private static final class HeadersStore extends NoKvSessionStore implements HeadersBytesStore {
+  private static final class HeadersStore extends NoKVSessionStore implements HeadersBytesStore {
     HeadersStore(StoreState state, Segments segments) {
       super(state, segments, false);
     }

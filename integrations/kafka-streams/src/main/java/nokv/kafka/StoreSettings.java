@@ -32,7 +32,7 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
         engine.put(name.substring(ENGINE_PREFIX.length()), value);
       } else if (name.startsWith(VALUES_PREFIX)) {
         values.put(name.substring(VALUES_PREFIX.length()), value);
-      } else if (name.equals(NoKvStores.MEMORY_CONFIG)) {
+      } else if (name.equals(NoKVStores.MEMORY_CONFIG)) {
         if (!(value instanceof MemoryBudget)) {
           throw new ConfigException(name, value,
               "expected a nokv.spi.MemoryBudget; for a size, set " + ENGINE_PREFIX + "memory_budget");
@@ -53,7 +53,7 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
     try {
       Options engineOptions = Options.parse(PREFIX + "engine", StoreHost.ENGINE.options(), engine);
       StoreHost host = all.get(HOST_CONFIG) instanceof StoreHost given ? given : StoreHost.PROCESS;
-      MemoryBudget memory = all.get(NoKvStores.MEMORY_CONFIG) instanceof MemoryBudget given
+      MemoryBudget memory = all.get(NoKVStores.MEMORY_CONFIG) instanceof MemoryBudget given
           ? given
           : host.budget(MemoryBudget.bytes(engineOptions));
       return new StoreSettings(host, memory, engineOptions,

@@ -68,11 +68,11 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
   @Override
   public WindowStore<Bytes, byte[]> get() {
     long kept = emitsOnClose && retention < Long.MAX_VALUE ? retention + 1 : retention;
-    var segments = new Segments(kept, segmentIntervalMs(), NoKvWindowStore.SUFFIX_BYTES);
+    var segments = new Segments(kept, segmentIntervalMs(), NoKVWindowStore.SUFFIX_BYTES);
     var state = new StoreState(name, new Layout(Layout.Kind.WINDOW, format, segmentIntervalMs()), segments);
-    var windows = new NoKvWindowStore.Windows(segments, windowSize, retainDuplicates);
+    var windows = new NoKVWindowStore.Windows(segments, windowSize, retainDuplicates);
     return switch (format) {
-      case PLAIN -> new NoKvWindowStore(state, windows, false);
+      case PLAIN -> new NoKVWindowStore(state, windows, false);
       case TIMESTAMPED -> new TimestampedStore(state, windows);
       case HEADERS -> new HeadersStore(state, windows);
     };
@@ -84,7 +84,7 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
     }
   }
 
-  private static class TimestampedStore extends NoKvWindowStore implements TimestampedBytesStore {
+  private static class TimestampedStore extends NoKVWindowStore implements TimestampedBytesStore {
     TimestampedStore(StoreState state, Windows windows) {
       super(state, windows, false);
     }

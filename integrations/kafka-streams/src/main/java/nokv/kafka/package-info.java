@@ -1,5 +1,5 @@
 /**
- * State stores for Kafka Streams. {@link nokv.kafka.NoKvStores} is the only public class.
+ * State stores for Kafka Streams. {@link nokv.kafka.NoKVStores} is the only public class.
  *
  * <p>The three kinds of store translate Kafka's calls into keys and ranges; {@code Segments} does so for windows and
  * sessions. {@code StoreState} has what all kinds share: life cycle, offsets, position and restoring. {@code Storage}

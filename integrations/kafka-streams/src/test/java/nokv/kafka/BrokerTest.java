@@ -175,7 +175,7 @@ class BrokerTest {
         .count(Materialized.as("sessions"));
     Properties properties = Applications.properties(directory.resolve(instance));
     properties.putAll(broker.client());
-    properties.putAll(Map.of("application.id", "standby-" + format, "dsl.store.suppliers.class", NoKvStores.class,
+    properties.putAll(Map.of("application.id", "standby-" + format, "dsl.store.suppliers.class", NoKVStores.class,
         "dsl.store.format", format, "num.standby.replicas", 1, "commit.interval.ms", 100, "session.timeout.ms", 10_000,
         "statestore.cache.max.bytes", 0, "__iq.consistency.offset.vector.enabled__", true,
         // The records are from 1970.

@@ -158,9 +158,9 @@ class CrashTest {
     private StateStore create() {
       Duration retention = Duration.ofMillis(RETENTION);
       return switch (kind) {
-        case KEY_VALUE -> NoKvStores.keyValue("s", DslStoreFormat.PLAIN).get();
-        case WINDOW -> NoKvStores.window("s", retention, Duration.ofSeconds(10), false, DslStoreFormat.PLAIN).get();
-        case SESSION -> NoKvStores.session("s", retention, DslStoreFormat.PLAIN).get();
+        case KEY_VALUE -> NoKVStores.keyValue("s", DslStoreFormat.PLAIN).get();
+        case WINDOW -> NoKVStores.window("s", retention, Duration.ofSeconds(10), false, DslStoreFormat.PLAIN).get();
+        case SESSION -> NoKVStores.session("s", retention, DslStoreFormat.PLAIN).get();
       };
     }
 
@@ -173,9 +173,9 @@ class CrashTest {
       changelog.add(write);
       Bytes key = Bytes.wrap(write.key.getBytes(UTF_8));
       switch (store) {
-        case NoKvKeyValueStore entries -> entries.put(key, value(write));
-        case NoKvWindowStore windows -> windows.put(key, value(write), window);
-        default -> ((NoKvSessionStore) store).put(new Windowed<>(key, new SessionWindow(0, window)), value(write));
+        case NoKVKeyValueStore entries -> entries.put(key, value(write));
+        case NoKVWindowStore windows -> windows.put(key, value(write), window);
+        default -> ((NoKVSessionStore) store).put(new Windowed<>(key, new SessionWindow(0, window)), value(write));
       }
     }
 
@@ -205,11 +205,11 @@ class CrashTest {
     private Map<String, String> read(IsolationLevel level) {
       var state = new TreeMap<String, String>();
       switch (store) {
-        case NoKvKeyValueStore entries -> TestTask.list(entries.readOnly(level).all())
+        case NoKVKeyValueStore entries -> TestTask.list(entries.readOnly(level).all())
             .forEach(e -> state.put(e.key + "@0", text(e.value)));
-        case NoKvWindowStore windows -> TestTask.list(windows.readOnly(level).all())
+        case NoKVWindowStore windows -> TestTask.list(windows.readOnly(level).all())
             .forEach(e -> state.put(e.key.key() + "@" + e.key.window().start(), text(e.value)));
-        default -> TestTask.list(((NoKvSessionStore) store).readOnly(level).fetch(null, null))
+        default -> TestTask.list(((NoKVSessionStore) store).readOnly(level).fetch(null, null))
             .forEach(e -> state.put(e.key.key() + "@" + e.key.window().end(), text(e.value)));
       }
       return state;

@@ -61,7 +61,7 @@ class DslTest {
 
   private void compare(String format, boolean transactional) throws IOException {
     var expected = run(BuiltInDslStoreSuppliers.RocksDBDslStoreSuppliers.class.getName(), format, transactional);
-    var actual = run("nokv.kafka.NoKvStores", format, transactional);
+    var actual = run("nokv.kafka.NoKVStores", format, transactional);
     assertEquals(expected.keySet(), actual.keySet());
     expected.forEach((operator, results) -> {
       assertFalse(results.isEmpty(), operator);

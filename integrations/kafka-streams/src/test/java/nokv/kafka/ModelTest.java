@@ -49,7 +49,7 @@ class ModelTest {
   void keyValueStoreAnswersLikeRocksDb(long seed, boolean cached) {
     this.<KeyValueStore<String, String>>compare(seed, cached,
         Stores.keyValueStoreBuilder(Stores.persistentKeyValueStore("theirs"), TEXT, TEXT),
-        Stores.keyValueStoreBuilder(NoKvStores.keyValue("ours", PLAIN), TEXT, TEXT),
+        Stores.keyValueStoreBuilder(NoKVStores.keyValue("ours", PLAIN), TEXT, TEXT),
         TopologyTestDriver::getKeyValueStore, value -> {
           String key = key();
           String other = key();
@@ -75,7 +75,7 @@ class ModelTest {
   void windowStoreAnswersLikeRocksDb(long seed, boolean cached, boolean duplicates) {
     this.<WindowStore<String, String>>compare(seed, cached,
         Stores.windowStoreBuilder(Stores.persistentWindowStore("theirs", RETENTION, SIZE, duplicates), TEXT, TEXT),
-        Stores.windowStoreBuilder(NoKvStores.window("ours", RETENTION, SIZE, duplicates, PLAIN), TEXT, TEXT),
+        Stores.windowStoreBuilder(NoKVStores.window("ours", RETENTION, SIZE, duplicates, PLAIN), TEXT, TEXT),
         TopologyTestDriver::getWindowStore, value -> {
           String key = key();
           String from = bound();
@@ -101,7 +101,7 @@ class ModelTest {
   void sessionStoreAnswersLikeRocksDb(long seed, boolean cached) {
     this.<SessionStore<String, String>>compare(seed, cached,
         Stores.sessionStoreBuilder(Stores.persistentSessionStore("theirs", RETENTION), TEXT, TEXT),
-        Stores.sessionStoreBuilder(NoKvStores.session("ours", RETENTION, PLAIN), TEXT, TEXT),
+        Stores.sessionStoreBuilder(NoKVStores.session("ours", RETENTION, PLAIN), TEXT, TEXT),
         TopologyTestDriver::getSessionStore, value -> {
           String key = key();
           String from = bound();

@@ -111,7 +111,7 @@ final class StoreLoad {
   private Properties properties() {
     Properties properties = Applications.properties(directory);
     properties.put("dsl.store.suppliers.class",
-        nokv ? NoKvStores.class : BuiltInDslStoreSuppliers.RocksDBDslStoreSuppliers.class);
+        nokv ? NoKVStores.class : BuiltInDslStoreSuppliers.RocksDBDslStoreSuppliers.class);
     properties.put("nokv.engine.memory_budget", BUDGET);
     return properties;
   }
@@ -122,7 +122,7 @@ final class StoreLoad {
     var task = new TestTask(StoreHost.PROCESS, Guarantee.AT_LEAST_ONCE, directory.toFile(), metrics);
     task.configs
         .putAll(Map.of("nokv.engine.memory_budget", BUDGET, StreamsConfig.METRICS_RECORDING_LEVEL_CONFIG, "INFO"));
-    StateStore store = task.open((nokv ? NoKvStores.keyValue("s", PLAIN) : Stores.persistentKeyValueStore("s")).get());
+    StateStore store = task.open((nokv ? NoKVStores.keyValue("s", PLAIN) : Stores.persistentKeyValueStore("s")).get());
     measure("restore", records, () -> {
       for (int offset = 0; offset < records;) {
         var batch = new ArrayList<ConsumerRecord<byte[], byte[]>>();

@@ -70,11 +70,11 @@ class StoreTest {
   }
 
   private static KeyValueStore<Bytes, byte[]> keyValue(TestTask task) {
-    return task.open(NoKvStores.keyValue("s", PLAIN).get());
+    return task.open(NoKVStores.keyValue("s", PLAIN).get());
   }
 
   private static WindowStore<Bytes, byte[]> windows(TestTask task, Duration retention) {
-    return task.open(NoKvStores.window("s", retention, Duration.ofMillis(1), false, PLAIN).get());
+    return task.open(NoKVStores.window("s", retention, Duration.ofMillis(1), false, PLAIN).get());
   }
 
   private static void assertRefused(Class<? extends Exception> type, String words, Executable call) {
@@ -227,10 +227,10 @@ class StoreTest {
   void hundredsOfStoresShareOneBudgetAndReleaseEverything() {
     var memory = new MemoryBudget(64 << 20);
     var task = new TestTask(host, Guarantee.TRANSACTIONAL);
-    task.configs.put(NoKvStores.MEMORY_CONFIG, memory);
+    task.configs.put(NoKVStores.MEMORY_CONFIG, memory);
     var stores = new ArrayList<KeyValueStore<Bytes, byte[]>>();
     for (int i = 0; i < 200; i++) {
-      stores.add(task.open(NoKvStores.keyValue("s" + i, PLAIN).get()));
+      stores.add(task.open(NoKVStores.keyValue("s" + i, PLAIN).get()));
       stores.getLast().put(KEY, bytes("v"));
     }
     assertTrue(memory.claimedBytes() > 0 && memory.claimedBytes() <= memory.limitBytes(), memory.claims().toString());
@@ -248,7 +248,7 @@ class StoreTest {
     var task = new TestTask(host, Guarantee.AT_LEAST_ONCE);
     task.configs.put("nokv.engine.memory_budget", 8 << 20);
     var stores = new ArrayList<KeyValueStore<Bytes, byte[]>>();
-    for (int i = 0; i < 24; i++) stores.add(task.open(NoKvStores.keyValue("s" + i, PLAIN).get()));
+    for (int i = 0; i < 24; i++) stores.add(task.open(NoKVStores.keyValue("s" + i, PLAIN).get()));
     long empty = bytesOnDisk();
     for (int i = 1; i <= 18_000; i++) {
       stores.get(i % stores.size()).put(key("k" + i), new byte[1000]);
@@ -269,7 +269,7 @@ class StoreTest {
     store.put(KEY, bytes("v"));
     store.commit(Map.of());
     store.close();
-    var timestamped = NoKvStores.keyValue("s", TIMESTAMPED).get();
+    var timestamped = NoKVStores.keyValue("s", TIMESTAMPED).get();
     assertRefused(ProcessorStateException.class,
         "holds a plain key-value store, but is opened as a timestamped key-value store", () -> task.open(timestamped));
 
@@ -339,7 +339,7 @@ class StoreTest {
 
   @Test
   void mistakesAreRefusedWithTheirRemedy() {
-    var suppliers = new NoKvStores();
+    var suppliers = new NoKVStores();
     suppliers.configure(Map.of("nokv.engine.compression", "lz4", "nokv.vlog.threshold", "4KiB"));
     assertRefused(ConfigException.class, "memory_budget",
         () -> suppliers.configure(Map.of("nokv.engine.memory_budgt", "1GiB")));
@@ -347,7 +347,7 @@ class StoreTest {
     assertRefused(ConfigException.class, "for a size", () -> suppliers.configure(Map.of("nokv.memory", "1GiB")));
     assertRefused(ConfigException.class, "changelog", () -> suppliers.configure(Map.of("nokv.engine.sync", "always")));
     assertRefused(IllegalArgumentException.class, "retention of 1 ms",
-        () -> NoKvStores.window("s", Duration.ofMillis(1), Duration.ofMillis(2), false, PLAIN));
+        () -> NoKVStores.window("s", Duration.ofMillis(1), Duration.ofMillis(2), false, PLAIN));
 
     var store = windows(new TestTask(host, Guarantee.AT_LEAST_ONCE), Duration.ofDays(1));
     Bytes longest = Bytes.wrap(new byte[StoreState.MAX_KEY_BYTES]);

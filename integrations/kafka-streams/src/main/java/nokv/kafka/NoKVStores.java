@@ -16,18 +16,18 @@ import org.apache.kafka.streams.state.WindowBytesStoreSupplier;
 /**
  * Supplies Kafka Streams with persistent state stores on NoKV. One setting selects them for all operators of the DSL:
  * <pre>{@code
- * properties.put("dsl.store.suppliers.class", "nokv.kafka.NoKvStores");
+ * properties.put("dsl.store.suppliers.class", "nokv.kafka.NoKVStores");
  * }</pre>
  *
  * <p>The static methods return the supplier of a single store, for the Processor API or {@code Materialized.as}:
  * <pre>{@code
- * Stores.keyValueStoreBuilder(NoKvStores.keyValue("counts", DslStoreFormat.PLAIN), Serdes.String(), Serdes.Long());
+ * Stores.keyValueStoreBuilder(NoKVStores.keyValue("counts", DslStoreFormat.PLAIN), Serdes.String(), Serdes.Long());
  * }</pre>
  *
  * <p>Stores read their options from the application's configuration, see {@code docs/guide/kafka-streams.md}. Keys have
  * at most 65,000 bytes. Thread-safe.
  */
-public final class NoKvStores implements DslStoreSuppliers {
+public final class NoKVStores implements DslStoreSuppliers {
   /**
    * Setting whose value is a {@link nokv.spi.MemoryBudget}, for an application that shares it with other stores. It
    * replaces the setting {@code nokv.engine.memory_budget}.
@@ -35,7 +35,7 @@ public final class NoKvStores implements DslStoreSuppliers {
   public static final String MEMORY_CONFIG = "nokv.memory";
 
   /** Creates the suppliers. Kafka Streams calls this constructor. */
-  public NoKvStores() {}
+  public NoKVStores() {}
 
   /**
    * Returns the supplier of a key-value store.

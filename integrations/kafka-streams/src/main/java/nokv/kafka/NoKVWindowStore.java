@@ -14,7 +14,7 @@ import org.apache.kafka.streams.state.internals.WithRetentionPeriod;
 import org.jspecify.annotations.Nullable;
 
 /** A window store. {@link Segments} describes its keys. */
-class NoKvWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]>, WithRetentionPeriod {
+class NoKVWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]>, WithRetentionPeriod {
   static final int SUFFIX_BYTES = Long.BYTES + Integer.BYTES;
 
   /** What a store has in common with its views. */
@@ -38,7 +38,7 @@ class NoKvWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]
   private final Windows windows;
   private final Segments segments;
 
-  NoKvWindowStore(StoreState state, Windows windows, boolean committed) {
+  NoKVWindowStore(StoreState state, Windows windows, boolean committed) {
     super(state, committed);
     this.windows = windows;
     segments = windows.segments;
@@ -46,7 +46,7 @@ class NoKvWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]
 
   @Override
   public ReadOnlyWindowStore<Bytes, byte[]> readOnly(IsolationLevel level) {
-    return new NoKvWindowStore(state, windows, isCommitted(level));
+    return new NoKVWindowStore(state, windows, isCommitted(level));
   }
 
   @Override
@@ -140,7 +140,7 @@ class NoKvWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]
   }
 
   private static final class TimeIterator extends StoreIterator<Long> implements WindowStoreIterator<byte[]> {
-    TimeIterator(NoKvWindowStore store, Scan scan) {
+    TimeIterator(NoKVWindowStore store, Scan scan) {
       super(store, scan, store.segments::time);
     }
   }

@@ -15,14 +15,14 @@ import org.apache.kafka.streams.state.ReadOnlyKeyValueStore;
 import org.jspecify.annotations.Nullable;
 
 /** A key-value store. Keys and values are stored as they are. */
-class NoKvKeyValueStore extends AbstractStore implements KeyValueStore<Bytes, byte[]> {
-  NoKvKeyValueStore(StoreState state, boolean committed) {
+class NoKVKeyValueStore extends AbstractStore implements KeyValueStore<Bytes, byte[]> {
+  NoKVKeyValueStore(StoreState state, boolean committed) {
     super(state, committed);
   }
 
   @Override
   public ReadOnlyKeyValueStore<Bytes, byte[]> readOnly(IsolationLevel level) {
-    return new NoKvKeyValueStore(state, isCommitted(level));
+    return new NoKVKeyValueStore(state, isCommitted(level));
   }
 
   @Override

@@ -12,19 +12,19 @@ import org.apache.kafka.streams.state.internals.WithRetentionPeriod;
 import org.jspecify.annotations.Nullable;
 
 /** A session store. {@link Segments} describes its keys. */
-class NoKvSessionStore extends AbstractStore implements SessionStore<Bytes, byte[]>, WithRetentionPeriod {
+class NoKVSessionStore extends AbstractStore implements SessionStore<Bytes, byte[]>, WithRetentionPeriod {
   static final int SUFFIX_BYTES = 2 * Long.BYTES;
 
   private final Segments segments;
 
-  NoKvSessionStore(StoreState state, Segments segments, boolean committed) {
+  NoKVSessionStore(StoreState state, Segments segments, boolean committed) {
     super(state, committed);
     this.segments = segments;
   }
 
   @Override
   public ReadOnlySessionStore<Bytes, byte[]> readOnly(IsolationLevel level) {
-    return new NoKvSessionStore(state, segments, isCommitted(level));
+    return new NoKVSessionStore(state, segments, isCommitted(level));
   }
 
   @Override
