@@ -13,7 +13,6 @@ import io.netty.channel.socket.SocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.channel.uring.IoUring;
-import io.netty.channel.uring.IoUringIoHandler;
 import io.netty.channel.uring.IoUringServerSocketChannel;
 import io.netty.channel.uring.IoUringSocketChannel;
 import io.netty.handler.ssl.SslContext;
@@ -39,7 +38,7 @@ public record SocketTransport(EventLoopGroup loops, Class<? extends ServerSocket
 
   /** Starts the event loops. */
   public static SocketTransport open(int threads) {
-    return open(threads, IoUring.isAvailable() ? IoUringIoHandler::newFactory : null);
+    return open(threads, IoUring.isAvailable() ? RingHandler::newFactory : null);
   }
 
   /**

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server.connection;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.nio.NioIoHandler;
@@ -8,6 +9,8 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.uring.IoUringServerSocketChannel;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: the server starts wherever Java runs. Method: handlers that fail as io_uring does with a small ulimit -l. */
@@ -25,6 +28,17 @@ final class SocketTransportTest {
       assertEquals(NioServerSocketChannel.class, transport.channel());
       var _ = transport.loops().shutdownGracefully(0, 1, TimeUnit.SECONDS);
     }
+  }
+
+  /** Without {@link RingHandler}, the C library aborts the JVM within the first thousand or so. */
+  @Test
+  @Tag("long")
+  void eventLoopsEndWithoutCorruptingTheNativeHeap() {
+    IntStream.range(0, 10_000).parallel().forEach(round -> {
+      var loops = SocketTransport.open(2).loops();
+      for (var loop : loops) loop.submit(() -> {}).syncUninterruptibly();
+      assertTrue(loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.MINUTES));
+    });
   }
 
   @Test
