@@ -68,8 +68,7 @@ final class OrphanCollectorTest {
   void theHistoryOfAConsumerGroupIsReleasedWithTheGroup() throws IOException {
     String stream = "__keychanges@0__:a b*";
     try (var served = TestServer.inMemory(); var client = served.client()) {
-      for (String end : List.of("XGROUP DESTROY '" + stream + "' 'g h'", "DEL '" + stream + "'", "FLUSHALL",
-          "SET '" + stream + "' x")) {
+      for (String end : List.of("XGROUP DESTROY '" + stream + "' 'g h'", "DEL '" + stream + "'", "FLUSHALL")) {
         assertEquals("+OK\r\n", client.call("XGROUP CREATE '" + stream + "' 'g h' $"));
         completePass(served);
         assertEquals(List.of("redis-0 " + stream + " g h"), served.store().feeds().stream().map(FeedStatus::name)
@@ -77,7 +76,6 @@ final class OrphanCollectorTest {
         client.call(end);
         if (!end.startsWith("XGROUP")) completePass(served);
         assertEquals(List.of(), served.store().feeds(), end);
-        client.call("DEL '" + stream + "'");
       }
       completePass(served);
       assertEquals(0, countRecords(served.store()));

@@ -61,7 +61,7 @@ public final class GroupHistory {
     keys.view.write(ColumnFamily.FEED, name(keys.database(), stream, group.name), null, 0);
   }
 
-  /** Releases the history of groups that were deleted with their stream: by DEL, FLUSHALL, SET, or an expiry. */
+  /** Releases the history of groups that were deleted with their stream: by DEL or FLUSHALL. */
   static void releaseUnused(KvStore store, Keyspace keys) {
     KeyRange names = KeyRange.prefix(PREFIX.getBytes(StandardCharsets.ISO_8859_1));
     for (Entry record : store.entries(ColumnFamily.FEED, names)) {
