@@ -33,6 +33,7 @@ import nokv.api.NoKV;
 import nokv.api.Timestamp;
 import nokv.api.Tuple;
 import nokv.api.TypedMap;
+import nokv.spi.MemoryBudget;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -199,6 +200,23 @@ class EmbeddedApiTest {
           Map.entry(other, new byte[3 << 20]), Map.entry(KEY, other))));
       assertArrayEquals(other, small.get(KEY));
       assertEquals(3 << 20, small.get(other).length);
+    }
+  }
+
+  /** Method: the write queue of so small a budget holds only one batch. */
+  @Test
+  void loadsWaitWhileTheStoreIsBusy() throws Exception {
+    try (KvStore small = NoKV.options().vfs("mem").memory(new MemoryBudget(24 << 20)).open();
+        var threads = Executors.newFixedThreadPool(4)) {
+      var loads = new ArrayList<Future<Long>>();
+      for (int id = 20; id < 24; id++) {
+        var map = new TypedMap<>(ColumnFamily.of(id, "loaded"), Codec.LONG, Codec.BYTES);
+        loads.add(threads.submit(() -> {
+          map.load(small, () -> LongStream.range(0, 10_000).mapToObj(i -> Map.entry(i, new byte[1000])).iterator());
+          return map.count(small, KeyRange.ALL);
+        }));
+      }
+      for (Future<Long> load : loads) assertEquals(10_000, load.get());
     }
   }
 

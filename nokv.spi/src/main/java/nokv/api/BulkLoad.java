@@ -9,12 +9,20 @@ final class BulkLoad {
   private static final long BATCH_BYTES = 1 << 20;
   /** Memory of an entry besides its key and value. */
   private static final long ENTRY_BYTES = 64;
+  /** With their pauses, these take about a minute. */
+  private static final int MAX_ATTEMPTS = 2000;
 
-  private BulkLoad() {}
+  private final KvStore store;
+  private WriteBatch sent = new WriteBatch();
+  private CompletableFuture<Long> writing = CompletableFuture.completedFuture(0L);
 
-  static <K, V> long run(KvStore store, ColumnFamily family,
-      Iterable<? extends Map.Entry<K, V>> entries, Codec<K> keys, Codec<V> values) {
-    CompletableFuture<Long> writing = CompletableFuture.completedFuture(0L);
+  private BulkLoad(KvStore store) {
+    this.store = store;
+  }
+
+  static <K, V> long run(KvStore store, ColumnFamily family, Iterable<? extends Map.Entry<K, V>> entries,
+      Codec<K> keys, Codec<V> values) {
+    var load = new BulkLoad(store);
     var batch = new WriteBatch();
     long count = 0;
     try {
@@ -24,25 +32,39 @@ final class BulkLoad {
         byte[] value = values.encode(entry.getValue()).clone();
         // Checked first: a large entry needs a batch of its own, to which the limit for transactions does not apply.
         if (batch.byteSize() + batch.size() * ENTRY_BYTES + key.length + value.length > BATCH_BYTES) {
-          await(writing);
-          writing = store.writeAsync(batch).toCompletableFuture();
+          load.send(batch);
           batch = new WriteBatch();
         }
         batch.put(family, key, value);
         count++;
       }
+      load.send(batch);
+      load.awaitSent();
+      return count;
     } finally {
-      await(writing); // also if the source fails: nothing is written after the call has returned
+      // If the source has failed, nothing is written after the call has returned.
+      load.writing.exceptionally(error -> 0L).join();
     }
-    store.write(batch);
-    return count;
   }
 
-  private static void await(CompletableFuture<Long> writing) {
-    try {
-      writing.join();
-    } catch (CompletionException e) {
-      throw e.getCause() instanceof RuntimeException cause ? cause : e;
+  private void send(WriteBatch batch) {
+    awaitSent();
+    sent = batch;
+    writing = store.writeAsync(batch).toCompletableFuture();
+  }
+
+  /** Repeats a batch for which the store had no room, because the caller cannot repeat a part of its source. */
+  private void awaitSent() {
+    for (int attempt = 1;; attempt++) {
+      try {
+        writing.join();
+        return;
+      } catch (CompletionException e) {
+        if (!(e.getCause() instanceof BusyException) || attempt == MAX_ATTEMPTS || !TransactionRetry.pause(attempt)) {
+          throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        }
+        writing = store.writeAsync(sent).toCompletableFuture();
+      }
     }
   }
 }

@@ -231,7 +231,8 @@ public interface KvStore extends Reader, AutoCloseable {
    * Writes any number of entries that never expire, in batches of about 1 MiB. Each batch is written while the next is
    * collected. Keys in ascending order are fastest, because their tables need no merging. The load is not atomic: readers
    * and feeds see it batch by batch, and after a failure or a crash the store has the entries up to some point; load them
-   * again. Of entries with equal keys the last one counts. Blocks, and throws like {@link #write}.
+   * again. Of entries with equal keys the last one counts. Blocks, also for up to a minute while the store has no room
+   * for a batch. Throws like {@link #write}, for the batch that failed.
    *
    * @param family the column family
    * @param entries keys and values, iterated once; the arrays are copied

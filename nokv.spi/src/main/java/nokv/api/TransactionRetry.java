@@ -28,7 +28,7 @@ final class TransactionRetry {
   }
 
   /** Returns false if the thread was interrupted. */
-  private static boolean pause(int doublings) {
+  static boolean pause(int doublings) {
     if (doublings <= 0) return true;
     int longest = Math.min(MAX_PAUSE_MILLIS, 1 << Math.min(doublings, Integer.SIZE - 2));
     try {
