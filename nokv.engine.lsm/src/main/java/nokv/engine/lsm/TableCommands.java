@@ -1,11 +1,15 @@
 package nokv.engine.lsm;
 
+import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.spi.Command;
 import nokv.spi.Keys;
 import nokv.spi.Node;
@@ -15,6 +19,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
 
 /** Commands that move tables from one stopped node to another. */
@@ -77,9 +82,23 @@ final class TableCommands {
       if (paths.isEmpty()) {
         throw new InvalidArgumentException(directory + " has no tables; give a directory written by export");
       }
+      requireNoFeeds(node.engine());
       long bytes = paths.stream().mapToLong(path -> size(vfs, path)).sum();
       Stages.await(node.engine().ingest(paths, taken -> context.progress().report(taken, bytes)));
       return result(directory, paths.size(), bytes);
+    }
+  }
+
+  /** Ingested entries keep their versions, so they can lie behind the position of a feed. */
+  private static void requireNoFeeds(StorageEngine engine) {
+    try (var feeds = engine.scan(ColumnFamily.FEED.id(), KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
+      while (feeds.next()) {
+        if (FeedRecord.decode(feeds.value()).held() == 0) continue;
+        throw new InvalidArgumentException("feed \"" + new String(feeds.key(), StandardCharsets.UTF_8)
+            + "\" would miss "
+            + "the ingested entries; nothing was changed. Load them with ordinary writes, or run nokv-launcher feed drop "
+            + "and begin its reader, standby or series of backups anew afterwards");
+      }
     }
   }
 

@@ -11,7 +11,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.ReadOnlyException;
@@ -53,6 +55,23 @@ final class EngineCommandsTest {
 
   private static byte[] value(int number, int length) {
     return Integer.toString(number).repeat(length).getBytes();
+  }
+
+  @Test
+  void aNodeIngestsNothingThatItsFeedsWouldMiss() {
+    try (KvStore from = open("from"); KvStore to = open("to")) {
+      from.put(key(1), key(1));
+      to.feed("index", ColumnFamily.DEFAULT, KeyRange.ALL).close();
+    }
+    String tables = directory.resolve("tables").toString();
+    run("from", "export", Map.of("to", tables));
+    var refusal = assertThrows(InvalidArgumentException.class, () -> run("to", "ingest", Map.of("from", tables)));
+    assertTrue(refusal.getMessage().startsWith("feed \"index\" would miss"), refusal.getMessage());
+    try (KvStore to = open("to")) {
+      assertNull(to.get(key(1)));
+      to.dropFeed("index");
+    }
+    assertEquals(true, run("to", "ingest", Map.of("from", tables)).get("ok"));
   }
 
   @Test
