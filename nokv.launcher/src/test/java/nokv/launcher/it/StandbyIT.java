@@ -118,7 +118,7 @@ final class StandbyIT {
   }
 
   private static void checkClientsOfAStandby(RawClient writer, RawClient reader) throws IOException {
-    for (String write : List.of("SET k v", "FLUSHALL", "ACL SETUSER eve",
+    for (String write : List.of("SET k v", "FLUSHALL", "ACL SETUSER eve", "REPLICAOF NO ONE",
         "REPLICAOF 127.0.0.1 " + writer.socket().getPort(), "EVAL \"return redis.call('del', 'list')\" 0")) {
       String reply = reader.call(write);
       assertTrue(reply.startsWith("-READONLY") && reply.contains("standby promote"), write + ": " + reply);

@@ -139,6 +139,8 @@ public final class PrimaryFollower {
 
   /** REPLICAOF and SLAVEOF. */
   public void replicaof(Call call) {
+    // Also NO ONE: a script for failovers would take its OK for a promotion.
+    if (call.context.settings().isStandby()) throw RedisError.READ_ONLY_STANDBY;
     ReplicaState before = unlessEnded(ReplicaState.read(call.keys));
     if (call.is(1, "NO") && call.is(2, "ONE")) {
       if (before != null) write(call.keys, ReplicaState.ended());
