@@ -4,7 +4,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.raftstore.store.Bootstrap;
 import nokv.raftstore.store.RegionState;
 import nokv.raftstore.store.SafePoint;
@@ -15,6 +19,7 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
+import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
 
 /*
@@ -23,10 +28,10 @@ import nokv.spi.txn.Stages;
  * A committed value is a version at its timestamp, embedded and replicated alike. One batch turns an embedded engine
  * into a store of a cluster: it adds the states of the regions, in which their peers on this store have applied
  * everything before the start of their logs. Two more values are written:
- * - The safe point is the newest existing version. Older versions that the embedded store has dropped cannot be read in
- *   the cluster either.
- * - A register stores that version as the lower limit for new timestamps. Timestamps will come from other processes,
- *   whose clocks may lag.
+ * - The safe point is the newest existing version, or the oldest that a feed holds. Older versions that the embedded
+ *   store has dropped cannot be read in the cluster either.
+ * - A register stores the newest version as the lower limit for new timestamps. Timestamps will come from other
+ *   processes, whose clocks may lag.
  *
  * The store starts as the only peer of its regions, so it forms the majority on its own; other peers receive everything
  * as a snapshot. The config file must therefore list no other peers yet: a store that is listed as a peer starts with
@@ -92,11 +97,23 @@ public final class EmbeddedStorePromotion {
     }
     long newest = engine.maxVersion();
     var states = Bootstrap.initialStates(config, store);
-    return new SafePoint(engine).raise(newest).thenCompose(raised -> {
+    return new SafePoint(engine).raise(oldestKept(engine)).thenCompose(raised -> {
       var batch = new EngineBatch();
       states.forEach(state -> state.addTo(batch));
       batch.add(RegisterActions.initialEntry(NEWEST_VERSION_REGISTER, newest));
       return engine.writeAsync(batch);
     }).thenCompose(written -> engine.flush()).thenApply(durable -> states.size());
+  }
+
+  /** Returns the version from which the embedded store has kept all others: its feeds continue in the cluster. */
+  private static long oldestKept(StorageEngine engine) {
+    long oldest = engine.maxVersion();
+    try (var feeds = engine.scan(ColumnFamily.FEED.id(), KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
+      while (feeds.next()) {
+        long held = FeedRecord.decode(feeds.value()).held();
+        if (held != 0) oldest = Math.min(oldest, held);
+      }
+    }
+    return oldest;
   }
 }

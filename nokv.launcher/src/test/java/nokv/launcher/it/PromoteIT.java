@@ -5,9 +5,17 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import nokv.api.Change;
+import nokv.api.ChangeBatch;
+import nokv.api.ColumnFamily;
+import nokv.api.Feed;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
 import nokv.launcher.InProcessLauncher;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
@@ -38,6 +46,10 @@ final class PromoteIT {
       }
       embedded.terminate();
     }
+    try (KvStore store = NoKV.open(data); Feed feed = store.feed("f", ColumnFamily.DEFAULT, KeyRange.ALL)) {
+      feed.acknowledge(feed.next());
+      for (byte value = 1; value <= 3; value++) store.put(new byte[1], new byte[] {value});
+    }
     Path file = Files.writeString(directory.resolve("cluster.json"), topology());
     var before = InProcessLauncher.call("serve", "--store-id", "1", "--config", file.toString(), "--workdir",
         data.toString(), "-Dmetrics.listen_addr=127.0.0.1:0");
@@ -49,7 +61,22 @@ final class PromoteIT {
       check(cluster);
       awaitPeers(file);
       check(cluster);
+      checkFeed(file);
       cluster.terminate();
+    }
+  }
+
+  /** The feed has the overwritten versions that it had not read before the promotion. */
+  private static void checkFeed(Path file) {
+    try (KvStore store = NoKV.fromConfig(file); Feed feed = store.feed("f", ColumnFamily.DEFAULT, KeyRange.ALL)) {
+      long last = store.put(new byte[1], new byte[] {4});
+      var values = new ArrayList<Integer>();
+      ChangeBatch batch;
+      do {
+        batch = feed.next();
+        for (Change change : batch.changes()) values.add((int) change.value()[0]);
+      } while (batch.resolved() < last);
+      assertEquals(List.of(1, 2, 3, 4), values);
     }
   }
 
