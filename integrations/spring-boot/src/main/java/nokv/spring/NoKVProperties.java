@@ -65,6 +65,9 @@ final class NoKVProperties {
   /** An empty path would be the working directory. */
   private static Path path(Options store, String name) {
     if (store.text(name).isEmpty()) throw new ConfigException("nokv." + name + " is empty; set a path, or remove it");
+    if (store.text(name).startsWith("~")) {
+      throw new ConfigException("nokv." + name + " begins with ~, which only a shell expands; use ${user.home}");
+    }
     return Path.of(store.text(name));
   }
 

@@ -41,6 +41,9 @@ final class CacheKeys {
   private static final Set<Class<?>> PRINTED = Set.of(Boolean.class, Character.class, Byte.class, Short.class,
       Integer.class, Long.class, Float.class, Double.class, BigInteger.class, BigDecimal.class, UUID.class, URI.class,
       Locale.class, Currency.class);
+  /** The same for Spring Data, which an application need not have. */
+  private static final Set<String> PRINTED_NAMES = Set.of("org.springframework.data.domain.PageRequest",
+      "org.springframework.data.domain.Sort");
   /** Spring offers no other way to the arguments of a method. */
   private static final Field ARGUMENTS = Objects.requireNonNull(ReflectionUtils.findField(SimpleKey.class, "params"));
 
@@ -73,12 +76,16 @@ final class CacheKeys {
       case Class<?> type -> "Class=" + counted(type.getName());
       case ZoneId zone -> "ZoneId=" + counted(zone.getId());
       case Date date when date.getClass() == Date.class -> "Date=" + counted(date.toInstant().toString());
+      // The text of a timestamp has its nanoseconds, the number what the time zone would hide.
+      case Date date when date.getClass().getPackageName().equals("java.sql") ->
+        date.getClass().getName() + "=" + counted(date.getTime() + " " + date);
       case byte[] bytes -> "bytes=" + counted(HexFormat.of().formatHex(bytes));
       case SimpleKey arguments ->
         group("", parts(cache, elements(ReflectionUtils.getField(ARGUMENTS, arguments)), depth));
       case Optional<?> optional -> group("Optional", parts(cache, optional.stream().toList(), depth));
       case List<?> list -> group("List", parts(cache, list, depth));
       case Set<?> set -> group("Set", parts(cache, set, depth).stream().sorted().toList());
+      case Collection<?> other -> group("Collection", parts(cache, other, depth));
       case Map<?, ?> map -> group("Map", map.entrySet().stream()
           .map(entry -> group("", parts(cache, Arrays.asList(entry.getKey(), entry.getValue()), depth))).sorted()
           .toList());
@@ -90,7 +97,8 @@ final class CacheKeys {
       default -> {
         Class<?> type = key.getClass();
         if (type.isArray()) yield group("Array", parts(cache, elements(key), depth));
-        if (!PRINTED.contains(type) && !type.getPackageName().equals("java.time")) {
+        if (!PRINTED.contains(type) && !PRINTED_NAMES.contains(type.getName())
+            && !type.getPackageName().equals("java.time")) {
           throw unsupported(cache, "contains a " + type.getName());
         }
         yield type.getSimpleName() + "=" + counted(key.toString());

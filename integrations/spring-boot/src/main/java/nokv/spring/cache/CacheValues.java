@@ -14,8 +14,14 @@ import java.io.ObjectStreamException;
 import java.io.OutputStream;
 import java.io.Serial;
 import java.io.Serializable;
+import java.util.AbstractMap;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache.ValueWrapper;
 import org.springframework.cache.support.SimpleValueWrapper;
@@ -71,8 +77,17 @@ final class CacheValues {
         case Optional<?> optional -> new StoredOptional(optional.orElse(null));
         // The records of the JDK and of other closed modules can only serialize themselves.
         case Record record when isOpen(record.getClass()) -> new StoredRecord(record);
+        case Serializable _ -> object;
+        // The JDK's views, such as subList and keySet, are only known by their interfaces.
+        case Set<?> view when isOfJdk(view) -> new LinkedHashSet<>(view);
+        case Collection<?> view when isOfJdk(view) -> new ArrayList<>(view);
+        case Map.Entry<?, ?> entry when isOfJdk(entry) -> new AbstractMap.SimpleImmutableEntry<>(entry);
         default -> object;
       };
+    }
+
+    private static boolean isOfJdk(Object object) {
+      return object.getClass().getPackageName().startsWith("java.util");
     }
 
     private static boolean isOpen(Class<?> type) {

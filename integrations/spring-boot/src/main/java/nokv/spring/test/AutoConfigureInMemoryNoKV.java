@@ -7,6 +7,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import nokv.spring.NoKVAutoConfiguration;
+import nokv.spring.NoKVCacheAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.test.context.TestPropertySource;
 
@@ -18,6 +19,6 @@ import org.springframework.test.context.TestPropertySource;
 @Retention(RetentionPolicy.RUNTIME)
 @Documented
 @Inherited
-@ImportAutoConfiguration(NoKVAutoConfiguration.class)
+@ImportAutoConfiguration({NoKVAutoConfiguration.class, NoKVCacheAutoConfiguration.class})
 @TestPropertySource(properties = "nokv.in-memory=true")
 public @interface AutoConfigureInMemoryNoKV {}

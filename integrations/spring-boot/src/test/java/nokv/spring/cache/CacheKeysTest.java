@@ -7,10 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.math.BigDecimal;
+import java.sql.Timestamp;
 import java.time.DayOfWeek;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Date;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -58,7 +61,9 @@ final class CacheKeysTest {
         new int[] {1}, Optional.of(1), Map.of(1, 1), new SimpleKey(1, 1), new SimpleKey("a,b", "c"),
         new SimpleKey("a", "b,c"), new SimpleKey("a,1:b"), new SimpleKey("a", "b"), List.of("null"),
         Arrays.asList((Object) null), List.of(List.of(), List.of()), List.of(List.of(List.of())), "", "?", "\ud800",
-        "\ud801", "\\d800", "x".repeat(2000), "x".repeat(2000) + "y");
+        "\ud801", "\\d800", "x".repeat(2000), "x".repeat(2000) + "y", Map.of(1, 1).values(), new Date(1),
+        new java.sql.Date(1), new java.sql.Date(2), new Timestamp(1),
+        Timestamp.from(Instant.ofEpochSecond(0, 1_000_001)));
     var seen = new HashMap<String, Object>();
     for (Object key : keys) assertEquals(null, seen.put(stored(key), key), stored(key));
     assertFalse(new String(CacheKeys.encode("prices2", ""), UTF_8).startsWith("16:prices"));
