@@ -233,6 +233,8 @@ final class Storage {
     if (!uncommitted && commit.equals(lastCommit)) return;
     batch().put(COMMITS, COMMIT_KEY, ++lastVersion, 0, 0, commit.encode());
     apply();
+    // With exactly-once, Kafka empties all stores of a task if one of them has no offset after a crash.
+    if (started && lastCommit != null && lastCommit.offsets().isEmpty() && !commit.offsets().isEmpty()) startFlush();
     lastCommit = commit;
     uncommitted = false;
     committedVersion = lastVersion;

@@ -113,16 +113,15 @@ final class StoreState {
       storage.addDeletion(KeyRange.ALL);
       return empty;
     }
+    boolean atLeastOnce = last.guarantee() == Guarantee.AT_LEAST_ONCE && settings.guarantee() == last.guarantee();
     if (storage.hasUncommittedWrites() && last.guarantee() == Guarantee.TRANSACTIONAL) {
       LOG.info("rolled back {} keys of {} to the commit at {}", storage.rollBack(), directory, last.offsets());
-    } else
-      if (storage.hasUncommittedWrites()
-          && (last.guarantee() != Guarantee.AT_LEAST_ONCE || settings.guarantee() != Guarantee.AT_LEAST_ONCE)) {
-            LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog. With "
-                + "enable.transactional.statestores=true, such writes are rolled back instead", directory);
-            storage.addDeletion(KeyRange.ALL);
-            return empty;
-          }
+    } else if (storage.hasUncommittedWrites() && !atLeastOnce) {
+      LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog. With "
+          + "enable.transactional.statestores=true, such writes are rolled back instead", directory);
+      storage.addDeletion(KeyRange.ALL);
+      return empty;
+    }
     return last.with(settings.guarantee());
   }
 
