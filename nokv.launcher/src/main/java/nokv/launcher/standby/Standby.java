@@ -157,6 +157,7 @@ public final class Standby implements AutoCloseable {
         throw new ConfigException(node.config().directory() + " cannot follow " + name + ": " + refusal.getMessage());
       }
     }
+    store.setFollowing(() -> problem() == null);
     gauges.gauge("standby.lag_millis", this::lagMillis);
     gauges.gauge("standby.loading", () -> store.record().phase() == Phase.FOLLOWING ? 0 : 1);
     gauges.gauge("standby.link_down", () -> problem() == null ? 0 : 1);

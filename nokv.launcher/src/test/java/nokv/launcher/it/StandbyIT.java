@@ -106,6 +106,8 @@ final class StandbyIT {
         source.kill();
       }
       Await.result("a warning", () -> standby.get("/health"), health -> health.contains("cannot follow " + admin));
+      assertContains("master_link_status:down", reader.call("INFO replication"));
+      assertContains("connect\r\n", reader.call("ROLE"));
       assertContains("\"feed_dropped\": false", promote(standby));
       assertContains("role:master", reader.call("INFO replication"));
       assertContains(":2", reader.call("RPUSH list after"));
@@ -123,6 +125,7 @@ final class StandbyIT {
       String reply = reader.call(write);
       assertTrue(reply.startsWith("-READONLY") && reply.contains("standby promote"), write + ": " + reply);
     }
+    Await.result("the link", () -> reader.call("INFO replication"), info -> info.contains("master_link_status:up"));
     assertContains("follow its source", reader.call("PSYNC ? -1"));
     Await.result("the function", () -> reader.call("FCALL_RO one 0"), reply -> reply.startsWith(":1"));
     run(reader, "AUTH ada pw", "PFCOUNT counted", "MULTI", "HGETALL hash", "EXEC", "DBSIZE");

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ChangeOption;
@@ -53,6 +54,7 @@ public final class StandbyStore implements KvStore {
   private final KvStore store;
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
   private volatile StandbyRecord record;
+  private volatile BooleanSupplier following = () -> false;
   /**
    * Odd while the data are incomplete; grows with each change between the two. A read is valid if this was the same
    * even number before and after it.
@@ -91,6 +93,24 @@ public final class StandbyStore implements KvStore {
    */
   public StandbyRecord record() {
     return record;
+  }
+
+  /**
+   * Returns true if the standby receives the changes of its source at present.
+   *
+   * @return false while the source does not answer, or if none is set
+   */
+  public boolean isFollowing() {
+    return following.getAsBoolean();
+  }
+
+  /**
+   * Sets what {@link #isFollowing} asks.
+   *
+   * @param link returns quickly, on any thread
+   */
+  public void setFollowing(BooleanSupplier link) {
+    following = link;
   }
 
   /**

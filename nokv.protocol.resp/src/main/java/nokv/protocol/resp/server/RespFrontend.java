@@ -231,7 +231,7 @@ public final class RespFrontend implements ProtocolFrontend {
 
   /** Until its promotion, a standby does not act on the records of its source. Then it continues as after a crash. */
   private void followSource(StandbyStore standby, RemoteChanges remote, PrimaryExpiry primaryExpiry) {
-    components.context().settings().setStandby(true);
+    components.context().settings().setStandby(standby);
     primaryExpiry.setExists(true); // the source may follow a Redis
     standby.listen(new SourceChanges(remote, () -> {
       components.replication().resume();

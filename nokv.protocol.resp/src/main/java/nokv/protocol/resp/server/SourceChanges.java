@@ -59,7 +59,7 @@ record SourceChanges(RemoteChanges remote, Runnable takeOver) implements Standby
     settings.setLoading(false);
     if (phase == Phase.PROMOTED) {
       takeOver.run();
-      settings.setStandby(false);
+      settings.setStandby(null);
     }
     remote.onInterrupted();
     remote.server().expiries().scanStore();

@@ -11,6 +11,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
+import nokv.spi.standby.StandbyStore;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parameters of CONFIG GET and SET, kept until the server stops. The getters below read those that have an effect.
@@ -170,7 +172,7 @@ public final class ServerSettings {
   private volatile long maxClients;
   private volatile boolean readOnlyReplica;
   private volatile boolean replica;
-  private volatile boolean standby;
+  private volatile @Nullable StandbyStore standby;
   private final ClusterMode clusterMode;
   private final boolean clusterNode;
   private volatile boolean loading;
@@ -388,26 +390,30 @@ public final class ServerSettings {
 
   /** Returns true if this server follows another one, which then decides what is deleted. */
   public boolean isReplica() {
-    return replica || standby;
+    return replica || isStandby();
   }
 
   /** Returns true if clients may not write, because this server follows another one. */
   public boolean refusesWrites() {
-    return standby || replica && readOnlyReplica;
+    return isStandby() || replica && readOnlyReplica;
   }
 
-  /** Sets whether the store is the copy of another one, whose changes bypass this server. */
-  public void setStandby(boolean is) {
-    standby = is;
+  /** Sets the store if it is the copy of another one, whose changes bypass this server; otherwise null. */
+  public void setStandby(@Nullable StandbyStore store) {
+    standby = store;
   }
 
   public boolean isStandby() {
-    return standby;
+    return standby != null;
+  }
+
+  public boolean isFollowingSource() {
+    return standby instanceof StandbyStore store && store.isFollowing();
   }
 
   /** Returns the reply to a write while {@link #refusesWrites}. */
   public RedisError readOnlyError() {
-    return standby ? RedisError.READ_ONLY_STANDBY : RedisError.READ_ONLY_REPLICA;
+    return isStandby() ? RedisError.READ_ONLY_STANDBY : RedisError.READ_ONLY_REPLICA;
   }
 
   /** How this server answers cluster clients; never AUTO on an embedded node. */

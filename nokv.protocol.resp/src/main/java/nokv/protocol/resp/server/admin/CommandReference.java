@@ -127,7 +127,8 @@ final class CommandReference {
 
       - The store keeps what the group has not read yet, up to
         [`txn.feed_history`](configuration.md#txn-read-by-local) and `txn.feed_history_size`. A group that was away for
-        longer gets an error until XGROUP SETID. XGROUP DESTROY releases the history, DEL and FLUSHALL within a minute.
+        longer gets an error until XGROUP SETID. XGROUP DESTROY releases the history. DEL and FLUSHALL delete the groups,
+        whose readers get NOGROUP, and release it within a minute.
       - Pending entries keep their content until XACK. XPENDING, XCLAIM, XAUTOCLAIM, XNACK, XINFO GROUPS and XINFO
         CONSUMERS work as for any stream; the lag is unknown.
       - To begin with the existing keys, create the group, SCAN them, then read the group.

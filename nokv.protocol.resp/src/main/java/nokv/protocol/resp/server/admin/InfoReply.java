@@ -216,6 +216,7 @@ final class InfoReply {
     // Proxies choose the server for writes by its role.
     server.replication().info()
         .forEach((name, value) -> field(name, name.equals("role") && settings.isStandby() ? "slave" : value));
+    if (settings.isStandby()) field("master_link_status", settings.isFollowingSource() ? "up" : "down");
   }
 
   private void keyspace() {

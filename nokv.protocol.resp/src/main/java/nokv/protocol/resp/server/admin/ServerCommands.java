@@ -193,7 +193,8 @@ final class ServerCommands {
     call.reply().bulk("slave");
     call.reply().bulk("?");
     call.reply().integer(0);
-    call.reply().bulk(call.context.settings().isLoading() ? "sync" : "connected");
+    boolean following = call.context.settings().isFollowingSource();
+    call.reply().bulk(!following ? "connect" : call.context.settings().isLoading() ? "sync" : "connected");
     call.reply().integer(-1);
   }
 
