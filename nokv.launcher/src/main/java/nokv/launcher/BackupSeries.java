@@ -150,11 +150,15 @@ final class BackupSeries {
       number = Integer.parseInt(backup.substring(backup.lastIndexOf('/') + 1));
     }
     var feed = store.feeds().stream().filter(each -> each.name().equals(name)).findFirst();
-    if (feed.isEmpty() && last != null) {
-      throw new InvalidArgumentException(directory + " has the backups of another store, or the feed \"" + name
-          + "\" was dropped; give a new directory");
-    }
+    checkStore(feed.isPresent());
     if (feed.isPresent() && feed.get().ended()) beginAnew();
+  }
+
+  /** Called before each backup, because another store can take over the address. */
+  private void checkStore(boolean hasFeed) {
+    if (hasFeed || last == null) return;
+    throw new InvalidArgumentException(directory + " has the backups of another store, or the feed \"" + name
+        + "\" was dropped; give a new directory");
   }
 
   private void beginAnew() {
@@ -169,6 +173,7 @@ final class BackupSeries {
     // What an interrupted backup has left.
     delete(next);
     List<String> feeds = store.feeds().stream().map(FeedStatus::name).toList();
+    checkStore(feeds.contains(name));
     Backup backup;
     try {
       if (reached == null) reached = present();
