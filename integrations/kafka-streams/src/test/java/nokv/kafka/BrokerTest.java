@@ -74,7 +74,9 @@ class BrokerTest {
 
   private static void createTopic(String name, int partitions) throws Exception {
     try (Admin admin = Admin.create(broker.client())) {
-      admin.createTopics(List.of(new NewTopic(name, partitions, (short) 1))).all().get();
+      // Some records are from 1970, and the broker would delete them before they are read.
+      var topic = new NewTopic(name, partitions, (short) 1).configs(Map.of("retention.ms", "-1"));
+      admin.createTopics(List.of(topic)).all().get();
     }
   }
 
