@@ -172,6 +172,8 @@ public final class Keyspace {
     var encoded = new ArrayList<byte[]>((args.length - from) / step + 1);
     for (int i = from; i < args.length; i += step) encoded.add(metadataKey(args[i]));
     if (!primaryExpiry.exists()) return view.reader.multiGet(REDIS, encoded);
+    if (encoded.size() > 1) view.pinSnapshot();
+    view.reader.prefetch(REDIS, encoded);
     var records = new ArrayList<byte @Nullable []>();
     for (byte[] each : encoded) {
       records.add(visible(view.reader.getEntry(REDIS, each)) instanceof Entry entry ? entry.value() : null);

@@ -75,6 +75,19 @@ final class PrimaryFollowerTest {
     }
   }
 
+  @Test
+  void aReadOfSeveralKeysSeesEachCommandOfThePrimaryWholly() throws Exception {
+    try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
+      follow(client, primary);
+      String read = "MGET first " + "absent ".repeat(2_000) + "last";
+      for (int i = 100; i < 300; i++) {
+        primary.execute("MSET first " + i + " last " + i);
+        List<String> reply = client.call(read).lines().toList();
+        assertEquals(reply.get(reply.get(1).equals("$-1") ? 1 : 2), reply.getLast());
+      }
+    }
+  }
+
   /** A file with the strings {@code a} and {@code b}, and something wrong with it. */
   private static byte[] unreadable(String fault) {
     String magic = fault.equals("newer") ? "REDIS0079" : fault.equals("newer Valkey") ? "VALKEY999" : "REDIS0010";
