@@ -8,7 +8,7 @@ import nokv.spi.Option.Type;
 import nokv.spi.Options;
 
 /**
- * Options of the {@code standby} block: the store of which a node is a copy.
+ * Options of the {@code standby} block: the store of which a node or cluster is a copy.
  *
  * @param source an address or a file; empty = none
  * @param password of the source's admin endpoint; empty = none
@@ -17,7 +17,7 @@ public record StandbyOptions(String source, String password) {
   public static final String BLOCK = "standby";
   public static final List<Option> ALL = List.of(
       Option.of("source", Type.TEXT, "",
-          "Makes this node a read-only [standby](../guide/standby.md) of another store: HOST:PORT of the admin "
+          "Makes this node or cluster a read-only [standby](../guide/standby.md) of another store: HOST:PORT of the admin "
               + "endpoint of a node or gateway, or the config file of a node or cluster. Unset = follows none."),
       Option.of("password", Type.TEXT, "",
           "Password of the source's admin endpoint. Unset = that in its config file, or none."));

@@ -30,6 +30,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
+import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 
@@ -65,9 +66,10 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
    */
   static String openNode(ServiceLifecycle service, NodeConfig config, PluginRegistry plugins, List<String> frontends,
       Consumer<KvStore> beforeReady) {
-    Standby.checkConfig(config);
     var base = open(service, config, plugins);
     var node = service.register(Node.assemble(config, base.environment, plugins));
+    // The cluster has the record of a standby.
+    if (!config.topology().embedded() && node.store() instanceof StandbyStore copy) beforeReady.accept(copy);
     Standby standby = Standby.open(node);
     if (standby != null) service.register(standby);
     var store = node.store();
@@ -104,8 +106,9 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     service.register(new DataRoutes(store, base.environment).register(base.admin));
     service.register(new ChangeRoutes(store, base.environment).register(base.admin));
     service.register(new SourceRoutes(store, base.environment).register(base.admin));
+    KvStore data = store instanceof StandbyStore copy ? copy.unguarded() : store;
     base.admin.markOpen(standby == null ? node::stats : () -> standby.addTo(node.stats()),
-        () -> RequestDeadline.run(base.environment.clock(), PROBE_LIMIT, () -> store.get(new byte[0])));
+        () -> RequestDeadline.run(base.environment.clock(), PROBE_LIMIT, () -> data.get(new byte[0])));
     listening.add("admin on http://" + base.admin.address());
     return String.join(", ", listening);
   }

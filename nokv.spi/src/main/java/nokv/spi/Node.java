@@ -1,5 +1,6 @@
 package nokv.spi;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
@@ -13,6 +14,7 @@ import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * the bottom up, and close from the top down. Thread-safe.
  */
 public final class Node implements AutoCloseable {
+  private static final Duration STANDBY_CHECK_LIMIT = Duration.ofSeconds(3);
+
   private final NodeConfig config;
   private final Environment environment;
   private final PluginRegistry plugins;
@@ -106,7 +110,8 @@ public final class Node implements AutoCloseable {
 
   /**
    * Returns the store that the replicator provides over the engine, with timestamps from the oracle. That of a
-   * standby is a {@link StandbyStore}, whatever the configuration says.
+   * standby is a {@link StandbyStore}. A client of a cluster whose configuration has no {@code standby.source} asks the
+   * cluster if it is one, and waits up to 3 s for the answer.
    *
    * @return the store
    */
@@ -129,23 +134,44 @@ public final class Node implements AutoCloseable {
   }
 
   private KvStore guardIfStandby(KvStore opened) {
-    if (engine == null || !config.topology().embedded()) return opened;
+    if (!config.topology().embedded()) return guardCluster(opened);
+    if (engine == null) return opened;
     // From the engine, because a read of the store may wait for its oracle.
     byte[] stored = engine.get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
     if (stored == null) return opened;
     StandbyRecord record = StandbyRecord.decode(stored);
-    return record.phase() == StandbyRecord.Phase.PROMOTED ? opened : new StandbyStore(opened, record);
+    return record.phase() == StandbyRecord.Phase.PROMOTED ? opened : StandbyStore.ofNode(opened, record);
+  }
+
+  private KvStore guardCluster(KvStore client) {
+    Object source = config.blocks().getOrDefault("standby", Map.of()).getOrDefault("source", "");
+    if (!source.equals("")) return StandbyStore.ofCluster(client, source.toString());
+    // The cluster may need this store in order to answer.
+    if (config.storeId() != null) return client;
+    var standby = StandbyStore.ofCluster(client, "");
+    try {
+      RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, standby::refresh);
+    } catch (NoKVException e) {
+      return client; // A client opens without its cluster, and its first request reports the failure.
+    }
+    boolean isStandby = !standby.record().source().isEmpty()
+        && standby.record().phase() != StandbyRecord.Phase.PROMOTED;
+    return isStandby ? standby : client;
   }
 
   /**
-   * Makes an embedded store a standby, durably. Call it before the store is passed to any part.
+   * Makes a store a standby, durably; a cluster, if another process has not. Call it before the store is passed to any part.
    *
    * @param record the first state of the standby
    * @return what {@link #store} returns from now on
    */
   public synchronized StandbyStore makeStandby(StandbyRecord record) {
+    if (store() instanceof StandbyStore cluster) {
+      cluster.unguarded().putIfAbsent(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
+      return cluster;
+    }
     store().put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
-    var standby = new StandbyStore(store(), record);
+    var standby = StandbyStore.ofNode(store(), record);
     store = standby;
     return standby;
   }

@@ -46,6 +46,17 @@ public interface Oracle extends AutoCloseable {
   }
 
   /**
+   * Asks the oracles of this store to move their time past a timestamp of another store, whose clock is ahead. That may
+   * take some seconds, so the caller waits until {@link #next} returns a greater one. By default, nothing is moved.
+   *
+   * @param timestamp the timestamp
+   * @return completes when the request is durable
+   */
+  default CompletionStage<?> advancePast(long timestamp) {
+    return CompletableFuture.completedFuture(timestamp);
+  }
+
+  /**
    * Returns the oracle's statistics.
    *
    * @return a JSON tree, see {@link Command}

@@ -83,7 +83,7 @@ public final class TsoOracleProvider implements OracleProvider {
       var oracle = open(environment, options, config, replicator, tso.listenAddr(),
           config.source() + ": tso.listen_addr",
           offset);
-      return new TsoOracle(oracle.client(), oracle.server(), oracle.listener(), replicator);
+      return new TsoOracle(oracle.client(), oracle.server(), oracle.listener(), oracle.ceiling(), replicator);
     } catch (RuntimeException e) {
       replicator.close();
       throw e;
@@ -114,7 +114,7 @@ public final class TsoOracleProvider implements OracleProvider {
       // The result is not needed: in case this server has to take over, the timestamp contains the store's time.
       client.next();
     }
-    return new TsoOracle(client, server, listener, null);
+    return new TsoOracle(client, server, listener, replicator.register(TimestampServer.CEILING), null);
   }
 
   private static int offset(NodeConfig config, Options options) {

@@ -19,6 +19,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
+import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.conformance.InMemoryRegisters;
 import nokv.spi.Environment;
@@ -119,6 +120,23 @@ final class TsoOracleTest {
     long requests = (Long) client.stats().get("requests");
     assertTrue(requests < 32 * 200 / 2, requests + " requests");
     assertEquals(0, client.tryNext());
+  }
+
+  @Test
+  void timestampsPassThatOfAnotherStoreWhoseClockIsAhead() {
+    int port = freePort();
+    server(port);
+    var oracle = new TsoOracle(client(Duration.ofSeconds(60), port), null, null,
+        registers.register(TimestampServer.CEILING), null);
+    long last = next(oracle);
+    long ahead = last + Timestamp.of(3_600_000, 0);
+    oracle.advancePast(ahead).toCompletableFuture().join();
+    while (last <= ahead) {
+      long before = last;
+      last = next(oracle);
+      assertTrue(last > before);
+    }
+    assertTrue(last < ahead + Timestamp.of(600_000, 0), "it has gone too far");
   }
 
   @Test

@@ -7,19 +7,18 @@ import java.util.Arrays;
 import java.util.List;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
-import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
-import nokv.spi.txn.Stages;
 
 /*
  * How a standby stays a state of its source
@@ -37,8 +36,6 @@ import nokv.spi.txn.Stages;
 
 /** Stores the pages of a source in a standby. Thread-safe. */
 final class Applier {
-  /** A round of so many pages is still held in memory for one commit. */
-  private static final int MAX_PAGES_OF_COMMIT = 4;
   /** A page can be larger than the largest value, so it is staged in pieces. */
   private static final int PIECE_BYTES = 1 << 20;
   private static final byte STAGED = 2;
@@ -46,16 +43,18 @@ final class Applier {
 
   private final StandbyStore standby;
   private final KvStore store;
+  private final Destination destination;
   private final String source;
   /** Pages of the current round that are staged. */
   private int pages;
-  /** False if no pages are staged, not even those of an earlier round. */
+  /** False if no pages are staged, not even those of an earlier round or another process. */
   private boolean mayHaveStaged = true;
 
   /** @param source the name that is stored for it */
-  Applier(StandbyStore standby, String source) {
+  Applier(StandbyStore standby, Destination destination, String source) {
     this.standby = standby;
     this.store = standby.unguarded();
+    this.destination = destination;
     this.source = source;
   }
 
@@ -64,10 +63,19 @@ final class Applier {
     return pages;
   }
 
-  /** Forgets the current round, and completes one that is partly applied. Call it first, and after each failure. */
-  synchronized void recover() {
+  /**
+   * Forgets the current round, and completes one that is partly applied. Call it first, and after each failure.
+   *
+   * @param displaces true to take over from another process
+   * @return false if another process applies the changes
+   */
+  synchronized boolean recover(boolean displaces) {
     pages = 0;
+    mayHaveStaged = true;
+    if (displaces) destination.seize();
+    else if (!destination.claim()) return false;
     if (standby.record().phase() == Phase.APPLYING) applyStaged();
+    return true;
   }
 
   /** Stores the answer to a request with the present record and {@link #pages}. */
@@ -77,21 +85,18 @@ final class Applier {
     switch (before.phase()) {
       case COPYING -> commitInParts(page.writes(), page.kind() == Page.Kind.PART ? next.in(Phase.COPYING) : next);
       case FOLLOWING -> applyChanges(page, next);
-      case APPLYING -> throw new IllegalStateException("the last round is not applied yet");
+      case APPLYING -> throw new ConflictException("another process applies a backlog");
       case PROMOTED -> throw new ClosedException("the standby was promoted");
     }
   }
 
   private void applyChanges(Page page, StandbyRecord next) {
-    if (pages == 0 && mayHaveStaged) {
-      if (firstStagedPage() >= 0) store.deleteRange(ColumnFamily.STANDBY, ALL_STAGED);
-      mayHaveStaged = false;
-    }
+    if (pages == 0 && mayHaveStaged) deleteStaged();
     if (page.kind() == Page.Kind.PART) {
       stage(page);
       return;
     }
-    if (pages >= MAX_PAGES_OF_COMMIT || !tryCommit(page, next)) {
+    if (pages >= destination.maxPagesOfCommit() || !tryCommit(page, next)) {
       stage(page);
       commitInParts(List.of(), next.in(Phase.APPLYING));
       applyStaged();
@@ -108,12 +113,13 @@ final class Applier {
     }
     writes.addAll(last.writes());
     writes.add(put(next));
+    long version;
     try {
-      store.write(batch(writes));
+      version = destination.write(writes);
     } catch (TransactionTooLargeException e) {
       return false;
     }
-    standby.committed(writes, next);
+    standby.committed(writes, next, version);
     return true;
   }
 
@@ -141,9 +147,17 @@ final class Applier {
     }
   }
 
+  private void deleteStaged() {
+    for (int number; (number = firstStagedPage()) >= 0;) {
+      destination.write(List.of(new WriteBatch.DeleteRange(ColumnFamily.STANDBY, stagedRange(number))));
+    }
+    mayHaveStaged = false;
+  }
+
   private Page staged(int number) {
     var encoded = new ByteArrayOutputStream();
     for (Entry piece : store.entries(ColumnFamily.STANDBY, stagedRange(number))) encoded.writeBytes(piece.value());
+    if (encoded.size() == 0) throw new ConflictException("another process has applied the staged pages");
     return Page.decode(encoded.toByteArray());
   }
 
@@ -159,38 +173,25 @@ final class Applier {
     commitInParts(List.of(), standby.record().in(Phase.FOLLOWING));
   }
 
-  private static WriteBatch.Write put(StandbyRecord record) {
+  static WriteBatch.Write put(StandbyRecord record) {
     return new WriteBatch.Put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode(), 0);
   }
 
   private void commitInParts(List<WriteBatch.Write> changes, StandbyRecord next) {
     var writes = new ArrayList<>(changes);
     writes.add(put(next));
-    writeInParts(writes);
-    standby.committed(writes, next);
+    standby.committed(writes, next, writeInParts(writes));
   }
 
-  /** A single write is never too large. */
-  private void writeInParts(List<WriteBatch.Write> writes) {
+  /** Returns the version of the last part. */
+  private long writeInParts(List<WriteBatch.Write> writes) {
     try {
-      store.write(batch(writes));
+      return destination.write(writes);
     } catch (TransactionTooLargeException e) {
       if (writes.size() == 1) throw e;
       writeInParts(writes.subList(0, writes.size() / 2));
-      writeInParts(writes.subList(writes.size() / 2, writes.size()));
+      return writeInParts(writes.subList(writes.size() / 2, writes.size()));
     }
-  }
-
-  private static WriteBatch batch(List<WriteBatch.Write> writes) {
-    var batch = new WriteBatch();
-    for (WriteBatch.Write write : writes) {
-      switch (write) {
-        case WriteBatch.Put put -> batch.put(put.family(), put.key(), put.value(), put.expiryMillis());
-        case WriteBatch.Delete delete -> batch.delete(delete.family(), delete.key());
-        case WriteBatch.DeleteRange delete -> batch.deleteRange(delete.family(), delete.range());
-      }
-    }
-    return batch;
   }
 
   /** @throws InvalidArgumentException if the standby has never had a state of its source */
@@ -200,31 +201,17 @@ final class Applier {
         + ", so it is not promoted; let it run until /health says ok");
   }
 
-  /**
-   * Makes the last complete state of the source the store's own. Does nothing the second time.
-   *
-   * @param sync makes all commits durable
-   */
-  synchronized void promote(Runnable sync) {
-    if (standby.record().phase() == Phase.PROMOTED) return;
-    checkPromotable();
-    recover();
-    if (firstStagedPage() >= 0) store.deleteRange(ColumnFamily.STANDBY, ALL_STAGED);
-    StandbyRecord promoted = standby.record().in(Phase.PROMOTED);
-    // Values can contain versions of the source, which must not be given again: those of Redis collections do.
-    long last = promoted.position().version();
-    boolean isBehind;
-    try (var present = store.snapshot()) {
-      isBehind = present.timestamp() <= last;
-    }
-    try (var transaction = store.begin(isBehind ? TransactionOptions.managed(last) : TransactionOptions.READ_WRITE)) {
-      transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(), promoted.encode());
-      Stages.await(isBehind ? transaction.commitAt(last + 1) : transaction.commitAsync());
-    }
+  /** Makes the last complete state of the source the store's own. Does nothing the second time. */
+  synchronized void promote() {
     try {
-      sync.run();
+      recover(true);
+      checkPromotable();
+      if (standby.record().phase() == Phase.PROMOTED) return;
+      deleteStaged();
+      destination.promote(standby.record().in(Phase.PROMOTED));
     } finally {
-      standby.committed(List.of(), promoted);
+      // A page that was requested before this call may not fit any longer.
+      destination.release();
     }
   }
 }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
+import nokv.api.ConflictException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
@@ -11,8 +12,8 @@ import nokv.api.Timestamp;
 import nokv.launcher.cli.Logging;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
@@ -28,12 +29,15 @@ final class Follower {
   private static final long MIN_RETRY_MILLIS = 100;
   /** Above a second, so that a wrong password does not lock other clients on this machine out of the source. */
   private static final long MAX_RETRY_MILLIS = 3_000;
+  /** Interval in which a gateway checks if another one still follows. */
+  private static final long TURN_MILLIS = 500;
   private static final String PART = "standby";
 
   private final StandbyStore standby;
   private final Applier applier;
   private final Source source;
   private final String name;
+  private final long id;
   private final Environment environment;
   private final CompletableFuture<@Nullable Void> stopped = new CompletableFuture<>();
   private final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
@@ -49,6 +53,7 @@ final class Follower {
   private volatile long offsetMillis;
 
   // Used by the running task only
+  private boolean recovered;
   private long acknowledged;
   private long nextAcknowledged;
   private long acknowledgedNanos;
@@ -61,6 +66,7 @@ final class Follower {
     this.name = name;
     this.environment = environment;
     acknowledgedNanos = environment.clock().nanos();
+    id = environment.random().getAsLong();
   }
 
   /** Starts to follow. Returns a stage that completes with the failure of the first request, or with null. */
@@ -75,26 +81,40 @@ final class Follower {
         var retry = new CompletableFuture<@Nullable Void>();
         pause = retry;
         if (stopped.isDone()) return;
+        long pauseMillis;
         try {
-          step();
+          pauseMillis = step() ? 0 : TURN_MILLIS;
           retryMillis = MIN_RETRY_MILLIS;
         } catch (RuntimeException | OutOfMemoryError e) {
           if (stopped.isDone() || standby.record().phase() == Phase.PROMOTED) return;
-          onFailure(e);
-          var timer = environment.timer().schedule(Duration.ofMillis(retryMillis), () -> retry.complete(null));
-          retry.join();
-          timer.cancel();
+          recovered = false;
+          // A conflict means that another process has taken over.
+          if (!(e instanceof ConflictException)) onFailure(e);
+          pauseMillis = retryMillis;
           retryMillis = Math.min(2 * retryMillis, MAX_RETRY_MILLIS);
         }
+        if (pauseMillis == 0) continue;
+        var timer = environment.timer().schedule(Duration.ofMillis(pauseMillis), () -> retry.complete(null));
+        retry.join();
+        timer.cancel();
       }
     } finally {
       ended.complete(null);
     }
   }
 
-  private void step() {
-    if (failure != null || !firstAnswer.isDone()) applier.recover();
+  /** Applies one page. Returns false if that is not the task of this process. */
+  private boolean step() {
+    if (!recovered) {
+      var promotion = catchingUp;
+      if (promotion != null && !promotion.isDone()) awaitsRound = promotion;
+      recovered = applier.recover(promotion != null && !promotion.isDone());
+    }
     StandbyRecord before = standby.record();
+    if (!recovered || before.phase() == Phase.PROMOTED) {
+      onSuccess();
+      return false;
+    }
     if (environment.clock().nanos() - acknowledgedNanos >= ACKNOWLEDGE_NANOS) {
       acknowledgedNanos = environment.clock().nanos();
       acknowledged = nextAcknowledged;
@@ -102,17 +122,23 @@ final class Follower {
     }
     if (applier.pages() == 0) awaitsRound = catchingUp;
     boolean waits = firstAnswer.isDone() && (awaitsRound == null || awaitsRound.isDone());
-    Page page = request(new Source.Request(before, applier.pages(), acknowledged, waits));
+    Page page = request(new Source.Request(before, id, applier.pages(), acknowledged, waits));
     offsetMillis = page.sourceMillis() - standby.now();
     firstAnswer.complete(null);
     applier.apply(page);
-    failure = null;
-    environment.events().solved(PART, "standby-follows", "following " + name + " again");
+    onSuccess();
     if (before.phase() == Phase.COPYING && page.kind() != Page.Kind.PART) {
       environment.events().report(EventLog.Level.INFO, "standby-follows",
           "the first copy of " + name + " is complete; clients may read");
     }
     if (awaitsRound != null && page.kind() == Page.Kind.CURRENT) awaitsRound.complete(null);
+    return true;
+  }
+
+  private void onSuccess() {
+    firstAnswer.complete(null);
+    failure = null;
+    environment.events().solved(PART, "standby-follows", "following " + name + " again");
   }
 
   private Page request(Source.Request request) {
@@ -188,7 +214,7 @@ final class Follower {
     var result = new CompletableFuture<@Nullable Throwable>();
     catchingUp = result;
     pause.complete(null);
-    if (!await(result, limit)) {
+    if (!await(result, limit) && result.cancel(false)) {
       if (isSilent(limit.dividedBy(2))) return name + " does not answer";
       long version = standby.record().position().version();
       throw new NoKVException("not promoted: " + name + " answers, but this standby is still "

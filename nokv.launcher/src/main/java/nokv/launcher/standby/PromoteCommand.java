@@ -2,7 +2,9 @@ package nokv.launcher.standby;
 
 import java.util.Map;
 import java.util.concurrent.Callable;
+import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
+import nokv.config.StandbyOptions;
 import nokv.launcher.admin.AdminClient;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
@@ -11,13 +13,14 @@ import nokv.launcher.cli.StoreAccess;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
-import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import picocli.CommandLine;
 
 /** Promotes a standby, whether it is running or stopped. */
 @Command(name = "promote", description = Standby.PROMOTE_DOC)
@@ -38,24 +41,39 @@ public final class PromoteCommand implements Callable<Integer> {
   /** Returns the group {@code standby} with this command. */
   public static CommandLine group(PluginRegistry plugins) {
     var group = new CommandLine(CommandSpec.create().name("standby"));
-    group.getCommandSpec().usageMessage().description("Manages a read-only copy of another store, which serve starts "
-        + "with -Dstandby.source=HOST:PORT. Commands, each with --help: promote.");
+    group.getCommandSpec().usageMessage()
+        .description("Manages a read-only copy of another store, which serve or cluster "
+            + "starts with -Dstandby.source=HOST:PORT. Commands, each with --help: promote.");
     return group.addSubcommand(new PromoteCommand(plugins));
   }
 
   @Override
   public Integer call() {
     var access = new StoreAccess(options, plugins);
-    if (!access.config().topology().embedded()) throw noStandby("the cluster in " + access.config().source());
-    return ResultPrinter.print(spec.commandLine(), access.run(true, this::promote, PromoteCommand::promote), json);
+    if (access.config().storeId() != null) {
+      throw new ConfigException(
+          "--store-id does not apply to this command, which promotes the whole cluster; remove it");
+    }
+    var used = access.config().topology().embedded()
+        ? access.run(true, this::promote, PromoteCommand::promote)
+        : access.runOnCluster(this::promote);
+    return ResultPrinter.print(spec.commandLine(), used, json);
   }
 
   private Map<String, Object> promote(NodeConfig config) {
     try (var threads = ProcessEnvironment.ofCommand(config, plugins);
         var node = Node.assemble(config, threads.environment(), plugins)) {
-      NodeOptions.requireDirectory(node);
-      try (Standby standby = node.store() instanceof StandbyStore ? Standby.open(node) : null) {
-        if (standby == null) throw noStandby("the store in " + config.directory());
+      boolean embedded = config.topology().embedded();
+      if (embedded) NodeOptions.requireDirectory(node);
+      else Standby.probe(node.store());
+      if (!(node.store() instanceof StandbyStore store) || store.refresh() == 0
+          || store.record().phase() == StandbyRecord.Phase.PROMOTED) {
+        throw noStandby(Standby.describe(node));
+      }
+      String source = StandbyOptions.of(config).source();
+      // The gateways may have the option on their command lines.
+      try (Standby standby = Standby.open(node, source.isEmpty() && !embedded ? store.record().source() : source)) {
+        if (standby == null) throw noStandby(Standby.describe(node));
         return standby.promote();
       }
     }
@@ -69,6 +87,6 @@ public final class PromoteCommand implements Callable<Integer> {
 
   private static InvalidArgumentException noStandby(String store) {
     return new InvalidArgumentException(store + " is no standby, or was promoted already; name the standby with "
-        + "--workdir DIR or -Dmetrics.listen_addr=HOST:PORT");
+        + "--workdir DIR, -Dmetrics.listen_addr=HOST:PORT or, for a cluster, --config FILE");
   }
 }

@@ -36,13 +36,17 @@ final class Round implements AutoCloseable {
   private final long present;
   private final KvStore store;
   private final long pageBytes;
-  private final Iterator<ColumnFamily> unopened = CopiedData.FAMILIES.iterator();
+  private final Iterator<ColumnFamily> unopened;
   private final Deque<Reading> open = new ConcurrentLinkedDeque<>();
   private long until;
   private int pages;
 
-  /** @param present timestamp of a snapshot; the round ends there, or earlier if it then fits into a page */
-  Round(KvStore store, long after, long present, long pageBytes) {
+  /**
+   * @param families those that may have changes
+   * @param present timestamp of a snapshot; the round ends there, or earlier if it then fits into a page
+   */
+  Round(KvStore store, List<ColumnFamily> families, long after, long present, long pageBytes) {
+    unopened = families.iterator();
     this.store = store;
     this.after = after;
     this.present = present;

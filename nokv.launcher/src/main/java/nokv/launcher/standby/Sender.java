@@ -2,6 +2,7 @@ package nokv.launcher.standby;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,9 +20,10 @@ import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
-import nokv.spi.standby.StandbyRecord;
+import nokv.spi.feed.WrittenFamilies;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -44,7 +46,7 @@ final class Sender implements Source {
   static final long PAGE_BYTES = 4 << 20;
   private static final long MIN_PAUSE_NANOS = Duration.ofMillis(10).toNanos();
   private static final long MAX_PAUSE_NANOS = Duration.ofSeconds(1).toNanos();
-  /** Each round asks for all column families. After one with few changes, the pause is so many times its duration. */
+  /** After a round with few changes, the pause is so many times its duration. */
   private static final int PAUSE = 4;
 
   private final KvStore store;
@@ -151,10 +153,16 @@ final class Sender implements Source {
       written.replaceAll((family, wait) -> wait.isDone()
           ? present.awaitWriteAsync(CopiedData.family(family), KeyRange.ALL).toCompletableFuture()
           : wait);
-      var begun = new Round(store, after, Math.max(after, present.timestamp()), pageBytes);
+      var begun = new Round(store, families(after, present), after, Math.max(after, present.timestamp()), pageBytes);
       round = begun;
       return begun;
     }
+  }
+
+  private static List<ColumnFamily> families(long after, Snapshot present) {
+    if (!(present instanceof WrittenFamilies cluster) || after >= present.timestamp()) return CopiedData.FAMILIES;
+    BitSet written = Stages.await(cluster.familiesWrittenAfter(after));
+    return CopiedData.FAMILIES.stream().filter(family -> written.get(family.id())).toList();
   }
 
   /** Only a hint: the writes of other families are found by the next round, at most a second later. */

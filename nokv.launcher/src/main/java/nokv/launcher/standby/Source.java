@@ -8,11 +8,12 @@ interface Source extends AutoCloseable {
    * What a standby asks for.
    *
    * @param standby its stored state
+   * @param follower random; identifies the process that asks, of which a cluster has several
    * @param page the number of pages that it has of the current round of changes; 0 begins a new round
    * @param acknowledged it will not ask for changes up to this version again; 0 = as before
    * @param waits true if the source may wait for about a second until there are changes
    */
-  record Request(StandbyRecord standby, int page, long acknowledged, boolean waits) {}
+  record Request(StandbyRecord standby, long follower, int page, long acknowledged, boolean waits) {}
 
   /**
    * Returns the next page. Creates the feed of a standby that has no position yet. Blocks.

@@ -11,9 +11,9 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Reader;
 import nokv.spi.feed.FeedRecord;
-import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyStore;
 
 /**
  * The records of a source for one standby: the source's ID, and a feed. The feed only keeps old versions, which it does
@@ -31,21 +31,24 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
   }
 
   /**
-   * Creates the feed, and returns the position at which the first copy begins.
+   * Creates the feed, and returns the position at which the first copy begins. Keeps a feed that exists: another gateway
+   * of the standby may have received its position.
    *
    * @param random becomes the ID of a store that has none
    */
   Position create(long random) {
-    byte[] own = store.get(ColumnFamily.STANDBY, StandbyRecord.key());
-    if (own != null && StandbyRecord.decode(own).phase() != Phase.PROMOTED) {
-      throw new InvalidArgumentException("it is a standby itself; follow its source, "
-          + StandbyRecord.decode(own).source());
+    byte[] own = (store instanceof StandbyStore copy ? copy.unguarded() : store).get(ColumnFamily.STANDBY,
+        StandbyRecord.key());
+    if (Standby.unpromoted(own) instanceof StandbyRecord record) {
+      throw new InvalidArgumentException("it is a standby itself; follow its source, " + record.source());
     }
     byte[] id = encode(random);
     byte[] existing = store.putIfAbsent(ColumnFamily.STANDBY, SOURCE_ID, id);
     long sourceId = decode(existing == null ? id : existing);
     try (var transaction = store.begin()) {
-      long version = transaction.startTimestamp();
+      byte[] feed = transaction.get(ColumnFamily.FEED, key());
+      long held = feed == null ? 0 : FeedRecord.decode(feed).held();
+      long version = held == 0 ? transaction.startTimestamp() : held;
       transaction.put(ColumnFamily.FEED, key(), keeping(version));
       return new Position(sourceId, version, transaction.commit(), CopiedData.FAMILIES.getFirst().id(), new byte[0]);
     }

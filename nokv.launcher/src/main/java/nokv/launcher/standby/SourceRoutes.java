@@ -24,7 +24,7 @@ public final class SourceRoutes implements AutoCloseable {
 
   private final KvStore store;
   private final Environment environment;
-  /** By the ID of the standby. */
+  /** By {@link Source.Request#follower}. */
   private final OpenResources<Sender> senders;
 
   public SourceRoutes(KvStore store, Environment environment) {
@@ -39,7 +39,6 @@ public final class SourceRoutes implements AutoCloseable {
     admin.addRoute("POST", DROP_FEED, Access.OPERATOR, request -> {
       StandbyRecord standby = parse(request).standby();
       new SourceFeed(store, standby).drop();
-      senders.close(standby.id());
       return AdminResponse.json(200, Map.of("dropped", standby.feed()));
     });
     return this;
@@ -47,34 +46,36 @@ public final class SourceRoutes implements AutoCloseable {
 
   private AdminResponse read(Source.Request request) {
     try {
-      return new AdminResponse(200, "application/octet-stream", sender(request.standby().id()).read(request).encode());
+      return new AdminResponse(200, "application/octet-stream", sender(request.follower()).read(request).encode());
     } catch (FeedEndedException e) {
       return AdminResponse.text(ENDED, e.getMessage() + "\n");
     }
   }
 
-  private synchronized Sender sender(long standby) {
-    Sender sender = senders.get(standby);
+  private synchronized Sender sender(long follower) {
+    Sender sender = senders.get(follower);
     if (sender != null) return sender;
     sender = new Sender(store, environment, Sender.PAGE_BYTES);
-    senders.keep(standby, sender);
+    senders.keep(follower, sender);
     return sender;
   }
 
   /** Returns the body of a request. */
   static String format(Source.Request request) {
     return JsonWriter.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
-        "page", request.page(), "acknowledged", request.acknowledged(), "waits", request.waits()));
+        "follower", request.follower(), "page", request.page(), "acknowledged", request.acknowledged(), "waits",
+        request.waits()));
   }
 
   private static Source.Request parse(AdminRequest request) {
     Map<String, Object> body = JsonBody.read(request);
     if (!(body.get("standby") instanceof String standby && body.get("page") instanceof Integer page
+        && body.get("follower") instanceof Number follower
         && body.get("acknowledged") instanceof Number acknowledged && body.get("waits") instanceof Boolean waits)) {
       throw notOfAStandby(request);
     }
     try {
-      return new Source.Request(StandbyRecord.decode(Base64.getDecoder().decode(standby)), page,
+      return new Source.Request(StandbyRecord.decode(Base64.getDecoder().decode(standby)), follower.longValue(), page,
           acknowledged.longValue(), waits);
     } catch (IllegalArgumentException | CorruptException e) {
       throw notOfAStandby(request);

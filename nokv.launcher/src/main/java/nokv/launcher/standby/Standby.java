@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The role of a node as a standby: its start, its state for operators, and its promotion. Thread-safe. */
+/** The role of a node or gateway as a standby: its start, its state for operators, and its promotion. Thread-safe. */
 public final class Standby implements AutoCloseable {
   static final String PROMOTE = "standby promote";
   static final String PROMOTE_DOC = "Makes a standby a store of its own, which takes writes and never follows again. "
@@ -56,26 +56,43 @@ public final class Standby implements AutoCloseable {
   /** Both null without the option {@code standby.source}. */
   private final @Nullable Source source;
   private final @Nullable Follower follower;
+  /** Null for a single node. */
+  private volatile @Nullable RecordWatch watch;
 
   private Standby(Node node, StandbyStore store, @Nullable Source source, String name) {
     this.node = node;
     this.environment = node.environment();
     this.store = store;
     this.source = source;
-    applier = new Applier(store, name);
+    applier = new Applier(store, isCluster(node)
+        ? new ClusterDestination(store, node.oracle(), environment)
+        : new NodeDestination(store, () -> Stages.await(node.engine().flush())), name);
     follower = source == null ? null : new Follower(store, applier, source, name, environment);
     gauges = new OwnMetrics(environment.metrics());
   }
 
+  private static boolean isCluster(Node node) {
+    return !node.config().topology().embedded();
+  }
+
   /**
-   * Checks the options before anything is opened.
+   * Reads a cluster, to find out if it answers.
    *
-   * @throws ConfigException if they name a source, but are not those of a single node
+   * @throws NoKVException if it does not; or if it is a standby, and did not answer when this client was opened
    */
-  public static void checkConfig(NodeConfig config) {
-    if (config.topology().embedded() || StandbyOptions.of(config).source().isEmpty()) return;
-    throw new ConfigException(config.source() + ": standby.source is set, but only a single node can be a standby, "
-        + "not a cluster; remove the option, or the stores");
+  public static void probe(KvStore client) {
+    if (client instanceof StandbyStore standby) {
+      standby.refresh();
+    } else if (unpromoted(client.get(ColumnFamily.STANDBY, StandbyRecord.key())) instanceof StandbyRecord record) {
+      throw new NoKVException("this cluster is a standby of " + record.source() + ", but did not say so in time "
+          + "for this process; start it again, or set standby.source in its config file");
+    }
+  }
+
+  /** Returns the record of a store that is a standby, and otherwise null. */
+  static @Nullable StandbyRecord unpromoted(byte @Nullable [] stored) {
+    StandbyRecord record = stored == null ? null : StandbyRecord.decode(stored);
+    return record == null || record.phase() == Phase.PROMOTED ? null : record;
   }
 
   /**
@@ -90,29 +107,54 @@ public final class Standby implements AutoCloseable {
     } catch (NoKVException e) {
       return; // The command creates the store, or reports why it cannot be opened.
     }
-    if (stored == null || StandbyRecord.decode(stored).phase() == Phase.PROMOTED) return;
-    throw new ReadOnlyException("the store in " + node.config().directory() + " is a standby of "
-        + StandbyRecord.decode(stored).source() + "; first run nokv-launcher standby promote");
+    if (!(unpromoted(stored) instanceof StandbyRecord record)) return;
+    throw new ReadOnlyException(describe(node) + " is a standby of " + record.source()
+        + "; first run nokv-launcher standby promote");
+  }
+
+  static String describe(Node node) {
+    return isCluster(node) ? "the cluster in " + node.config().source() : "the store in " + node.config().directory();
   }
 
   /**
    * Begins to follow the source that the options name. Call it before the node's store is passed to any part.
    *
-   * @return null if the node is no standby
-   * @throws ConfigException if the directory has other data, or is the copy of another source
+   * @return null if the node is no standby, or a store of a cluster
+   * @throws ConfigException if the store has other data, or is the copy of another source
    */
   public static @Nullable Standby open(Node node) {
-    String name = StandbyOptions.of(node.config()).source();
+    return node.config().storeId() == null ? open(node, StandbyOptions.of(node.config()).source()) : null;
+  }
+
+  /** @param name of the source; empty = none */
+  static @Nullable Standby open(Node node, String name) {
     KvStore opened = node.store();
-    if (!(opened instanceof StandbyStore) && (name.isEmpty() || !isNew(node))) return null;
+    if (name.isEmpty() && !(opened instanceof StandbyStore)) return null;
+    KvStore data = opened instanceof StandbyStore known ? known.unguarded() : opened;
+    // In this order, because another gateway may begin the first copy meanwhile.
+    boolean hasData = data.get(ColumnFamily.STANDBY, StandbyRecord.key()) == null && !CopiedData.isEmpty(data);
+    byte[] stored = data.get(ColumnFamily.STANDBY, StandbyRecord.key());
+    if (stored == null && hasData) {
+      throw new ConfigException("standby.source is set, but " + describe(node) + " has data of its own; "
+          + (isCluster(node)
+              ? "start a new cluster as the standby"
+              : "start the standby with an empty directory "
+                  + "(--workdir DIR)")
+          + ", or remove the option");
+    }
+    if (stored != null && unpromoted(stored) == null) {
+      LOG.warn("standby.source is ignored, because {} was promoted; remove the option", describe(node));
+      return null;
+    }
     Source source = name.isEmpty() ? null : connect(name, node);
     Standby standby = null;
     try {
-      StandbyStore store = opened instanceof StandbyStore known
-          ? known
-          : node.makeStandby(
-              new StandbyRecord(Phase.COPYING, node.environment().random().getAsLong(), name, Position.NONE));
-      standby = new Standby(node, store, source, name);
+      StandbyStore store = stored == null
+          ? node.makeStandby(
+              new StandbyRecord(Phase.COPYING, node.environment().random().getAsLong(), name, Position.NONE))
+          : (StandbyStore) opened;
+      store.refresh();
+      standby = new Standby(node, store, source, name.isEmpty() ? store.record().source() : name);
       standby.start(name);
       return standby;
     } catch (RuntimeException e) {
@@ -120,18 +162,6 @@ public final class Standby implements AutoCloseable {
       else if (source != null) source.close();
       throw e;
     }
-  }
-
-  /** Returns true if a store that is no standby can become one, and false if it was one. */
-  private static boolean isNew(Node node) {
-    if (node.store().get(ColumnFamily.STANDBY, StandbyRecord.key()) != null) {
-      LOG.warn("standby.source is ignored, because the store in {} was promoted; remove the option",
-          node.config().directory());
-      return false;
-    }
-    if (CopiedData.isEmpty(node.store())) return true;
-    throw new ConfigException("standby.source is set, but " + node.config().directory() + " has data of its own; start "
-        + "the standby with an empty directory (--workdir DIR), or remove the option");
   }
 
   private static Source connect(String name, Node node) {
@@ -149,12 +179,12 @@ public final class Standby implements AutoCloseable {
 
   private void start(String name) {
     if (follower == null) {
-      applier.recover();
+      if (!isCluster(node)) applier.recover(false);
       environment.events().report(EventLog.Level.WARNING, "standby-link-down", notFollowing());
     } else {
       var first = follower.start();
       if (Follower.await(first, START_LIMIT) && first.join() instanceof InvalidArgumentException refusal) {
-        throw new ConfigException(node.config().directory() + " cannot follow " + name + ": " + refusal.getMessage());
+        throw new ConfigException(describe(node) + " cannot follow " + name + ": " + refusal.getMessage());
       }
     }
     store.setFollowing(() -> problem() == null);
@@ -162,6 +192,15 @@ public final class Standby implements AutoCloseable {
     gauges.gauge("standby.loading", () -> store.record().phase() == Phase.FOLLOWING ? 0 : 1);
     gauges.gauge("standby.link_down", () -> problem() == null ? 0 : 1);
     gauges.gauge("standby.feed_ended", () -> follower != null && follower.hasEnded() ? 1 : 0);
+    if (isCluster(node)) watch = new RecordWatch(store, environment, this::onPromoted);
+  }
+
+  /** The source stays open for a command of this process, which drops the feed. */
+  private void onPromoted() {
+    if (follower != null) follower.stop();
+    synchronized (this) {
+      stopFollowing();
+    }
   }
 
   private String notFollowing() {
@@ -207,17 +246,22 @@ public final class Standby implements AutoCloseable {
 
   /** Promotes the standby, and describes what it has of the source. */
   synchronized Map<String, Object> promote() {
-    if (store.record().phase() == Phase.PROMOTED) throw new InvalidArgumentException("this node was promoted already");
+    store.refresh();
+    if (store.record().phase() == Phase.PROMOTED) {
+      throw new InvalidArgumentException(describe(node) + " was promoted already");
+    }
     applier.checkPromotable();
     String missing = follower == null ? "standby.source is not set" : follower.catchUp(CATCH_UP_LIMIT);
-    applier.promote(() -> Stages.await(node.engine().flush()));
+    applier.promote();
     if (follower != null) follower.stop();
     StandbyRecord record = store.record();
     Instant time = Instant.ofEpochMilli(Timestamp.physicalMillis(record.position().version()));
     environment.events().report(EventLog.Level.INFO, "standby-promoted",
         "promoted with the state of " + record.source() + " at " + time + "; clients may write");
     String kept = dropFeed(record);
-    close();
+    stopFollowing();
+    // So that all gateways take writes when the command ends.
+    if (isCluster(node)) Stages.await(environment.timer().completeAfter(RecordWatch.INTERVAL.multipliedBy(3)));
     var result = new LinkedHashMap<String, Object>();
     result.put("promoted", true);
     result.put("version", String.valueOf(record.position().version()));
@@ -246,6 +290,11 @@ public final class Standby implements AutoCloseable {
 
   @Override
   public void close() {
+    stopFollowing();
+    if (watch instanceof RecordWatch running) running.close();
+  }
+
+  private void stopFollowing() {
     gauges.close();
     if (follower != null) follower.stop();
     if (source != null) source.close();

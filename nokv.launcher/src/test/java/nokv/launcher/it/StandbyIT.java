@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -170,6 +171,56 @@ final class StandbyIT {
           assertContains("\"feed_dropped\": true", promoted);
           assertEquals(writer.call("DEBUG DIGEST"), reader.call("DEBUG DIGEST"));
           assertContains(":2", reader.call("RPUSH list after"));
+        }
+      }
+    }
+  }
+
+  private static ServerProcess startGateway(TestCluster cluster, String... more) throws IOException {
+    var arguments = new ArrayList<>(List.of("gateway", "--config", cluster.file("gateway").toString(),
+        "-Dresp.listen_addr=127.0.0.1:0", "-Dmetrics.listen_addr=127.0.0.1:0"));
+    arguments.addAll(List.of(more));
+    return ServerProcess.launch(ServerProcess.DISTRIBUTION, Map.of(), arguments);
+  }
+
+  @Tag("long")
+  @Test
+  void allGatewaysOfAClusterServeItsCopyAndTakeWritesAfterThePromotion() throws Exception {
+    String admin = "127.0.0.1:" + FreePorts.free();
+    String option = "-Dstandby.source=" + admin;
+    try (var source = startSource(admin); var writer = client(source.port("resp"));
+        var cluster = new TestCluster(directory, TestCluster.REPLICAS, false)) {
+      writeAllTypes(writer);
+      cluster.startAll(option);
+      // Without the option, it never applies changes itself.
+      try (var passive = startGateway(cluster); var reader = client(passive.port("resp"));
+          var second = startGateway(cluster, option); var other = client(second.port("resp"))) {
+        awaitEqual(writer, reader);
+        checkClientsOfAStandby(writer, other);
+        reader.send("XREAD BLOCK 0 STREAMS stream 2-1\r\n");
+        run(writer, "XADD stream 3-1 woken up");
+        assertContains("woken", reader.reply());
+        writePairs(writer, reader, 0);
+        cluster.server("gateway").kill();
+        cluster.server("store-1").kill();
+        run(writer, "FLUSHALL");
+        for (int i = 0; i < 24; i++) run(writer, "SET large:" + i + " " + "x".repeat(1 << 20));
+        run(writer, "RPUSH list kept");
+        awaitEqual(writer, reader);
+        writePairs(writer, reader, 100);
+        String file = cluster.file(TestCluster.CLIENT).toString();
+        assertContains("standby promote", InProcessLauncher.fail(1, "put", "--config", file, "k", "v"));
+        String promoted = InProcessLauncher.run("standby", "promote", "--config", file, "--json");
+        assertContains("\"caught_up\": true", promoted);
+        assertContains("\"feed_dropped\": true", promoted);
+        assertEquals(writer.call("DEBUG DIGEST"), reader.call("DEBUG DIGEST"));
+        for (RawClient each : List.of(reader, other)) {
+          Await.result("the promotion", () -> each.call("INFO replication"), info -> info.contains("role:master"));
+          run(each, "RPUSH list after");
+        }
+        cluster.start("gateway", option);
+        try (var restarted = client(cluster.gatewayPort())) {
+          assertContains(":4", restarted.call("RPUSH list restarted"));
         }
       }
     }

@@ -6,6 +6,7 @@ import java.util.Deque;
 import nokv.api.KvStore;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
+import nokv.spi.Oracle;
 import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ReplicatorProvider;
@@ -21,6 +22,7 @@ final class CrashingStore implements AutoCloseable {
   final MemVfs disk;
   final Environment environment;
   final StorageEngine engine;
+  final Oracle oracle;
   final KvStore store;
   private final NodeConfig config;
   private final Deque<AutoCloseable> parts = new ArrayDeque<>();
@@ -36,7 +38,8 @@ final class CrashingStore implements AutoCloseable {
     var valueStore = opened(values.open(environment, config.options(values), disk, config.directory(), false));
     engine = opened(engines.open(environment, config.options(engines), disk, valueStore, config.directory(), false));
     var replicator = opened(replicators.open(environment, config.options(replicators), config, () -> engine));
-    store = opened(replicator.store(opened(oracles.open(environment, config.options(oracles), config, replicator))));
+    oracle = opened(oracles.open(environment, config.options(oracles), config, replicator));
+    store = opened(replicator.store(oracle));
   }
 
   private <T extends AutoCloseable> T opened(T part) {

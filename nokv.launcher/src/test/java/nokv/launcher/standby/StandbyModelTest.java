@@ -1,10 +1,14 @@
 package nokv.launcher.standby;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -12,13 +16,16 @@ import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
 import nokv.api.Entry;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.ReadOnlyException;
 import nokv.api.Reader;
+import nokv.api.Snapshot;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
@@ -29,6 +36,7 @@ import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import nokv.vfs.MemVfs;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -55,11 +63,23 @@ final class StandbyModelTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {1, 2})
+  void gatewaysThatDisplaceEachOtherShowAStateOfTheSourceOrNothing(long seed) {
+    try (var pair = new Pair(seed, CONFIG, "64MiB")) {
+      pair.runGateways(pair.large ? 30 : 150);
+    } catch (RuntimeException | AssertionError e) {
+      throw new AssertionError("seed " + seed, e);
+    }
+  }
+
   @Tag("long")
   @Test
   void aStandbyShowsAStateOfItsSourceForManySeeds() {
-    new SplittableRandom().longs(Long.getLong("nokv.seeds", 300))
-        .forEach(this::aStandbyShowsAStateOfItsSourceOrNothing);
+    new SplittableRandom().longs(Long.getLong("nokv.seeds", 300)).forEach(seed -> {
+      aStandbyShowsAStateOfItsSourceOrNothing(seed);
+      gatewaysThatDisplaceEachOtherShowAStateOfTheSourceOrNothing(seed);
+    });
   }
 
   @Test
@@ -79,7 +99,7 @@ final class StandbyModelTest {
   void aPartOfTheFirstCopyIsNotPromoted() {
     try (var pair = new Pair(0, CONFIG)) {
       pair.applier.apply(pair.read());
-      assertThrows(InvalidArgumentException.class, () -> pair.applier.promote(() -> {}));
+      assertThrows(InvalidArgumentException.class, () -> pair.applier.promote());
     }
   }
 
@@ -88,10 +108,26 @@ final class StandbyModelTest {
     try (var pair = new Pair(0, CONFIG)) {
       long ahead = Timestamp.of(pair.standby.now() + 3_600_000, 0);
       pair.applier.apply(new Page(new Position(1, ahead, 1, 0, new byte[0]), Page.Kind.LAST, 0, List.of()));
-      pair.applier.promote(() -> {});
+      pair.applier.promote();
       try (var transaction = pair.standby.begin()) {
         assertTrue(transaction.startTimestamp() > ahead);
       }
+    }
+  }
+
+  @Test
+  void aClientOfAClusterNoticesABacklogThatBeginsAndEndsDuringItsRead() {
+    try (var pair = new Pair(0, CONFIG)) {
+      KvStore cluster = pair.standby.unguarded();
+      var client = StandbyStore.ofCluster(pair.interrupted(cluster), "source");
+      byte[] key = {1};
+      var phases = new ArrayDeque<>(List.of(Phase.FOLLOWING, Phase.APPLYING, Phase.FOLLOWING));
+      pair.between = () -> {
+        if (!(phases.poll() instanceof Phase next)) return;
+        cluster.write(new WriteBatch().put(ColumnFamily.STANDBY, StandbyRecord.phaseKey(), next.encode())
+            .put(ColumnFamily.DEFAULT, key, next.encode()));
+      };
+      assertArrayEquals(Phase.FOLLOWING.encode(), client.get(key));
     }
   }
 
@@ -109,27 +145,37 @@ final class StandbyModelTest {
     Applier applier;
     /** The newest version of the standby that survives a power loss. */
     private long durable;
+    /** What other processes of a cluster do between two calls of one. */
+    private Runnable between = () -> {};
 
     Pair(long seed, NodeConfig sourceConfig) {
+      this(seed, sourceConfig, seed % 2 == 0 ? "2KiB" : "64MiB");
+    }
+
+    Pair(long seed, NodeConfig sourceConfig, String commitSize) {
       random = new SplittableRandom(seed);
       large = seed % 4 == 3;
       source = new CrashingStore(MemVfs.strict(seed), sourceConfig);
       sender = newSender();
       copy = new CrashingStore(MemVfs.strict(seed),
-          CONFIG.with("txn", "max_transaction_size", seed % 2 == 0 ? "2KiB" : "64MiB"));
+          CONFIG.with("txn", "max_transaction_size", commitSize));
       copy.store.put(ColumnFamily.STANDBY, StandbyRecord.key(),
           new StandbyRecord(Phase.COPYING, seed, "source", Position.NONE).encode());
       standby = stored();
-      applier = new Applier(standby, "source");
+      applier = newApplier();
     }
 
     private Sender newSender() {
       return new Sender(source.store, source.environment, large ? 2 << 20 : 100 + random.nextInt(2_000));
     }
 
+    private Applier newApplier() {
+      return new Applier(standby, new NodeDestination(standby, () -> Stages.await(copy.engine.flush())), "source");
+    }
+
     private StandbyStore stored() {
       byte[] record = Objects.requireNonNull(copy.store.get(ColumnFamily.STANDBY, StandbyRecord.key()));
-      return new StandbyStore(copy.store, StandbyRecord.decode(record));
+      return StandbyStore.ofNode(copy.store, StandbyRecord.decode(record));
     }
 
     void run(int steps) {
@@ -140,7 +186,7 @@ final class StandbyModelTest {
           case 1, 2 -> crashStandbyWithin(1 + random.nextInt(30));
           case 3 -> {
             read();
-            applier.recover();
+            applier.recover(false);
           }
           case 4 -> Stages.await(source.engine.flush());
           case 5, 6 -> {
@@ -156,10 +202,93 @@ final class StandbyModelTest {
       promoteInTheMiddleOfABacklog();
     }
 
+    /** A process of a cluster. An embedded store has the same transactions, and stands in for the cluster. */
+    private final class Gateway {
+      private final StandbyStore view = StandbyStore.ofCluster(interrupted(copy.store), "source");
+      private final Applier own = new Applier(view, new ClusterDestination(view, copy.oracle, copy.environment), "source");
+      private final Sender link = newSender();
+      private boolean recovered;
+      private @Nullable Page received;
+
+      /** Requests a page, or applies the one that it has. */
+      void step(boolean displaces) {
+        try {
+          if (received instanceof Page page) {
+            received = null;
+            own.apply(page);
+          } else if (recovered || (recovered = own.recover(displaces))) {
+            if (random.nextInt(4) == 0) view.refresh();
+            received = link.read(new Source.Request(view.record(), 1, own.pages(), 0, false));
+          }
+        } catch (ConflictException | UnavailableException e) {
+          recovered = false;
+        }
+      }
+    }
+
+    /** Returns a client in front of whose calls other processes take steps. */
+    private KvStore interrupted(KvStore store) {
+      return (KvStore) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {KvStore.class},
+          (proxy, method, arguments) -> {
+            Runnable others = between;
+            between = () -> {};
+            others.run();
+            between = others;
+            try {
+              return method.invoke(store, arguments);
+            } catch (InvocationTargetException e) {
+              throw e.getCause();
+            }
+          });
+    }
+
+    void runGateways(int steps) {
+      List<Gateway> gateways = List.of(new Gateway(), new Gateway());
+      var client = StandbyStore.ofCluster(interrupted(copy.store), "source");
+      for (int step = 0; step < steps; step++) {
+        for (int i = random.nextInt(15) == 0 ? 20 : random.nextInt(-2, 2); i > 0; i--) write();
+        int first = random.nextInt(10) == 0 ? 1 : 0;
+        between = () -> {
+          if (random.nextInt(20) == 0) gateways.get(1 - first).step(true);
+          checkClient(client);
+        };
+        gateways.get(first).step(random.nextBoolean());
+        between = () -> {
+          for (int i = random.nextInt(-6, 6); i > 0; i--) gateways.get(first).step(true);
+        };
+        checkClient(client);
+      }
+      between = () -> {};
+      Gateway last = gateways.getFirst();
+      while (stored().record().position().version() < history.lastKey() || stored().record().phase() != Phase.FOLLOWING) {
+        last.step(true);
+      }
+      assertThrows(ReadOnlyException.class, () -> client.put(key(0), key(0)));
+      write();
+      last.step(true);
+      new Gateway().own.promote();
+      Map<String, String> promoted = contents(client);
+      if (last.received instanceof Page late) assertThrows(NoKVException.class, () -> last.own.apply(late));
+      assertEquals(history.floorEntry(stored().record().position().version()).getValue(), promoted);
+      assertEquals(promoted, contents(client));
+      assertEquals(2, client.count(ColumnFamily.STANDBY, KeyRange.ALL), "staged pages are left");
+      client.transact(writes -> writes.delete(key(0)));
+      for (Gateway each : gateways) each.link.close();
+    }
+
+    private void checkClient(StandbyStore client) {
+      try (Snapshot state = random.nextBoolean() ? client.snapshot() : Stages.await(client.snapshotAsync())) {
+        var record = StandbyRecord.decode(Objects.requireNonNull(state.get(ColumnFamily.STANDBY, StandbyRecord.key())));
+        assertEquals(history.floorEntry(record.position().version()).getValue(), contents(state));
+      } catch (UnavailableException e) {
+        // It is loading.
+      }
+    }
+
     private void promoteInTheMiddleOfABacklog() {
       for (int i = 0; i < 20; i++) write();
       applier.apply(read());
-      applier.promote(() -> Stages.await(copy.engine.flush()));
+      applier.promote();
       sender.dropFeed(standby.record());
       assertEquals(List.of(), source.store.feeds());
       restartStandby();
@@ -208,7 +337,7 @@ final class StandbyModelTest {
     }
 
     Page read() {
-      var request = new Source.Request(standby.record(), applier.pages(), durable, false);
+      var request = new Source.Request(standby.record(), 1, applier.pages(), durable, false);
       return Page.decode(sender.read(request).encode());
     }
 
@@ -227,7 +356,7 @@ final class StandbyModelTest {
       source = source.afterPowerLoss(survival);
       sender = newSender();
       if (applier.pages() > 0) assertThrows(UnavailableException.class, this::read);
-      applier.recover();
+      applier.recover(false);
     }
 
     private void crashStandbyWithin(int operations) {
@@ -242,13 +371,13 @@ final class StandbyModelTest {
       }
       restartStandby();
       check();
-      applier.recover();
+      applier.recover(false);
     }
 
     private void restartStandby() {
       copy = copy.afterPowerLoss(random.nextDouble());
       standby = stored();
-      applier = new Applier(standby, "source");
+      applier = newApplier();
     }
 
     private void check() {

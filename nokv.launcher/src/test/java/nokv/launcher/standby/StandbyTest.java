@@ -2,20 +2,29 @@ package nokv.launcher.standby;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.ReadOnlyException;
+import nokv.api.WriteBatch;
+import nokv.config.HoconTopologyReader;
 import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
 import nokv.spi.NodeConfig;
+import nokv.spi.PluginRegistry;
 import nokv.testkit.Await;
+import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -129,6 +138,53 @@ final class StandbyTest {
         await(standby, "/events", "standby-feed-ended");
         assertContains("nokv_standby_feed_ended 1", standby.ask("/metrics"));
       }
+    }
+  }
+
+  /** Writes the file of a cluster with one store, which also issues the timestamps. */
+  private Path clusterFile(String name) throws IOException {
+    return Files.writeString(directory.resolve(name + ".conf"), """
+        workdir: "%s"
+        metrics.listen_addr: "127.0.0.1:0"
+        tso { standby_port_offset: 1, lease: 300ms }
+        stores: [{ store_id: 1, listen_addr: "127.0.0.1:%d", addr: "127.0.0.1:%2$d" }]
+        regions: [{ id: 1, end_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 11 }] },
+                  { id: 2, start_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 21 }] }]
+        """.formatted(path(name), FreePorts.free(1)));
+  }
+
+  private static NodeConfig read(Path file) {
+    return new HoconTopologyReader().read(file, Map.of(), PluginRegistry.installed());
+  }
+
+  @Test
+  void aClusterFollowsAnotherThroughAnyOfItsGatewaysUntilItIsPromoted() throws Exception {
+    Path from = clusterFile("source");
+    Path to = clusterFile("standby");
+    NodeConfig following = read(to).with("standby", "source", from.toString());
+    var family = ColumnFamily.of(200, "late");
+    try (var source = new RunningNode(read(from).withStoreId(1L)); var _ = new RunningNode(following.withStoreId(1L))) {
+      source.store().put(KEY, KEY);
+      assertContains("has data of its own", assertThrows(ConfigException.class,
+          () -> new RunningNode(read(from).with("standby", "source", to.toString()))));
+      var first = new RunningNode(following);
+      try (first) {
+        await(first, "/health", "\"ok\"");
+      }
+      try (var second = new RunningNode(following)) {
+        source.store().write(new WriteBatch().put(family, KEY, KEY).put(family, new byte[] {'z'}, KEY).delete(KEY));
+        Await.until("the second gateway follows", () -> second.store().count(family, KeyRange.ALL) == 2);
+        assertNull(second.store().get(KEY));
+        assertThrows(ReadOnlyException.class, () -> second.store().put(KEY, KEY));
+        source.store().delete(family, KEY);
+        assertContains("\"caught_up\": true",
+            InProcessLauncher.run("standby", "promote", "--config", to.toString(), "--json"));
+        assertNull(second.store().get(family, KEY));
+        second.store().put(KEY, KEY);
+        Await.until("the feed is dropped", () -> source.store().feeds().isEmpty());
+        Await.result("its end", () -> second.ask("/metrics"), metrics -> !metrics.contains("nokv_standby"));
+      }
+      assertContains("promoted already", InProcessLauncher.call("standby", "promote", "--config", to.toString()).errors());
     }
   }
 }

@@ -49,6 +49,8 @@ public final class RecentWrites {
   private static final long WRITE_BYTES = 80;
   /** Recording ends after so long without a request for changes. A series of backups pauses for a minute. */
   private static final Duration MAX_IDLE = Duration.ofSeconds(90);
+  /** Stands for the number of a family in {@link #since}. */
+  public static final int EVERY_FAMILY = -1;
   /** Time after which {@link #awaitWrite} ends without a write. */
   public static final Duration MAX_WAIT = Duration.ofSeconds(10);
 
@@ -211,7 +213,7 @@ public final class RecentWrites {
       if (recording.completeFrom > since) return null;
       for (Write write : recording.writes.reversed()) {
         if (write.newest < since) break;
-        if (write.family != family || write.version < since) continue;
+        if (write.family != family && family != EVERY_FAMILY || write.version < since) continue;
         Span clipped = clip(write.keys, range);
         if (clipped != null) spans.add(clipped);
       }

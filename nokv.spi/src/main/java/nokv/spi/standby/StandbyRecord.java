@@ -45,9 +45,18 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
       this.code = code;
     }
 
-    private static Phase of(byte code) {
-      for (Phase phase : values()) if (phase.code == code) return phase;
-      throw new IllegalArgumentException("phase " + code);
+    /**
+     * Returns the stored form.
+     *
+     * @return the value at {@link StandbyRecord#phaseKey}
+     */
+    public byte[] encode() {
+      return new byte[] {(byte) code};
+    }
+
+    static Phase decode(byte... value) {
+      for (Phase phase : values()) if (value.length == 1 && phase.code == value[0]) return phase;
+      throw foreignException();
     }
   }
 
@@ -73,6 +82,16 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
    */
   public static byte[] key() {
     return new byte[] {0};
+  }
+
+  /**
+   * Returns the key at which a cluster repeats the phase. It is written only when the phase changes, so its readers do
+   * not meet the locks of each round.
+   *
+   * @return a new array
+   */
+  public static byte[] phaseKey() {
+    return new byte[] {3};
   }
 
   /**
@@ -123,17 +142,19 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
         throw new TooNewException("the record of a standby has format " + format + ", and this release reads up to "
             + FORMAT + "; use the newer release");
       }
-      Phase phase = Phase.of(buffer.get());
+      Phase phase = Phase.decode(buffer.get());
       long id = buffer.getLong();
       var position = new Position(buffer.getLong(), buffer.getLong(), buffer.getLong(), buffer.get() & 0xff,
           bytes(buffer));
       return new StandbyRecord(phase, id, new String(bytes(buffer), StandardCharsets.UTF_8), position);
-    } catch (BufferUnderflowException | IllegalArgumentException e) {
-      throw new CorruptException(
-          "a record in column family " + ColumnFamily.STANDBY.id() + " is not that of a standby; another "
-              + "program wrote it",
-          e);
+    } catch (BufferUnderflowException e) {
+      throw foreignException();
     }
+  }
+
+  private static CorruptException foreignException() {
+    return new CorruptException("a record in column family " + ColumnFamily.STANDBY.id() + " is not that of a "
+        + "standby; another program wrote it");
   }
 
   private static byte[] bytes(ByteBuffer buffer) {

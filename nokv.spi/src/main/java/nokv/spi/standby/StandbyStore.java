@@ -26,12 +26,16 @@ import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The store of a standby as its clients see it. Until the promotion, writes throw {@link ReadOnlyException}. While the
  * data are no state that the source has had, reads throw {@link UnavailableException}. Thread-safe.
+ *
+ * <p>In a cluster, another process may apply the changes or promote the standby. So until the promotion, each read,
+ * snapshot and transaction takes one more request, for the phase.
  */
 public final class StandbyStore implements KvStore {
   /** Learns of what bypasses a frontend. Called by one thread at a time, which applies no changes meanwhile. */
@@ -49,32 +53,52 @@ public final class StandbyStore implements KvStore {
      * @param phase the present phase
      */
     void onPhase(Phase phase);
+
+    /** Changes may have been committed without {@link #onApplied} in any process. */
+    void onMissed();
   }
 
   private final KvStore store;
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
+  private final boolean inCluster;
+  private final Periods periods;
   private volatile StandbyRecord record;
+  /** Of the commit that wrote the record; 0 = unknown. */
+  private long recordVersion;
+  /** Lags behind the record if a listener has failed, which is then called again. */
+  private Phase announced;
   private volatile BooleanSupplier following = () -> false;
-  /**
-   * Odd while the data are incomplete; grows with each change between the two. A read is valid if this was the same
-   * even number before and after it.
-   */
-  private volatile long period;
+
+  private StandbyStore(KvStore store, StandbyRecord record, boolean inCluster) {
+    this.store = store;
+    this.record = record;
+    this.inCluster = inCluster;
+    announced = record.phase();
+    periods = new Periods(inCluster ? store : null);
+  }
 
   /**
-   * Creates the view.
+   * Creates the view of an embedded store.
    *
    * @param store the store that has the data
    * @param record as it is stored there
+   * @return the view
    */
-  public StandbyStore(KvStore store, StandbyRecord record) {
-    this.store = store;
-    this.record = record;
-    period = isComplete(record.phase()) ? 0 : 1;
+  public static StandbyStore ofNode(KvStore store, StandbyRecord record) {
+    var standby = new StandbyStore(store, record, false);
+    standby.periods.begin(record.phase(), 1);
+    return standby;
   }
 
-  private static boolean isComplete(Phase phase) {
-    return phase == Phase.FOLLOWING || phase == Phase.PROMOTED;
+  /**
+   * Creates the view of a cluster, without a request. A cluster without a record waits for its first copy.
+   *
+   * @param client of the cluster
+   * @param source names the source in messages, until the record was read
+   * @return the view
+   */
+  public static StandbyStore ofCluster(KvStore client, String source) {
+    return new StandbyStore(client, new StandbyRecord(Phase.COPYING, 0, source, StandbyRecord.Position.NONE), true);
   }
 
   /**
@@ -87,12 +111,24 @@ public final class StandbyStore implements KvStore {
   }
 
   /**
-   * Returns the stored state.
+   * Returns the stored state. In a cluster, another process may have changed it since the last {@link #refresh}.
    *
    * @return the record
    */
   public StandbyRecord record() {
     return record;
+  }
+
+  /**
+   * Reads the record, and tells the listeners if its phase has changed. Blocks.
+   *
+   * @return the version of its entry; 0 = there is none
+   */
+  public long refresh() {
+    Entry stored = store.getEntry(ColumnFamily.STANDBY, StandbyRecord.key());
+    if (stored == null) return 0;
+    committed(List.of(), StandbyRecord.decode(stored.value()), stored.version());
+    return stored.version();
   }
 
   /**
@@ -129,23 +165,29 @@ public final class StandbyStore implements KvStore {
    *
    * @param writes what was committed
    * @param stored the record after the commit
+   * @param version of the commit
    */
-  @SuppressWarnings("NonAtomicOperationOnVolatileField") // only here, under the lock
-  public synchronized void committed(List<WriteBatch.Write> writes, StandbyRecord stored) {
+  public synchronized void committed(List<WriteBatch.Write> writes, StandbyRecord stored, long version) {
     Phase before = record.phase();
-    record = stored;
-    if (isComplete(before) != isComplete(stored.phase())) period++;
-    for (Listener listener : listeners) {
-      listener.onApplied(writes);
-      if (before != stored.phase()) listener.onPhase(stored.phase());
+    if (version > recordVersion) {
+      record = stored;
+      recordVersion = version;
     }
+    Phase phase = record.phase();
+    if (phase != before && !inCluster) periods.begin(phase, version);
+    for (Listener listener : listeners) {
+      if (!writes.isEmpty()) listener.onApplied(writes);
+      if (phase != announced) listener.onPhase(phase);
+    }
+    announced = phase;
+  }
+
+  /** Reports that a commit has an unknown outcome, or that the process which applied the changes has ended. */
+  public synchronized void missed() {
+    for (Listener listener : listeners) listener.onMissed();
   }
 
   // Reads
-
-  private boolean isCompleteSince(long began) {
-    return began % 2 == 0 && began == period;
-  }
 
   /** The users of the Redis front are needed to tell its clients anything, so they are always readable. */
   static boolean needsCompleteData(ColumnFamily family) {
@@ -153,23 +195,38 @@ public final class StandbyStore implements KvStore {
   }
 
   UnavailableException incompleteException() {
-    StandbyRecord now = record;
-    return new UnavailableException("this standby of " + now.source() + (now.phase() == Phase.COPYING
-        ? " has not received all of its first copy"
-        : " has applied only a part of a backlog") + "; read again when /health of the running node says ok");
+    return new UnavailableException("this standby of " + record.source() + " has only a part of its first copy or of "
+        + "a backlog; read again when /health of the running " + (inCluster ? "gateway" : "node") + " says ok");
   }
 
   private <T extends @Nullable Object> T read(Supplier<T> read) {
-    long began = period;
-    if (!isCompleteSince(began)) throw incompleteException();
-    return checked(read.get(), began);
+    return read(read, () -> {
+      throw incompleteException();
+    });
   }
 
-  private <T extends @Nullable Object> T checked(T result, long began) {
-    if (isCompleteSince(began)) return result;
+  /** The period that is known may be over, so a read is repeated once. */
+  private <T extends @Nullable Object> T read(Supplier<T> read, Supplier<T> ifIncomplete) {
+    long began = periods.known();
+    if (began == Periods.INCOMPLETE) began = periods.current();
+    for (int attempt = 0; attempt < 2 && began != Periods.INCOMPLETE; attempt++) {
+      T result = read.get();
+      long before = began;
+      began = Periods.INCOMPLETE;
+      try {
+        began = periods.current();
+      } finally {
+        if (began != before) discard(result);
+      }
+      if (began == before) return result;
+    }
+    return ifIncomplete.get();
+  }
+
+  private static void discard(@Nullable Object result) {
     if (result instanceof Snapshot snapshot) snapshot.close();
     if (result instanceof Cursor cursor) cursor.close();
-    throw incompleteException();
+    if (result instanceof Transaction transaction) transaction.close();
   }
 
   private <T extends @Nullable Object> T read(ColumnFamily family, Supplier<T> read) {
@@ -177,8 +234,26 @@ public final class StandbyStore implements KvStore {
   }
 
   private <T extends @Nullable Object> CompletionStage<T> readAsync(Supplier<CompletionStage<T>> read) {
-    long began = period;
-    return Stages.plain(read.get().thenApply(result -> checked(result, began)));
+    return readAsync(read, () -> CompletableFuture.failedFuture(incompleteException()));
+  }
+
+  private <T extends @Nullable Object> CompletionStage<T> readAsync(Supplier<CompletionStage<T>> read,
+      Supplier<CompletionStage<T>> ifIncomplete) {
+    long known = periods.known();
+    if (known == Periods.PROMOTED) return read.get();
+    var began = known == Periods.INCOMPLETE ? periods.currentAsync() : CompletableFuture.completedStage(known);
+    return Stages.plain(began.thenCompose(RequestDeadline.inherit(period -> readIn(period, 2, read, ifIncomplete))));
+  }
+
+  private <T extends @Nullable Object> CompletionStage<T> readIn(long period, int attempts,
+      Supplier<CompletionStage<T>> read, Supplier<CompletionStage<T>> ifIncomplete) {
+    if (period == Periods.INCOMPLETE || attempts == 0) return ifIncomplete.get();
+    return read.get()
+        .thenCompose(RequestDeadline.inherit(result -> periods.currentAsync().whenComplete((now, error) -> {
+          if (error != null || now != period) discard(result);
+        }).thenCompose(RequestDeadline.inherit(now -> now == period
+            ? CompletableFuture.completedFuture(result)
+            : readIn(now, attempts - 1, read, ifIncomplete)))));
   }
 
   @Override
@@ -259,7 +334,7 @@ public final class StandbyStore implements KvStore {
   // Writes
 
   private boolean isPromoted() {
-    return record.phase() == Phase.PROMOTED;
+    return periods.current() == Periods.PROMOTED;
   }
 
   ReadOnlyException readOnlyException() {
@@ -281,42 +356,45 @@ public final class StandbyStore implements KvStore {
 
   @Override
   public long write(WriteBatch batch) {
-    if (!isPromoted() && !batch.isEmpty()) throw readOnlyException();
+    if (!batch.isEmpty() && !isPromoted()) throw readOnlyException();
     return store.write(batch);
   }
 
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
-    if (!isPromoted() && !batch.isEmpty()) return CompletableFuture.failedFuture(readOnlyException());
-    return store.writeAsync(batch);
+    if (batch.isEmpty() || periods.known() == Periods.PROMOTED) return store.writeAsync(batch);
+    return Stages.plain(periods.currentAsync().thenCompose(period -> period == Periods.PROMOTED
+        ? store.writeAsync(batch)
+        : CompletableFuture.failedFuture(readOnlyException())));
   }
 
   @Override
   public Transaction begin(TransactionOptions options) {
-    if (isPromoted()) return store.begin(options);
-    long began = period;
-    return new StandbyTransaction(this, store.begin(options), isCompleteSince(began));
+    return read(() -> {
+      if (periods.known() == Periods.PROMOTED) return store.begin(options);
+      return new StandbyTransaction(this, store.begin(options), true);
+    }, () -> new StandbyTransaction(this, store.begin(options), false));
   }
 
   @Override
   public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
-    if (isPromoted()) return store.beginAsync(options);
-    long began = period;
-    return Stages.plain(
-        store.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, isCompleteSince(began))));
+    return readAsync(() -> {
+      if (periods.known() == Periods.PROMOTED) return store.beginAsync(options);
+      return store.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, true));
+    }, () -> store.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, false)));
   }
 
   // Feeds and copies. Their records are the standby's own.
 
   @Override
   public ChangeStream changes(ColumnFamily family, KeyRange range, long after, ChangeOption... options) {
-    if (!isCompleteSince(period)) throw incompleteException();
+    if (periods.current() == Periods.INCOMPLETE) throw incompleteException();
     return store.changes(family, range, after, options);
   }
 
   @Override
   public Feed feed(String name, ColumnFamily family, KeyRange range, ChangeOption... options) {
-    if (!isCompleteSince(period)) throw incompleteException();
+    if (periods.current() == Periods.INCOMPLETE) throw incompleteException();
     return store.feed(name, family, range, options);
   }
 

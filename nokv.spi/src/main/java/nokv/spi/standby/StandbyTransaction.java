@@ -42,6 +42,11 @@ record StandbyTransaction(StandbyStore standby, Transaction transaction, boolean
   }
 
   @Override
+  public void prefetch(ColumnFamily family, List<byte[]> keys) {
+    transaction.prefetch(family, keys);
+  }
+
+  @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
     return reader(family).scan(family, range, direction);
   }

@@ -128,7 +128,9 @@ public final class RespFrontend implements ProtocolFrontend {
     warnOfFewDescriptors(settings);
     var connections = new Connections(settings, descriptors, metrics);
     var memory = new ClientMemoryLimiter(connections, settings, metrics, environment);
-    var gateways = new GatewayRegistry(store, environment, options, config.topology(), !local);
+    StandbyStore standby = store instanceof StandbyStore copy ? copy : null;
+    var gateways = new GatewayRegistry(standby == null ? store : standby.unguarded(), environment, options,
+        config.topology(), !local);
     Predicate<byte[]> listed = settings.isClusterNode() ? gateways::hasSlotOf : key -> true;
     var context = new CommandContext(environment, options.maxBulkBytes(), settings, new ScanCursors(), listed,
         new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
@@ -207,16 +209,16 @@ public final class RespFrontend implements ProtocolFrontend {
 
     SocketTransport sockets = SocketTransport.open(options.ioThreads());
     this.loops = sockets.loops();
-    StandbyStore standby = store instanceof StandbyStore copy ? copy : null;
     var remote = new RemoteChanges(components, acl, evictor);
     if (standby == null) replication.resume();
-    else followSource(standby, remote, primaryExpiry);
+    else beginAsStandby(standby, primaryExpiry);
     this.listening = listens ? sockets.listen(config.source(), descriptors, connectionContext) : null;
     links.announceEvents(settings.ownKeyspaceEvents());
     links.start(remote, sockets);
     gateways.start(listening == null ? null : listening.localAddress());
     this.idleClients = new IdleClientReaper(connections, memory, descriptors, settings, environment);
     if (standby == null) startWriters(!config.readOnly());
+    else followSource(standby, remote);
     if (local || listening != null) evictor.start();
     load.start();
     idleClients.start();
@@ -229,10 +231,15 @@ public final class RespFrontend implements ProtocolFrontend {
     if (listening != null) components.replication().start(((InetSocketAddress) address()).getPort());
   }
 
-  /** Until its promotion, a standby does not act on the records of its source. Then it continues as after a crash. */
-  private void followSource(StandbyStore standby, RemoteChanges remote, PrimaryExpiry primaryExpiry) {
+  private void beginAsStandby(StandbyStore standby, PrimaryExpiry primaryExpiry) {
+    standby.refresh();
     components.context().settings().setStandby(standby);
+    components.context().settings().setLoading(true); // until it has learned the phase
     primaryExpiry.setExists(true); // the source may follow a Redis
+  }
+
+  /** Until its promotion, a standby does not act on the records of its source. Then it continues as after a crash. */
+  private void followSource(StandbyStore standby, RemoteChanges remote) {
     standby.listen(new SourceChanges(remote, () -> {
       components.replication().resume();
       startWriters(true);

@@ -12,7 +12,8 @@ import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyStore;
 
 /**
- * Keeps the server of a standby in step with the changes of its source, which are like those of another gateway.
+ * Keeps the server of a standby in step with the changes of its source, which are like those of another gateway. In a
+ * cluster, the gateway that applies them reports them to the others.
  *
  * @param takeOver starts the parts that write to the store, after the promotion
  */
@@ -22,6 +23,7 @@ record SourceChanges(RemoteChanges remote, Runnable takeOver) implements Standby
     // Not in the background: a user's new rights must apply before later data can be read.
     if (writes.stream().anyMatch(write -> write.family().id() == ColumnFamily.REDIS_SYSTEM.id())) {
       remote.acl().reloadIfChanged();
+      remote.server().links().reportUsers();
     }
     if (remote.server().context().settings().isLoading()) return;
     var changes = new ArrayList<ChangeSet.Change>();
@@ -34,7 +36,10 @@ record SourceChanges(RemoteChanges remote, Runnable takeOver) implements Standby
         changes.add(change(delete.key(), 0, 0));
       }
     }
-    if (!changes.isEmpty()) remote.onChanged(changes, remote.server().importKeyspaces().get().view.now());
+    if (changes.isEmpty()) return;
+    long now = remote.server().importKeyspaces().get().view.now();
+    remote.onChanged(changes, now);
+    remote.server().links().reportChanges(changes, now);
   }
 
   private static boolean isMetadata(byte[] encoded) {
@@ -61,7 +66,13 @@ record SourceChanges(RemoteChanges remote, Runnable takeOver) implements Standby
       takeOver.run();
       settings.setStandby(null);
     }
-    remote.onInterrupted();
+    onMissed();
     remote.server().expiries().scanStore();
+  }
+
+  @Override
+  public void onMissed() {
+    remote.onInterrupted();
+    remote.server().links().reportMissed();
   }
 }

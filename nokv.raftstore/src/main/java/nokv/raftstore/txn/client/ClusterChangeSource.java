@@ -3,6 +3,7 @@ package nokv.raftstore.txn.client;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
@@ -13,6 +14,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.raftstore.client.UnchangedRegions;
+import nokv.raftstore.store.RecentWrites;
 import nokv.spi.feed.ChangeSource;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads changes from the leaders of the regions. The start version of a transaction identifies it. */
 public record ClusterChangeSource(RaftStore store) implements ChangeSource {
   private static final int MAX_REGIONS = 64;
+  private static final int FAMILIES = 256;
   private static final long PAGE_BYTES = 1 << 20;
   /** Memory of a change besides its key and values. */
   private static final long CHANGE_BYTES = 100;
@@ -52,6 +55,29 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
               .thenCompose(unchanged -> store.clusterReader.divide(range, Integer.MAX_VALUE)
                   .thenCompose(parts -> reading.start(parts, unchanged)));
     });
+  }
+
+  /** Returns the column families that may have versions above {@code after} and up to {@code until}. */
+  CompletionStage<BitSet> families(long after, long until) {
+    return store.storeChanges.unchanged(RecentWrites.EVERY_FAMILY, KeyRange.ALL, after, until)
+        .thenCompose(unchanged -> store.clusterReader.divide(KeyRange.ALL, Integer.MAX_VALUE).thenCompose(parts -> {
+          List<KeyRange> changed = parts.stream().filter(part -> !unchanged.contains(part)).toList();
+          return addFamilies(changed, after, until, new BitSet());
+        }));
+  }
+
+  private CompletionStage<BitSet> addFamilies(List<KeyRange> parts, long after, long until, BitSet families) {
+    if (parts.isEmpty()) return CompletableFuture.completedFuture(families);
+    int asked = Math.min(MAX_REGIONS, parts.size());
+    CompletionStage<BitSet> all = CompletableFuture.completedFuture(families);
+    for (KeyRange part : parts.subList(0, asked)) {
+      all = all.thenCombine(store.clusterReader.families(part, after + 1, until), (known, found) -> {
+        if (found == null) known.set(0, FAMILIES);
+        else known.or(found);
+        return known;
+      });
+    }
+    return all.thenCompose(known -> addFamilies(parts.subList(asked, parts.size()), after, until, known));
   }
 
   private record Answer(KeyRange part, CompletableFuture<ClusterReader.Page<Change>> page) {}

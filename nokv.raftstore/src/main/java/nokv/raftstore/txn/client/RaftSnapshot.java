@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -16,12 +17,13 @@ import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.spi.feed.ChangeSource.Detail;
 import nokv.spi.feed.LastStates;
+import nokv.spi.feed.WrittenFamilies;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** A consistent view of the cluster at one timestamp. Thread-safe. */
-final class RaftSnapshot extends AbstractAsyncReader implements Snapshot {
+final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, WrittenFamilies {
   private final RaftStore store;
   private final long timestamp;
   private final ActiveReadTimestamps.Pin pin;
@@ -85,6 +87,11 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot {
       check();
       return Stages.await(source.read(family, rest, before.timestamp, this, Detail.LAST_VERSION));
     });
+  }
+
+  @Override
+  public CompletionStage<BitSet> familiesWrittenAfter(long version) {
+    return checked(() -> new ClusterChangeSource(store).families(version, timestamp));
   }
 
   @Override

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import nokv.raftstore.key.RegionOrderedKey;
+import nokv.raftstore.store.RecentWrites;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +56,7 @@ final class MemoryLockTable {
    * @param end exclusive; null = unbounded
    */
   record Range(int family, byte[] start, byte @Nullable [] end) {
-    static final int EVERY_FAMILY = -1;
+    static final int EVERY_FAMILY = RecentWrites.EVERY_FAMILY;
 
     private boolean includesFamily(int other) {
       return family == other || family == EVERY_FAMILY;

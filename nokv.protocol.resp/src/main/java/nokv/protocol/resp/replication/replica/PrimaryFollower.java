@@ -261,7 +261,8 @@ public final class PrimaryFollower {
 
   /** The record is read under the lock, so that an older state never replaces a newer one. */
   private synchronized void update() {
-    if (closed) return;
+    // The record of a standby is that of its source, until the promotion starts this follower.
+    if (closed || settings.isStandby() && !serving) return;
     ReplicaState before = unlessEnded(state);
     ReplicaState now = ReplicaState.read(context.keyspaces().get());
     ReplicaState followed = unlessEnded(now);

@@ -303,6 +303,11 @@ public final class GatewayLinks implements ChangeListener {
     }
   }
 
+  /** Reports to all gateways that any key may have been written. */
+  public void reportMissed() {
+    report(LinkMessage.of(LinkMessage.Type.MISSED));
+  }
+
   /** Reports to all gateways that ACL users were changed. */
   public void reportUsers() {
     report(LinkMessage.of(LinkMessage.Type.USERS));
@@ -653,6 +658,7 @@ public final class GatewayLinks implements ChangeListener {
         }
         receiver.onSettingsShared(changed);
       }
+      case MISSED -> receiver.onInterrupted();
       case USERS -> receiver.onUsersChanged();
       case RECORDS -> registry.refresh();
       case FLUSHED -> receiver.onFlushed(message.integer(1));

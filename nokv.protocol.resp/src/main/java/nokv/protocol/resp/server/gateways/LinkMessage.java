@@ -44,6 +44,8 @@ record LinkMessage(byte[][] words) {
     CHANGED,
     /** Database whose keys were all deleted; -1 = all databases. */
     FLUSHED,
+    /** Keys may have been written without a {@link #CHANGED}. */
+    MISSED,
     /** ACL users were changed. */
     USERS,
     /** The record of a gateway or of the followed Redis was changed, and others wait for its effect. */
