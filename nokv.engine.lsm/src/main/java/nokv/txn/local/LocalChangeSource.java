@@ -69,12 +69,12 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
     return new Page(changes, range, until.timestamp());
   }
 
-  /** Reads whole transactions from memory. Returns null if they are not all there. */
+  /** Reads whole transactions from memory. Returns null if they are not all there, or if the first is too large. */
   private @Nullable Page readRecent(ColumnFamily family, KeyRange range, long after, long until, boolean previous) {
     var recent = new Recent(family, until, previous);
-    return store.engine.visitRecent(after, family.id(), range, recent)
-        ? new Page(recent.changes, range, recent.full ? recent.changes.getLast().version() : until)
-        : null;
+    if (!store.engine.visitRecent(after, family.id(), range, recent)) return null;
+    if (!recent.full) return new Page(recent.changes, range, until);
+    return recent.changes.isEmpty() ? null : new Page(recent.changes, range, recent.changes.getLast().version());
   }
 
   /** Collects versions in their order until a page is full. */
@@ -95,8 +95,12 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
     @Override
     public boolean test(EngineBatch.Entry entry) {
       if (entry.version() > until) return false;
-      full = bytes >= PAGE_BYTES && entry.version() != changes.getLast().version();
-      if (full) return false;
+      if (bytes >= PAGE_BYTES && (entry.version() != changes.getLast().version() || bytes >= 2 * PAGE_BYTES)) {
+        // A large transaction is read in the order of the keys, where it can be interrupted.
+        changes.removeIf(change -> change.version() == entry.version());
+        full = true;
+        return false;
+      }
       byte[] value = entry.kind() == Kind.PUT ? entry.value() : null;
       changes.add(change(family, entry.key(), value, entry.expiryMillis(), entry.version(), previous));
       bytes += bytes(changes.getLast());

@@ -12,6 +12,8 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -137,6 +139,24 @@ final class FeedTest {
       assertEquals(batch.changes().get(0).transaction(), batch.changes().get(1).transaction());
       assertTrue(batch.changes().get(1).transaction() != batch.changes().get(2).transaction());
       assertTrue(batch.resolved() >= batch.changes().get(2).version());
+    }
+  }
+
+  @Test
+  void aLargeTransactionArrivesInPartsAndIsResolvedWithTheLast(@TempDir Path directory) {
+    var large = new WriteBatch();
+    for (int i = 0; i < 100; i++) large.put(new byte[] {'k', (byte) (37 * i)}, new byte[60_000]);
+    try (KvStore lsm = NoKV.open(directory); var stream = lsm.changes(FAMILY, KeyRange.ALL, 0, ChangeOption.ONLY_NEW)) {
+      lsm.put(new byte[] {'z'}, new byte[1]);
+      long version = lsm.write(large);
+      var keys = new HashSet<String>();
+      for (long resolved = 0; resolved < version;) {
+        ChangeBatch batch = stream.next();
+        assertTrue(batch.changes().size() < 40, batch.changes().size() + " changes");
+        for (Change change : batch.changes()) assertTrue(keys.add(Arrays.toString(change.key())));
+        resolved = batch.resolved();
+      }
+      assertEquals(101, keys.size());
     }
   }
 
