@@ -53,6 +53,8 @@ final class ClusterDestination implements Destination {
   private boolean missed;
   /** Age of the record from which this process competes. Grows, so that gateways do not take turns at a slow page. */
   private long patienceMillis = MIN_PATIENCE_MILLIS;
+  /** The source's version at the last claim. */
+  private long claimedPosition;
 
   ClusterDestination(StandbyStore standby, Oracle oracle, Environment environment) {
     this.standby = standby;
@@ -70,9 +72,11 @@ final class ClusterDestination implements Destination {
   @Override
   public boolean claim() {
     long version = standby.refresh();
+    long position = standby.record().position().version();
+    if (position != claimedPosition) patienceMillis = MIN_PATIENCE_MILLIS;
+    claimedPosition = position;
     if (version == base) return true;
-    boolean hasBegun = standby.record().position().version() != 0;
-    if (hasBegun && store.now() - Timestamp.physicalMillis(version) < patienceMillis) return false;
+    if (position != 0 && store.now() - Timestamp.physicalMillis(version) < patienceMillis) return false;
     base = version;
     isOwn = false;
     missed = true;
@@ -118,7 +122,6 @@ final class ClusterDestination implements Destination {
       }
       base = transaction.commit();
       isOwn = true;
-      if (next.position().version() != earlier.position().version()) patienceMillis = MIN_PATIENCE_MILLIS;
     } catch (ConflictException e) {
       if (isOwn) patienceMillis = Math.min(2 * patienceMillis, MAX_PATIENCE_MILLIS);
       isOwn = false;

@@ -42,7 +42,7 @@ final class Follower {
   private final CompletableFuture<@Nullable Void> stopped = new CompletableFuture<>();
   private final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
   private final CompletableFuture<@Nullable Throwable> firstAnswer = new CompletableFuture<>();
-  /** Completed by the next round that begins, if it reaches the present or fails. */
+  /** Completed by the next round that begins, if it reaches the present or the source fails. */
   private volatile @Nullable CompletableFuture<@Nullable Throwable> catchingUp;
   private volatile CompletableFuture<@Nullable Void> pause = new CompletableFuture<>();
   /** Of the last request; null = it has succeeded. */
@@ -105,11 +105,7 @@ final class Follower {
 
   /** Applies one page. Returns false if that is not the task of this process. */
   private boolean step() {
-    if (!recovered) {
-      var promotion = catchingUp;
-      if (promotion != null && !promotion.isDone()) awaitsRound = promotion;
-      recovered = applier.recover(promotion != null && !promotion.isDone());
-    }
+    if (!recovered) recovered = applier.recover(catchingUp instanceof CompletableFuture<?> wait && !wait.isDone());
     StandbyRecord before = standby.record();
     if (!recovered || before.phase() == Phase.PROMOTED) {
       onSuccess();
@@ -147,6 +143,10 @@ final class Follower {
     var silence = environment.timer().schedule(SILENCE, () -> report("standby-link-down", silenceText()));
     try {
       return source.read(request);
+    } catch (RuntimeException e) {
+      // Only a failure of the source lets a promotion go on without the last changes.
+      if (awaitsRound != null && !(e instanceof ConflictException)) awaitsRound.complete(e);
+      throw e;
     } finally {
       silence.cancel();
       requesting = false;
@@ -167,7 +167,6 @@ final class Follower {
     }
     report(kind, describe(error));
     firstAnswer.complete(error);
-    if (awaitsRound != null) awaitsRound.complete(error);
   }
 
   private void report(String kind, String text) {

@@ -135,12 +135,9 @@ public final class Standby implements AutoCloseable {
     boolean hasData = data.get(ColumnFamily.STANDBY, StandbyRecord.key()) == null && !CopiedData.isEmpty(data);
     byte[] stored = data.get(ColumnFamily.STANDBY, StandbyRecord.key());
     if (stored == null && hasData) {
-      throw new ConfigException("standby.source is set, but " + describe(node) + " has data of its own; "
-          + (isCluster(node)
-              ? "start a new cluster as the standby"
-              : "start the standby with an empty directory "
-                  + "(--workdir DIR)")
-          + ", or remove the option");
+      String remedy = isCluster(node) ? "as a new cluster" : "with an empty directory (--workdir DIR)";
+      throw new ConfigException("standby.source is set, but " + describe(node) + " has data of its own; start the "
+          + "standby " + remedy + ", or remove the option");
     }
     if (stored != null && unpromoted(stored) == null) {
       LOG.warn("standby.source is ignored, because {} was promoted; remove the option", describe(node));
@@ -195,7 +192,7 @@ public final class Standby implements AutoCloseable {
     if (isCluster(node)) watch = new RecordWatch(store, environment, this::onPromoted);
   }
 
-  /** The source stays open for a command of this process, which drops the feed. */
+  /** Waits for a command of this process, which still needs the source to drop the feed. */
   private void onPromoted() {
     if (follower != null) follower.stop();
     synchronized (this) {
