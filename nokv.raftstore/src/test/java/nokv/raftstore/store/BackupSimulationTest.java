@@ -102,6 +102,7 @@ final class BackupSimulationTest {
         cluster.heal();
         cluster.await("the end of all writes", PATIENCE, () -> pending == 0);
         check(BackupChain.read(disk, directories));
+        cluster.stop();
       } catch (RuntimeException | AssertionError e) {
         throw new AssertionError("seed " + seed, e);
       }

@@ -5,9 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -81,6 +83,8 @@ final class FeedSimulationTest {
     }
   }
 
+  private record KeyVersion(ByteBuffer key, long version) {}
+
   private static final class Run {
     private final long seed;
     private final Random random;
@@ -91,6 +95,7 @@ final class FeedSimulationTest {
     private final ChangeChecker checker;
     /** What the reader did, for the checker, which needs to know all commits first. */
     private final List<Runnable> readings = new ArrayList<>();
+    private final Set<KeyVersion> recorded = new HashSet<>();
     private Simulation.Node reader;
     private KvStore readersStore;
     private Feed feed;
@@ -188,6 +193,7 @@ final class FeedSimulationTest {
         }
         recordCommits();
         readings.forEach(Runnable::run);
+        cluster.stop();
       } catch (RuntimeException | AssertionError e) {
         throw new AssertionError("seed " + seed, e);
       }
@@ -208,6 +214,7 @@ final class FeedSimulationTest {
       try (var versions = of.engine.versions(FAMILY.id(), KeyRange.ALL, null)) {
         while (versions.next()) {
           if (versions.kind() == Kind.LOCK_ONLY) continue;
+          if (!recorded.add(new KeyVersion(ByteBuffer.wrap(versions.key()), versions.version()))) continue;
           checker.committed(versions.version(), versions.key(),
               versions.kind() == Kind.PUT ? versions.value() : null);
         }

@@ -130,6 +130,11 @@ final class SimulatedCluster {
     stores.forEach(SimulatedStore::start);
   }
 
+  /** Stops all stores. Their engines have memory outside the heap, which a run of many seeds must free. */
+  void stop() {
+    up().forEach(store -> store.crash(0));
+  }
+
   /** Runs the cluster until a condition is true. */
   void await(String what, Duration most, BooleanSupplier holds) {
     long limit = world.nanos() + most.toNanos();

@@ -3,10 +3,9 @@ package nokv.testkit;
 import com.codahale.metrics.MetricRegistry;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
-import java.util.PriorityQueue;
 import java.util.Random;
+import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.spi.Clock;
@@ -35,16 +34,19 @@ public final class ManualClock implements Clock, Timer {
     }
   };
 
-  private static final Comparator<Task> ORDER = Comparator.comparingLong(Task::atNanos).thenComparingLong(Task::order);
-
-  private record Task(long atNanos, long order, Runnable work) {}
+  private record Task(long atNanos, long order, Runnable work) implements Comparable<Task> {
+    @Override
+    public int compareTo(Task other) {
+      return atNanos == other.atNanos ? Long.compare(order, other.order) : Long.compare(atNanos, other.atNanos);
+    }
+  }
 
   private final Clock base;
   private final long nanosPerRead;
   /** Time that has passed since the start, in addition to that of {@code base}. Never 0, which may mean "never". */
   private final AtomicLong nanos = new AtomicLong(1);
   private final AtomicLong wallStepMillis = new AtomicLong();
-  private final PriorityQueue<Task> timers = new PriorityQueue<>(ORDER);
+  private final TreeSet<Task> timers = new TreeSet<>();
   private long scheduled;
 
   /** Creates a clock that stands still. */
@@ -112,8 +114,7 @@ public final class ManualClock implements Clock, Timer {
     long now = nanos.get();
     long end = now + limit.toNanos();
     synchronized (this) {
-      Task next = timers.peek();
-      if (next != null) end = Math.clamp(next.atNanos, now, end);
+      if (!timers.isEmpty()) end = Math.clamp(timers.first().atNanos, now, end);
     }
     advance(Duration.ofNanos(end - now));
   }
@@ -122,7 +123,7 @@ public final class ManualClock implements Clock, Timer {
   public void runWaitingTimers() {
     List<Task> waiting;
     synchronized (this) {
-      waiting = timers.stream().sorted(ORDER).toList();
+      waiting = List.copyOf(timers);
     }
     for (Task task : waiting) {
       boolean cancelled;
@@ -139,8 +140,7 @@ public final class ManualClock implements Clock, Timer {
   }
 
   private synchronized @Nullable Task takeDue(long end) {
-    Task next = timers.peek();
-    return next == null || next.atNanos > end ? null : timers.poll();
+    return timers.isEmpty() || timers.first().atNanos > end ? null : timers.pollFirst();
   }
 
   private void run(Task task) {
