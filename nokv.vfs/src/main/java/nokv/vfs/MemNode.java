@@ -33,6 +33,8 @@ sealed interface MemNode {
     private final boolean strict;
     private final ArrayList<byte @Nullable []> pages = new ArrayList<>();
     private final TreeMap<Integer, byte @Nullable []> syncedPages = new TreeMap<>();
+    /** Number of the pages that are not null. */
+    private int allocatedPages;
     private long size;
     private long syncedSize;
 
@@ -46,9 +48,7 @@ sealed interface MemNode {
 
     /** Returns the memory that the pages take, in bytes. */
     long allocatedBytes() {
-      long bytes = 0;
-      for (byte[] page : pages) if (page != null) bytes += PAGE_BYTES;
-      return bytes;
+      return (long) allocatedPages * PAGE_BYTES;
     }
 
     int read(long position, MemorySegment target) {
@@ -103,6 +103,7 @@ sealed interface MemNode {
       while (pages.size() > whole) {
         int last = pages.size() - 1;
         byte[] page = pages.remove(last);
+        if (page != null) allocatedPages--;
         if (strict && !syncedPages.containsKey(last)) syncedPages.put(last, page);
       }
       size = newSize;
@@ -132,14 +133,15 @@ sealed interface MemNode {
 
     private void setPage(int index, byte @Nullable [] page) {
       while (pages.size() <= index) pages.add(null);
-      pages.set(index, page);
+      if (pages.set(index, page) != null) allocatedPages--;
+      if (page != null) allocatedPages++;
     }
 
     /** Copies the pages. Pages that the next write on either side copies anyway are shared. */
     private void copyPages(FileContent to) {
       for (int i = 0; i < pages.size(); i++) {
         byte[] page = pages.get(i);
-        to.pages.add(page == null || (strict && !syncedPages.containsKey(i)) ? page : page.clone());
+        to.setPage(i, page == null || (strict && !syncedPages.containsKey(i)) ? page : page.clone());
       }
     }
 

@@ -24,6 +24,8 @@ final class MemTree {
   private final boolean strict;
   /** Unsynced changes of directory entries, oldest first. */
   private final List<DirectoryChange> unsyncedChanges = new ArrayList<>();
+  /** The reachable files, each once; null after a change of entries. A disk of limited size sums them at each write. */
+  private @Nullable List<MemNode.FileContent> files;
 
   /**
    * Unsynced change of one directory, which survives a power loss completely or not at all. Maps names to their new
@@ -94,6 +96,7 @@ final class MemTree {
       @Nullable DirectoryChange first) {
     var change = new DirectoryChange(directory, edits, first);
     change.apply(directory.entries());
+    files = null;
     if (strict) unsyncedChanges.add(change);
     return change;
   }
@@ -218,17 +221,20 @@ final class MemTree {
 
   /** Returns the memory that the contents of all reachable files take, in bytes. */
   long allocatedBytes() {
-    var counted = Collections.newSetFromMap(new IdentityHashMap<MemNode, Boolean>());
-    return allocatedBytes(root, counted);
+    if (files == null) {
+      var found = Collections.newSetFromMap(new IdentityHashMap<MemNode.FileContent, Boolean>());
+      collectFiles(root, found);
+      files = List.copyOf(found);
+    }
+    long bytes = 0;
+    for (MemNode.FileContent file : files) bytes += file.allocatedBytes();
+    return bytes;
   }
 
-  private static long allocatedBytes(MemNode node, Set<MemNode> counted) {
-    if (!counted.add(node)) return 0;
-    return switch (node) {
-      case MemNode.FileContent content -> content.allocatedBytes();
-      case MemNode.Directory directory ->
-        directory.entries().values().stream().mapToLong(below -> allocatedBytes(below, counted))
-            .sum();
-    };
+  private static void collectFiles(MemNode node, Set<MemNode.FileContent> found) {
+    switch (node) {
+      case MemNode.FileContent content -> found.add(content);
+      case MemNode.Directory directory -> directory.entries().values().forEach(below -> collectFiles(below, found));
+    }
   }
 }
