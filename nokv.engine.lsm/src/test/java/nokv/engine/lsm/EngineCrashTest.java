@@ -1,6 +1,7 @@
 package nokv.engine.lsm;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -11,16 +12,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.function.LongFunction;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: after a power loss at any moment the engine opens with a prefix of the writes that includes every acknowledged
@@ -33,6 +37,7 @@ class EngineCrashTest {
   private static final long SEED = 7;
   private static final int WRITES = 75;
   private static final byte[] COUNTER = "counter".getBytes();
+  private static final List<Double> SURVIVAL_RATES = List.of(0.0, 0.5, 1.0);
 
   /** The effect of write {@code i}, derived from the seed: the same in every run. */
   private static EngineBatch batch(int i) {
@@ -176,45 +181,57 @@ class EngineCrashTest {
     assertEquals(List.of(), disk.openPaths());
   }
 
+  /** The operations are divided in two, so that both processors work. */
   @ParameterizedTest
-  @CsvSource({"0", "0.5", "1"})
-  void acknowledgedWritesSurvivePowerLossAtEveryOperation(double survival) {
-    cutPower(survival, "always", 1, 1);
+  @ValueSource(ints = {1, 2})
+  void acknowledgedWritesSurvivePowerLossAtEveryOperation(int first) {
+    cutPower("always", first, 2, at -> SURVIVAL_RATES);
   }
 
-  /** Each operation has one of the survival rates. */
+  /** Each operation has one of the two modes and one of the survival rates. */
   @ParameterizedTest
-  @CsvSource({"0, none, 1", "0.5, none, 2", "1, none, 3", "0, interval, 2", "0.5, interval, 3", "1, interval, 1"})
-  void withoutSyncsAPrefixOfTheWritesSurvivesPowerLossAtEveryOperation(double survival, String sync, int first) {
-    cutPower(survival, sync, first, 3);
+  @CsvSource({"none, 1", "interval, 2"})
+  void withoutSyncsAPrefixOfTheWritesSurvivesPowerLoss(String sync, int first) {
+    cutPower(sync, first, 2, at -> List.of(SURVIVAL_RATES.get((int) (at % 3))));
   }
 
-  private static void cutPower(double survival, String sync, int first, int step) {
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(strings = {"none", "interval"})
+  void withoutSyncsAPrefixOfTheWritesSurvivesPowerLossAtEveryOperation(String sync) {
+    cutPower(sync, 1, 1, at -> SURVIVAL_RATES);
+  }
+
+  private static void cutPower(String sync, int first, int step, LongFunction<List<Double>> survivalRates) {
     var whole = MemVfs.strict(SEED);
     assertEquals(WRITES, run(whole, sync));
     for (long at = first; at <= whole.operations(); at += step) {
       long seed = SEED + at;
-      String where = "power lost at operation " + at + " of " + whole.operations() + ", survival " + survival
-          + ", sync " + sync + ", seed " + seed;
-      try {
-        var disk = MemVfs.strict(seed);
-        disk.cutPowerAt(at);
-        int acknowledged = run(disk, sync);
-        assertEquals(List.of(), disk.openPaths(), where);
-        var after = disk.afterPowerLoss(survival);
-        try (SingleThreadedNode node = open(after, sync)) {
-          check(node, sync.equals("always") ? acknowledged : 0, Math.min(WRITES, acknowledged + 1), where);
-        }
-        assertEquals(List.of(), after.openPaths(), where);
-        if (at % 5 == 0) {
-          run(after, sync);
-          try (SingleThreadedNode node = open(after, sync)) {
-            check(node, WRITES, WRITES, where + ", then run to the end");
-          }
-        }
-      } catch (RuntimeException e) {
-        throw new AssertionError(where, e);
+      String where = "power lost at operation " + at + " of " + whole.operations() + ", sync " + sync + ", seed "
+          + seed;
+      var disk = MemVfs.strict(seed);
+      disk.cutPowerAt(at);
+      int acknowledged = assertDoesNotThrow(() -> run(disk, sync), where);
+      assertEquals(List.of(), disk.openPaths(), where);
+      for (double survival : survivalRates.apply(at)) {
+        recover(disk.afterPowerLoss(survival), sync, acknowledged, at % 5 == 0, where + ", survival " + survival);
       }
+    }
+  }
+
+  private static void recover(MemVfs disk, String sync, int acknowledged, boolean runToTheEnd, String where) {
+    try {
+      try (SingleThreadedNode node = open(disk, sync)) {
+        check(node, sync.equals("always") ? acknowledged : 0, Math.min(WRITES, acknowledged + 1), where);
+      }
+      assertEquals(List.of(), disk.openPaths(), where);
+      if (!runToTheEnd) return;
+      run(disk, sync);
+      try (SingleThreadedNode node = open(disk, sync)) {
+        check(node, WRITES, WRITES, where + ", then run to the end");
+      }
+    } catch (RuntimeException e) {
+      throw new AssertionError(where, e);
     }
   }
 
