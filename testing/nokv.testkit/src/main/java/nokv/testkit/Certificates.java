@@ -1,8 +1,6 @@
 package nokv.testkit;
 
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -22,7 +20,7 @@ public final class Certificates {
     this.directory = directory;
     keytool("-genkeypair", "-alias", "ca", "-keyalg", "EC", "-dname", "CN=" + directory.getFileName(), "-ext", "bc:c",
         "-validity", "2");
-    Files.write(ca(), keytool("-exportcert", "-rfc", "-alias", "ca"));
+    writePem(ca(), "CERTIFICATE", load().getCertificate("ca").getEncoded());
   }
 
   /** Returns the certificate of the authority. */
@@ -54,31 +52,28 @@ public final class Certificates {
    * @param start when the certificate becomes valid, for two days: {@code -5d} = five days ago
    */
   public Certificates issue(String name, String start) throws Exception {
-    keytool("-genkeypair", "-alias", name, "-keyalg", "EC", "-dname", "CN=" + name, "-validity", "2");
-    byte[] request = keytool("-certreq", "-alias", name);
-    Files.write(
-        cert(name),
-        keytool(request, "-gencert", "-rfc", "-alias", "ca", "-ext", "san=ip:127.0.0.1,dns:localhost", "-validity",
-            "2", "-startdate", start));
-    var store = KeyStore.getInstance("PKCS12");
-    try (InputStream in = Files.newInputStream(keyStore())) {
-      store.load(in, PASSWORD.toCharArray());
-    }
-    String pem = Base64.getMimeEncoder(64, new byte[] {'\n'})
-        .encodeToString(store.getKey(name, PASSWORD.toCharArray()).getEncoded());
-    Files.writeString(key(name), "-----BEGIN PRIVATE KEY-----\n" + pem + "\n-----END PRIVATE KEY-----\n");
+    keytool("-genkeypair", "-alias", name, "-keyalg", "EC", "-dname", "CN=" + name, "-signer", "ca", "-ext",
+        "san=ip:127.0.0.1,dns:localhost", "-validity", "2", "-startdate", start);
+    KeyStore store = load();
+    writePem(cert(name), "CERTIFICATE", store.getCertificate(name).getEncoded());
+    writePem(key(name), "PRIVATE KEY", store.getKey(name, PASSWORD.toCharArray()).getEncoded());
     return this;
   }
 
-  private byte[] keytool(String... arguments) throws IOException, InterruptedException {
-    return keytool(new byte[0], arguments);
+  private KeyStore load() throws Exception {
+    return KeyStore.getInstance(keyStore().toFile(), PASSWORD.toCharArray());
   }
 
-  private byte[] keytool(byte[] input, String... arguments) throws IOException, InterruptedException {
-    var command = new ArrayList<>(List.of(Program.jdkTool("keytool")));
+  private static void writePem(Path file, String label, byte[] content) throws IOException {
+    String text = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content);
+    Files.writeString(file, "-----BEGIN " + label + "-----\n" + text + "\n-----END " + label + "-----\n");
+  }
+
+  private void keytool(String... arguments) throws IOException, InterruptedException {
+    var command = new ArrayList<>(
+        List.of(Program.jdkTool("keytool"), "-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1"));
     command.addAll(List.of(arguments));
-    command.addAll(
-        List.of("-keystore", keyStore().toString(), "-storetype", "PKCS12", "-storepass", PASSWORD));
-    return Program.run(new ProcessBuilder(command), input).successfulOutput().getBytes(StandardCharsets.US_ASCII);
+    command.addAll(List.of("-keystore", keyStore().toString(), "-storetype", "PKCS12", "-storepass", PASSWORD));
+    Program.run(new ProcessBuilder(command)).successfulOutput();
   }
 }
