@@ -27,7 +27,6 @@ import picocli.CommandLine.Parameters;
     description = "Runs every kind of node in one process, to train the AOT cache.")
 final class AotTrainingCommand implements Callable<Integer> {
   private static final int TIMEOUT_SECONDS = 60;
-  private static final int ROUNDS = 300;
   /** One round in this many sends its requests one by one, the others all at once. */
   private static final int SINGLE_REQUEST_INTERVAL = 10;
   private static final int LARGE_BYTES = 100 << 10;
@@ -94,8 +93,10 @@ final class AotTrainingCommand implements Callable<Integer> {
       """;
 
   private final PluginRegistry plugins;
-  @Parameters(paramLabel = "DIR")
+  @Parameters(paramLabel = "DIR", index = "0")
   private Path directory = Path.of("");
+  @Parameters(paramLabel = "ROUNDS", index = "1", description = "How often each command is sent.")
+  private int rounds;
 
   AotTrainingCommand(PluginRegistry plugins) {
     this.plugins = plugins;
@@ -156,12 +157,12 @@ final class AotTrainingCommand implements Callable<Integer> {
     }
   }
 
-  private static void sendRequests(int port) throws IOException {
+  private void sendRequests(int port) throws IOException {
     try (var socket = new Socket("127.0.0.1", port)) {
       socket.setTcpNoDelay(true);
       // The second run finds the data of the first.
       call(socket, List.of(List.of("DEL", "stream"), List.of("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")));
-      for (int round = 0; round < ROUNDS; round++) {
+      for (int round = 0; round < rounds; round++) {
         String number = Integer.toString(round);
         var requests = new ArrayList<List<String>>();
         for (String command : COMMANDS) requests.add(List.of(command.replace("#", number).split(" ")));
