@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
@@ -284,7 +285,7 @@ final class MemVfsPowerLossTest {
           for (int i = 0; i < left.length; i++) {
             byte before = i < synced.get(file).length ? synced.get(file)[i] : 0;
             byte after = i < now.get(file).length ? now.get(file)[i] : 0;
-            assertTrue(left[i] == before || left[i] == after, "byte " + i + " of " + where);
+            if (left[i] != before && left[i] != after) fail("byte " + i + " of " + where);
           }
         }
       }

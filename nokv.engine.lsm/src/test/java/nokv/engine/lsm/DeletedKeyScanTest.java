@@ -17,6 +17,8 @@ import nokv.engine.lsm.read.AbstractCursor;
 import nokv.spi.EngineBatch;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -24,6 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Goal: a scan costs what it returns, not what was deleted before it. Method: entries come and go as in queues, sliding
  * windows and session tables. The test counts the steps of each scan, not its time, and compares the results.
  */
+@Execution(ExecutionMode.CONCURRENT)
 class DeletedKeyScanTest {
   private static final int LIVE = 20;
   private static final int ROUNDS = 6_000;

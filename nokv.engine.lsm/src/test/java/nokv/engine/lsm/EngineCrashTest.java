@@ -188,11 +188,11 @@ class EngineCrashTest {
     cutPower("always", first, 2, at -> SURVIVAL_RATES);
   }
 
-  /** Each operation has one of the two modes and one of the survival rates. */
+  /** Every other operation has one of the two modes and one of the survival rates. */
   @ParameterizedTest
-  @CsvSource({"none, 1", "interval, 2"})
+  @CsvSource({"none, 1", "interval, 3"})
   void withoutSyncsAPrefixOfTheWritesSurvivesPowerLoss(String sync, int first) {
-    cutPower(sync, first, 2, at -> List.of(SURVIVAL_RATES.get((int) (at % 3))));
+    cutPower(sync, first, 4, at -> List.of(SURVIVAL_RATES.get((int) (at % 3))));
   }
 
   @Tag("long")

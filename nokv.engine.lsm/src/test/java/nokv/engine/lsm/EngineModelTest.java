@@ -20,6 +20,8 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Version;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -28,6 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * reopening, pins, range deletes, expiry, out-of-order writes, retention, flushes and compactions; every answer is
  * compared.
  */
+@Execution(ExecutionMode.CONCURRENT)
 class EngineModelTest {
   private static final int KEYS = 60;
   private static final int[] FAMILIES = {0, 3};

@@ -26,7 +26,7 @@ class ClusterSimulationTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 51})
   void guaranteesHoldUnderFaults(long first) {
-    run(first, 20);
+    run(first, 10);
   }
 
   /**

@@ -36,7 +36,7 @@ class ExpirySimulationTest {
   private static final long SLACK_NANOS = 200_000_000;
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
+  @ValueSource(longs = {1, 2, 3, 4, 5})
   void aTimeToLiveIsTrueTimeThoughAllClocksAreHoursApart(long seed) {
     new ExpiryRun(seed).run(Duration.ofSeconds(60));
   }

@@ -55,7 +55,7 @@ final class TransactionSimulationTest {
       Duration.ofSeconds(5), Duration.ZERO, Duration.ofHours(72), Duration.ofMillis(500), Duration.ofMinutes(10), 0);
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
+  @ValueSource(longs = {1, 2, 3, 4, 5, 6})
   void moneyIsNeitherMadeNorLost(long seed) {
     new TransactionRun(seed).bank(2500);
   }

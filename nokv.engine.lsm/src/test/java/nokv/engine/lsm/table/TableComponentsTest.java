@@ -7,11 +7,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.SplittableRandom;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: each small component that tables and memtables rely on keeps its contract. */
+@Execution(ExecutionMode.CONCURRENT)
 class TableComponentsTest {
   @ParameterizedTest
   @ValueSource(longs = {0, 1, 127, 128, 16383, 16384, 0xffffffffL, Long.MAX_VALUE, Long.MIN_VALUE,
@@ -38,14 +42,12 @@ class TableComponentsTest {
         assertEquals(expected, Integer.signum(InternalKey.compare(keys[i], keys[i].length, b, 0, keys[j].length)));
         boolean same = Arrays.equals(keys[i], 0, keys[i].length - 16, keys[j], 0, keys[j].length - 16);
         assertEquals(same, InternalKey.sameUserKey(keys[i], keys[i].length, b, 0, keys[j].length));
-        if (InternalKey.isBefore(keys[i], InternalKey.firstWord(keys[j])))
-          assertEquals(-1, expected, InternalKey.toString(keys[i]) + " and " + InternalKey.toString(keys[j]));
+        Supplier<String> pair = describe(keys[i], keys[j]);
+        if (InternalKey.isBefore(keys[i], InternalKey.firstWord(keys[j]))) assertEquals(-1, expected, pair);
         for (byte[] prefix : prefixes) {
           int hints = Long.compareUnsigned(InternalKey.hint(keys[i], keys[i].length, prefix),
               InternalKey.hint(keys[j], keys[j].length, prefix));
-          if (hints != 0)
-            assertEquals(expected, Integer.signum(hints), InternalKey.toString(keys[i]) + " and "
-                + InternalKey.toString(keys[j]));
+          if (hints != 0) assertEquals(expected, Integer.signum(hints), pair);
         }
       }
       if (i == 0) continue;
@@ -53,6 +55,10 @@ class TableComponentsTest {
       assertTrue(InternalKey.compare(keys[i - 1], separator) <= 0 && InternalKey.compare(separator, keys[i]) < 0);
       assertTrue(separator.length <= keys[i - 1].length);
     }
+  }
+
+  private static Supplier<String> describe(byte[] one, byte[] other) {
+    return () -> InternalKey.toString(one) + " and " + InternalKey.toString(other);
   }
 
   @Test

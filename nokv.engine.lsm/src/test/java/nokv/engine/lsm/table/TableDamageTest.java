@@ -17,6 +17,8 @@ import nokv.spi.VfsFile;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -25,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: damaged bytes are never taken for data. Method: damage each byte of a table, truncate it everywhere, and change
  * its version.
  */
+@Execution(ExecutionMode.CONCURRENT)
 class TableDamageTest {
   private static final String PATH = "dir/000007.sst";
   private final MemVfs disk = MemVfs.plain();
