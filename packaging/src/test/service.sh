@@ -37,6 +37,8 @@ booted || {
 inside bash -s <<'TEST'
 set -u
 fail() { echo "packaging: $*" >&2; journalctl -u nokv --no-pager | tail -n 5 >&2; exit 1; }
+# Triggers of other packages, such as the index of all man pages, take longer than the rest of this test.
+dpkg() { command dpkg --no-triggers "$@"; }
 install() { dpkg --install --force-depends /nokv.deb >/tmp/log 2>&1 || fail "cannot install: $(cat /tmp/log)"; }
 redis() { # redis HOST WORD...: prints the first line of the reply, as soon as the server answers
   for _ in $(seq 600); do
