@@ -101,7 +101,12 @@
     </errorprone.args>
     <skipTests>false</skipTests>
     <skipITs>${skipTests}</skipITs>
-    <test.argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:TieredStopAtLevel=4</test.argLine>
+    <test.argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC</test.argLine>
+    <!--
+      The JIT compilers of the tests and of the servers that they start. Most of these JVMs end before optimized code has
+      saved the processor time that it took to compile. The engine's tests and the long ones run with both compilers.
+    -->
+    <test.jit>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jit>
   </properties>
 
   <!-- The only place of every version; the reason for each dependency is in docs/internals/dependencies.md. -->
@@ -239,7 +244,7 @@
           <configuration>
             <!-- Unit tests run on the class path; the module path is tested by starting the real distribution (nokv.launcher). -->
             <useModulePath>false</useModulePath>
-            <argLine>${test.argLine}</argLine>
+            <argLine>${test.jit} ${test.argLine}</argLine>
             <excludedGroups>${test.excludedGroups}</excludedGroups>
             <groups>${test.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
@@ -262,7 +267,7 @@
           <version>3.6.1</version>
           <configuration>
             <useModulePath>false</useModulePath>
-            <argLine>${test.argLine}</argLine>
+            <argLine>${test.jit} ${test.argLine}</argLine>
             <excludedGroups>${test.excludedGroups}</excludedGroups>
             <groups>${test.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
@@ -320,7 +325,10 @@
     <profile>
       <id>long-tests</id>
       <activation><property><name>test.excludedGroups</name><value>none</value></property></activation>
-      <properties><test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism></properties>
+      <properties>
+        <test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism>
+        <test.jit>-XX:TieredStopAtLevel=4</test.jit>
+      </properties>
     </profile>
     <!-- Formats the code: ./mvnw -q validate -Pformat,bench,clients -->
     <profile>

@@ -7,6 +7,11 @@
   <name>nokv.engine.lsm</name>
   <description>The LSM engine; the local replicator and oracle</description>
 
+  <properties>
+    <!-- Only the optimizing compiler reorders memory accesses enough to show the races of lock-free code. -->
+    <test.jit>-XX:TieredStopAtLevel=4</test.jit>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><scope>test</scope></dependency>

@@ -25,6 +25,8 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><scope>test</scope></dependency>
+    <!-- The examples are built against it. -->
+    <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><scope>test</scope></dependency>
     <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId><scope>test</scope></dependency>
   </dependencies>
 
@@ -87,6 +89,7 @@
             <configuration>
               <systemPropertyVariables>
                 <nokv.distribution>${project.build.directory}/nokv</nokv.distribution>
+                <nokv.jvm_options>${test.jit}</nokv.jvm_options>
                 <nokv.root>${maven.multiModuleProjectDirectory}</nokv.root>
                 <nokv.repository>${settings.localRepository}</nokv.repository>
               </systemPropertyVariables>

@@ -55,7 +55,6 @@
       <!-- The same classes and tests run with each version of Spring Boot. -->
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <configuration><argLine>${test.argLine} -XX:TieredStopAtLevel=1</argLine></configuration>
         <executions>
           <execution>
             <id>default-test</id>

@@ -42,6 +42,7 @@
               </properties>
               <systemPropertyVariables>
                 <nokv.distribution>${maven.multiModuleProjectDirectory}/nokv.launcher/target/nokv</nokv.distribution>
+                <nokv.jvm_options>${test.jit}</nokv.jvm_options>
                 <!-- With io_uring, an event loop of Lettuce sometimes never ends, and its shutdown waits for that. -->
                 <io.lettuce.core.iouring>false</io.lettuce.core.iouring>
               </systemPropertyVariables>

@@ -48,6 +48,7 @@ final class ExamplesIT {
     command.addAll(List.of(goals));
     var builder = new ProcessBuilder(command).directory(project.toFile()).redirectErrorStream(true);
     builder.environment().remove("MAVEN_ARGS");
+    builder.environment().merge("MAVEN_OPTS", "-XX:TieredStopAtLevel=1", (given, ours) -> given + " " + ours);
     return Program.run(builder).successfulOutput();
   }
 
@@ -102,7 +103,7 @@ final class ExamplesIT {
         "-Dmdep.outputFile=classpath.txt");
     Path project = work.resolve("search");
     String classpath = project.resolve("target/classes") + ":" + Files.readString(project.resolve("classpath.txt"));
-    var command = new ProcessBuilder(Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-cp",
+    var command = new ProcessBuilder(Program.jdkTool("java"), "-XX:TieredStopAtLevel=1", "-cp",
         classpath, "example.Search", work.resolve("data").toString()).redirectError(ProcessBuilder.Redirect.DISCARD);
     for (int run = 0; run < 2; run++) {
       Process program = command.start();

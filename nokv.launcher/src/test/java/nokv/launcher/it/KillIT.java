@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.SplittableRandom;
 import nokv.launcher.InProcessLauncher;
 import nokv.testkit.ServerProcess;
@@ -41,7 +42,8 @@ final class KillIT {
   private void killAndReadBack(long seed, int kills, long writesBetween) throws Exception {
     var load = new WriteLoad(seed, 4, MAX_VALUE);
     for (int i = 0; i < kills; i++) {
-      try (var server = ServerProcess.start(directory, MEMTABLE)) {
+      // With the JVM's default compilers, as users run it.
+      try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, Map.of("JAVA_OPTS", ""), directory, MEMTABLE)) {
         load.verify(server);
         assertTrue(load.runUntilTheEnd(server, writesBetween) >= writesBetween, "seed " + seed);
       }

@@ -19,10 +19,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * A process of {@code nokv-launcher}, as a user starts it. It listens on free ports, which are read from its "ready"
  * line. The distribution is the one that the system property {@code nokv.distribution} names, or {@code target/nokv}.
+ * The system property {@code nokv.jvm_options} is its {@code JAVA_OPTS}, unless a test gives that variable.
  */
 public final class ServerProcess implements AutoCloseable {
   public static final Path DISTRIBUTION = Path.of(System.getProperty("nokv.distribution", "target/nokv"))
       .toAbsolutePath();
+  private static final String JVM_OPTIONS = System.getProperty("nokv.jvm_options", "");
   private static final int TIMEOUT_SECONDS = 60;
   private static final Pattern PORT = Pattern.compile("(\\w+) on (?:http://)?127\\.0\\.0\\.1:(\\d+)");
 
@@ -119,6 +121,7 @@ public final class ServerProcess implements AutoCloseable {
         .removeIf(name -> name.startsWith("NOKV_") || name.equals("JAVA_OPTS") || name.equals("JAVA_TOOL_OPTIONS"));
     // A copy has no AOT cache that fits, and would create one in the background.
     if (!distribution.equals(DISTRIBUTION)) builder.environment().put("NOKV_AOT", "");
+    builder.environment().put("JAVA_OPTS", JVM_OPTIONS);
     builder.environment().putAll(environment);
     return builder;
   }
