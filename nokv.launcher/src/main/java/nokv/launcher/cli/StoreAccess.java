@@ -91,7 +91,8 @@ public final class StoreAccess {
   public <T> Used<T> run(boolean writes, Function<NodeConfig, T> onDirectory, Function<AdminClient, T> onNode) {
     if (isNode()) return ask(new AdminClient(config), onNode);
     boolean namedAlike = address == directory && address.compareTo(Origin.FILE) > 0;
-    if (namedAlike && new AdminClient(config).isListening()) return askOwner("is named beside an admin address", onNode);
+    if (namedAlike && new AdminClient(config).isListening())
+      return askOwner("is named beside an admin address", onNode);
     if (isDenied(writes)) return askOwner("needs a permission that this user does not have", onNode);
     boolean isNew = isEmpty();
     T answer;

@@ -188,13 +188,16 @@ final class StandbyIT {
   void allGatewaysOfAClusterServeItsCopyAndTakeWritesAfterThePromotion() throws Exception {
     String admin = "127.0.0.1:" + FreePorts.free();
     String option = "-Dstandby.source=" + admin;
-    try (var source = startSource(admin); var writer = client(source.port("resp"));
+    try (var source = startSource(admin);
+        var writer = client(source.port("resp"));
         var cluster = new TestCluster(directory, TestCluster.REPLICAS, false)) {
       writeAllTypes(writer);
       cluster.startAll(option);
       // Without the option, it never applies changes itself.
-      try (var passive = startGateway(cluster); var reader = client(passive.port("resp"));
-          var second = startGateway(cluster, option); var other = client(second.port("resp"))) {
+      try (var passive = startGateway(cluster);
+          var reader = client(passive.port("resp"));
+          var second = startGateway(cluster, option);
+          var other = client(second.port("resp"))) {
         awaitEqual(writer, reader);
         checkClientsOfAStandby(writer, other);
         reader.send("XREAD BLOCK 0 STREAMS stream 2-1\r\n");

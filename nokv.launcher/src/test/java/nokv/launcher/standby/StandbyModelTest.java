@@ -205,7 +205,8 @@ final class StandbyModelTest {
     /** A process of a cluster. An embedded store has the same transactions, and stands in for the cluster. */
     private final class Gateway {
       private final StandbyStore view = StandbyStore.ofCluster(interrupted(copy.store), "source");
-      private final Applier own = new Applier(view, new ClusterDestination(view, copy.oracle, copy.environment), "source");
+      private final Applier own = new Applier(view, new ClusterDestination(view, copy.oracle, copy.environment),
+          "source");
       private final Sender link = newSender();
       private boolean recovered;
       private @Nullable Page received;
@@ -260,7 +261,8 @@ final class StandbyModelTest {
       }
       between = () -> {};
       Gateway last = gateways.getFirst();
-      while (stored().record().position().version() < history.lastKey() || stored().record().phase() != Phase.FOLLOWING) {
+      while (stored().record().position().version() < history.lastKey()
+          || stored().record().phase() != Phase.FOLLOWING) {
         last.step(true);
       }
       assertThrows(ReadOnlyException.class, () -> client.put(key(0), key(0)));

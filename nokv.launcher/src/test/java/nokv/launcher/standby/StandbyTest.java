@@ -143,14 +143,16 @@ final class StandbyTest {
 
   /** Writes the file of a cluster with one store, which also issues the timestamps. */
   private Path clusterFile(String name) throws IOException {
-    return Files.writeString(directory.resolve(name + ".conf"), """
-        workdir: "%s"
-        metrics.listen_addr: "127.0.0.1:0"
-        tso { standby_port_offset: 1, lease: 300ms }
-        stores: [{ store_id: 1, listen_addr: "127.0.0.1:%d", addr: "127.0.0.1:%2$d" }]
-        regions: [{ id: 1, end_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 11 }] },
-                  { id: 2, start_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 21 }] }]
-        """.formatted(path(name), FreePorts.free(1)));
+    return Files.writeString(directory.resolve(name + ".conf"),
+        """
+            workdir: "%s"
+            metrics.listen_addr: "127.0.0.1:0"
+            tso { standby_port_offset: 1, lease: 300ms }
+            stores: [{ store_id: 1, listen_addr: "127.0.0.1:%d", addr: "127.0.0.1:%2$d" }]
+            regions: [{ id: 1, end_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 11 }] },
+                      { id: 2, start_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 21 }] }]
+            """
+            .formatted(path(name), FreePorts.free(1)));
   }
 
   private static NodeConfig read(Path file) {
@@ -184,7 +186,8 @@ final class StandbyTest {
         Await.until("the feed is dropped", () -> source.store().feeds().isEmpty());
         Await.result("its end", () -> second.ask("/metrics"), metrics -> !metrics.contains("nokv_standby"));
       }
-      assertContains("promoted already", InProcessLauncher.call("standby", "promote", "--config", to.toString()).errors());
+      assertContains("promoted already",
+          InProcessLauncher.call("standby", "promote", "--config", to.toString()).errors());
     }
   }
 }
