@@ -95,8 +95,8 @@ final class AotTrainingCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Parameters(paramLabel = "DIR", index = "0")
   private Path directory = Path.of("");
-  @Parameters(paramLabel = "ROUNDS", index = "1", description = "How often each command is sent.")
-  private int rounds;
+  @Parameters(paramLabel = "ROUNDS", index = "1", arity = "0..1", description = "How often each command is sent.")
+  private int rounds = 300;
 
   AotTrainingCommand(PluginRegistry plugins) {
     this.plugins = plugins;
