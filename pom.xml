@@ -103,8 +103,8 @@
     <skipITs>${skipTests}</skipITs>
     <test.argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC</test.argLine>
     <!--
-      The JIT compilers of the tests and of the servers that they start. Most of these JVMs end before optimized code has
-      saved the processor time that it took to compile. The engine's tests and the long ones run with both compilers.
+      The JIT compilers of the tests and of the servers that they start. Most of these JVMs end before optimized code
+      has saved the processor time that it took to compile. The engine's tests and the long ones run with both compilers.
     -->
     <test.jit>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jit>
   </properties>

@@ -17,8 +17,8 @@ public record StandbyOptions(String source, String password) {
   public static final String BLOCK = "standby";
   public static final List<Option> ALL = List.of(
       Option.of("source", Type.TEXT, "",
-          "Makes this node or cluster a read-only [standby](../guide/standby.md) of another store: HOST:PORT of the admin "
-              + "endpoint of a node or gateway, or the config file of a node or cluster. Unset = follows none."),
+          "Makes this node or cluster a read-only [standby](../guide/standby.md) of another store: HOST:PORT of the "
+              + "admin endpoint of a node or gateway, or the config file of a node or cluster. Unset = follows none."),
       Option.of("password", Type.TEXT, "",
           "Password of the source's admin endpoint. Unset = that in its config file, or none."));
 

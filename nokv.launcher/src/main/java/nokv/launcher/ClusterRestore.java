@@ -26,6 +26,7 @@ import nokv.spi.Kind;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Vfs;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 
@@ -123,13 +124,17 @@ final class ClusterRestore {
     lastFamily = version.family();
     lastKey = version.key();
     var family = new ColumnFamily(version.family(), "");
-    // As in Backup.restore: readers may know changes that are lost.
-    byte[] value = family.id() == ColumnFamily.FEED.id() && version.kind() == Kind.PUT
-        ? FeedRecord.decode(version.value()).ended(version.version()).encode()
-        : version.value();
-    if (version.kind() == Kind.PUT) batch.put(family, version.key(), value, version.expiryMillis());
+    if (version.kind() == Kind.PUT) batch.put(family, version.key(), restoredValue(version), version.expiryMillis());
     else if (deletes) batch.delete(family, version.key());
     if (batch.byteSize() >= BATCH_BYTES || batch.size() >= BATCH_ENTRIES) send();
+  }
+
+  /** As in the restore of an embedded store, feeds and the role as a standby end. */
+  private static byte[] restoredValue(EngineBatch.Entry put) {
+    if (put.family() == ColumnFamily.FEED.id()) return FeedRecord.decode(put.value()).ended(put.version()).encode();
+    return put.family() == ColumnFamily.STANDBY.id()
+        ? StandbyRecord.restoredValue(put.key(), put.value())
+        : put.value();
   }
 
   private void send() {

@@ -8,7 +8,7 @@ import nokv.api.NoKVException;
 import nokv.config.MetricsOptions;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.NodeOptions;
-import nokv.launcher.standby.Standby;
+import nokv.launcher.standby.ClusterProbe;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
@@ -82,7 +82,7 @@ final class GatewayCommand implements Callable<Integer> {
     boolean logged = false;
     while (true) {
       try {
-        Standby.probe(store);
+        ClusterProbe.check(store);
         return;
       } catch (NoKVException e) {
         if (!e.retryable()) throw e;

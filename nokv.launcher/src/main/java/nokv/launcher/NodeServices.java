@@ -22,6 +22,7 @@ import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.metrics.CertificateMonitor;
 import nokv.launcher.metrics.MetricsReporters;
 import nokv.launcher.metrics.ReadinessGauge;
+import nokv.launcher.standby.ClusterProbe;
 import nokv.launcher.standby.SourceRoutes;
 import nokv.launcher.standby.Standby;
 import nokv.spi.Environment;
@@ -93,6 +94,9 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     if (standby != null) commands.add(standby.command());
     CommandRoutes.add(base.admin, config, base.environment, plugins, commands);
     beforeReady.accept(store);
+    if (!config.topology().embedded() && config.storeId() == null) {
+      service.exitOnFailure(ClusterProbe.watch(store, base.environment));
+    }
     for (ProtocolFrontend frontend : opened) Stages.await(frontend.ready());
     if (config.topology().embedded() || config.storeId() != null) {
       var checkpoints = service.register(new ReaderCheckpoints(node));

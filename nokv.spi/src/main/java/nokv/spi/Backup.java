@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -22,6 +23,7 @@ import nokv.api.TooNewException;
 import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.standby.StandbyRecord;
 
 /**
  * Backup of a store: a directory of tables that {@link StorageEngine#export} wrote, and the descriptor file
@@ -374,20 +376,27 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
   /** Completes a restore that ends before a version. */
   static CompletionStage<Void> complete(StorageEngine engine, long end) {
     byte[] restoredTo = ByteBuffer.allocate(Long.BYTES).putLong(end).array();
-    return endFeeds(engine, end).thenCompose(done -> engine.putMetadata(RESTORED_TO, restoredTo));
+    return detach(engine, end).thenCompose(done -> engine.putMetadata(RESTORED_TO, restoredTo));
   }
 
   /**
-   * Ends the feeds of the backup. Their readers may have processed changes that were lost, so they must begin anew. The
-   * records keep their versions, since the store must not seem to have been written to.
+   * Ends the feeds of the backup. Their readers may have processed changes that were lost, so they must begin anew.
+   * Ends the role as a standby. The records keep their versions, since the store must not seem to have been written to.
    */
-  private static CompletionStage<?> endFeeds(StorageEngine engine, long oldest) {
+  private static CompletionStage<?> detach(StorageEngine engine, long oldest) {
     var records = new EngineBatch();
     int family = ColumnFamily.FEED.id();
     try (EngineCursor feeds = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
       while (feeds.next()) {
         byte[] ended = FeedRecord.decode(feeds.value()).ended(oldest).encode();
         records.put(family, feeds.key(), feeds.version(), 0, 0, ended);
+      }
+    }
+    family = ColumnFamily.STANDBY.id();
+    try (EngineCursor own = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
+      while (own.next()) {
+        byte[] restored = StandbyRecord.restoredValue(own.key(), own.value());
+        if (!Arrays.equals(restored, own.value())) records.put(family, own.key(), own.version(), 0, 0, restored);
       }
     }
     return records.entries().isEmpty() ? CompletableFuture.completedFuture(null) : engine.writeAsync(records);

@@ -160,7 +160,8 @@ public final class Node implements AutoCloseable {
   }
 
   /**
-   * Makes a store a standby, durably; a cluster, if another process has not. Call it before the store is passed to any part.
+   * Makes a store a standby, durably; a cluster, if another process has not. Call it before the store is passed to
+   * any part.
    *
    * @param record the first state of the standby
    * @return what {@link #store} returns from now on

@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
+import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
 import nokv.api.FeedEndedException;
@@ -55,7 +56,7 @@ final class AdminSource implements Source {
           + "standby.password to the source's metrics.password or, without one, its resp.requirepass");
       case HttpURLConnection.HTTP_NOT_FOUND -> new UnavailableException(
           "it is still starting, or it is no node or gateway of a release with standbys");
-      default -> new UnavailableException("it answers with status " + response.status() + ": " + text);
+      default -> new BusyException("it answers with status " + response.status() + ": " + text);
     };
   }
 

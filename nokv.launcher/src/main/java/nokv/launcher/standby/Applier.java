@@ -83,7 +83,10 @@ final class Applier {
     StandbyRecord before = standby.record();
     var next = new StandbyRecord(Phase.FOLLOWING, before.id(), source, page.position());
     switch (before.phase()) {
-      case COPYING -> commitInParts(page.writes(), page.kind() == Page.Kind.PART ? next.in(Phase.COPYING) : next);
+      case COPYING -> {
+        checkSizes(page);
+        commitInParts(page.writes(), page.kind() == Page.Kind.PART ? next.in(Phase.COPYING) : next);
+      }
       case FOLLOWING -> applyChanges(page, next);
       case APPLYING -> throw new ConflictException("another process applies a backlog");
       case PROMOTED -> throw new ClosedException("the standby was promoted");
@@ -104,6 +107,10 @@ final class Applier {
     pages = 0;
   }
 
+  private void checkSizes(Page page) {
+    for (WriteBatch.Write write : page.writes()) if (write instanceof WriteBatch.Put put) destination.checkSize(put);
+  }
+
   /** Commits the round that this page ends. Returns false if it is too large. */
   private boolean tryCommit(Page last, StandbyRecord next) {
     var writes = new ArrayList<WriteBatch.Write>();
@@ -116,7 +123,7 @@ final class Applier {
     long version;
     try {
       version = destination.write(writes);
-    } catch (TransactionTooLargeException e) {
+    } catch (TransactionTooLargeException | InvalidArgumentException e) {
       return false;
     }
     standby.committed(writes, next, version);
@@ -124,6 +131,8 @@ final class Applier {
   }
 
   private void stage(Page page) {
+    // Once the round is being applied, there is no way back to a complete state.
+    checkSizes(page);
     mayHaveStaged = true;
     byte[] encoded = page.encode();
     var pieces = new ArrayList<WriteBatch.Write>();
@@ -187,7 +196,8 @@ final class Applier {
   private long writeInParts(List<WriteBatch.Write> writes) {
     try {
       return destination.write(writes);
-    } catch (TransactionTooLargeException e) {
+    } catch (TransactionTooLargeException | InvalidArgumentException e) {
+      // The second is a request that a store of a cluster cannot hold.
       if (writes.size() == 1) throw e;
       writeInParts(writes.subList(0, writes.size() / 2));
       return writeInParts(writes.subList(writes.size() / 2, writes.size()));
@@ -201,14 +211,15 @@ final class Applier {
         + ", so it is not promoted; let it run until /health says ok");
   }
 
-  /** Makes the last complete state of the source the store's own. Does nothing the second time. */
-  synchronized void promote() {
+  /** Makes the last complete state of the source the store's own. Returns false if that was done before. */
+  synchronized boolean promote() {
     try {
       recover(true);
       checkPromotable();
-      if (standby.record().phase() == Phase.PROMOTED) return;
+      if (standby.record().phase() == Phase.PROMOTED) return false;
       deleteStaged();
       destination.promote(standby.record().in(Phase.PROMOTED));
+      return true;
     } finally {
       // A page that was requested before this call may not fit any longer.
       destination.release();

@@ -8,10 +8,13 @@ import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
+import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
+import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
+import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
@@ -41,6 +44,10 @@ final class ClusterDestination implements Destination {
   private static final Duration ADVANCE_LIMIT = Duration.ofSeconds(20);
   private static final Duration ADVANCE_POLL = Duration.ofMillis(50);
 
+  private static final byte[] TRIAL = {4};
+  /** Room for the bookkeeping of a commit, and for values that are a little larger. */
+  private static final int TRIAL_MARGIN_BYTES = 256 << 10;
+
   private final StandbyStore standby;
   private final KvStore store;
   private final Oracle oracle;
@@ -55,6 +62,8 @@ final class ClusterDestination implements Destination {
   private long patienceMillis = MIN_PATIENCE_MILLIS;
   /** The source's version at the last claim. */
   private long claimedPosition;
+  /** Size of a key and its value that is known to be accepted. */
+  private long fittingBytes = 1 << 20;
 
   ClusterDestination(StandbyStore standby, Oracle oracle, Environment environment) {
     this.standby = standby;
@@ -105,6 +114,21 @@ final class ClusterDestination implements Destination {
   public void release() {
     base = 0;
     isOwn = false;
+  }
+
+  /** Tries it out, because the limit also depends on the heaps of the stores. */
+  @Override
+  public void checkSize(WriteBatch.Put put) {
+    long bytes = put.key().length + (long) put.value().length;
+    if (bytes <= fittingBytes) return;
+    try {
+      write(List.of(new WriteBatch.Put(ColumnFamily.STANDBY, TRIAL, new byte[(int) bytes + TRIAL_MARGIN_BYTES], 0)));
+    } catch (TransactionTooLargeException | InvalidArgumentException e) {
+      throw new NoKVException("it has written a value of " + put.value().length + " bytes, which this cluster does "
+          + "not take; above 64 MiB, only a single node can follow it: " + e.getMessage(), e);
+    }
+    write(List.of(new WriteBatch.Delete(ColumnFamily.STANDBY, TRIAL)));
+    fittingBytes = bytes + TRIAL_MARGIN_BYTES / 2;
   }
 
   @Override

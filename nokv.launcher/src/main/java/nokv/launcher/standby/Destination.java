@@ -22,6 +22,9 @@ sealed interface Destination permits NodeDestination, ClusterDestination {
   /** Makes writes fail until the next claim, if another process may write meanwhile. */
   void release();
 
+  /** Throws if this write would be refused for its size, also alone. */
+  void checkSize(WriteBatch.Put put);
+
   /**
    * Commits writes, and returns their version.
    *

@@ -3,6 +3,7 @@ package nokv.launcher.standby;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import nokv.api.BusyException;
 import nokv.api.ConfigException;
 import nokv.api.ConflictException;
 import nokv.api.FeedEndedException;
@@ -31,6 +32,7 @@ final class Follower {
   private static final long MAX_RETRY_MILLIS = 3_000;
   /** Interval in which a gateway checks if another one still follows. */
   private static final long TURN_MILLIS = 500;
+  private static final Duration PROMOTION_POLL = Duration.ofMillis(100);
   private static final String PART = "standby";
 
   private final StandbyStore standby;
@@ -45,8 +47,10 @@ final class Follower {
   /** Completed by the next round that begins, if it reaches the present or the source fails. */
   private volatile @Nullable CompletableFuture<@Nullable Throwable> catchingUp;
   private volatile CompletableFuture<@Nullable Void> pause = new CompletableFuture<>();
-  /** Of the last request; null = it has succeeded. */
+  /** Of the last step; null = it has succeeded. */
   private volatile @Nullable Throwable failure;
+  /** Of the last request; null = it has succeeded. */
+  private volatile @Nullable Throwable sourceFailure;
   private volatile boolean requesting;
   private volatile long requestedNanos;
   /** How far the source's time is ahead of the standby's. */
@@ -54,6 +58,8 @@ final class Follower {
 
   // Used by the running task only
   private boolean recovered;
+  /** The standby's position at the last failure. */
+  private long failedVersion;
   private long acknowledged;
   private long nextAcknowledged;
   private long acknowledgedNanos;
@@ -108,7 +114,9 @@ final class Follower {
     if (!recovered) recovered = applier.recover(catchingUp instanceof CompletableFuture<?> wait && !wait.isDone());
     StandbyRecord before = standby.record();
     if (!recovered || before.phase() == Phase.PROMOTED) {
-      onSuccess();
+      firstAnswer.complete(null);
+      // Another process may only be applying a backlog, without the source.
+      if (before.position().version() != failedVersion || before.phase() == Phase.COPYING) onSuccess();
       return false;
     }
     if (environment.clock().nanos() - acknowledgedNanos >= ACKNOWLEDGE_NANOS) {
@@ -132,7 +140,6 @@ final class Follower {
   }
 
   private void onSuccess() {
-    firstAnswer.complete(null);
     failure = null;
     environment.events().solved(PART, "standby-follows", "following " + name + " again");
   }
@@ -142,10 +149,14 @@ final class Follower {
     requesting = true;
     var silence = environment.timer().schedule(SILENCE, () -> report("standby-link-down", silenceText()));
     try {
-      return source.read(request);
+      Page page = source.read(request);
+      sourceFailure = null;
+      return page;
     } catch (RuntimeException e) {
-      // Only a failure of the source lets a promotion go on without the last changes.
-      if (awaitsRound != null && !(e instanceof ConflictException)) awaitsRound.complete(e);
+      sourceFailure = e;
+      // A promotion goes on without the last changes at once only if waiting would not help.
+      boolean passes = e instanceof BusyException || e instanceof ConflictException;
+      if (awaitsRound != null && !passes) awaitsRound.complete(e);
       throw e;
     } finally {
       silence.cancel();
@@ -156,6 +167,7 @@ final class Follower {
   private void onFailure(Throwable error) {
     boolean isNew = failure == null || !String.valueOf(failure.getMessage()).equals(error.getMessage());
     failure = error;
+    failedVersion = standby.record().position().version();
     String kind = switch (error) {
       case FeedEndedException _ -> "standby-feed-ended";
       case ConfigException _,InvalidArgumentException _ -> "standby-refused";
@@ -205,22 +217,35 @@ final class Follower {
   /**
    * Waits until everything is applied that the source has committed before this call.
    *
-   * @return null if it is, otherwise why the source did not deliver it
-   * @throws NoKVException if the source answers, but has more changes than arrive within the limit
+   * @param limit counts from the end of a backlog that is being applied
+   * @return null if it is, or if another process has promoted the standby; otherwise why the source did not deliver it
+   * @throws NoKVException if the source answers, but its changes are not applied within the limit
    */
   @Nullable
   String catchUp(Duration limit) {
     var result = new CompletableFuture<@Nullable Throwable>();
+    long version = standby.record().position().version();
     catchingUp = result;
     pause.complete(null);
-    if (!await(result, limit) && result.cancel(false)) {
-      if (isSilent(limit.dividedBy(2))) return name + " does not answer";
-      long version = standby.record().position().version();
-      throw new NoKVException("not promoted: " + name + " answers, but this standby is still "
-          + (standby.now() + offsetMillis - Timestamp.physicalMillis(version)) / 1000 + " s behind it. Repeat this "
-          + "when the standby has caught up, or stop the source to go on without its last writes");
+    long began = environment.clock().nanos();
+    while (!await(result, PROMOTION_POLL)) {
+      StandbyRecord record = standby.record();
+      long now = environment.clock().nanos();
+      if (record.phase() == Phase.PROMOTED) result.complete(null);
+      boolean applies = record.phase() == Phase.APPLYING && record.position().version() == version;
+      if (applies && (failure == null || sourceFailure != null)) began = now;
+      if (now - began > limit.toNanos() && result.cancel(false)) return explainLag(limit);
     }
     return result.join() instanceof Throwable error ? describe(error) : null;
+  }
+
+  private String explainLag(Duration limit) {
+    if (isSilent(limit.dividedBy(2))) return name + " does not answer";
+    if (sourceFailure instanceof Throwable error) return describe(error);
+    long millis = standby.now() + offsetMillis - Timestamp.physicalMillis(standby.record().position().version());
+    throw new NoKVException("not promoted: this standby is still " + millis / 1000 + " s behind " + name
+        + (failure instanceof Throwable error ? " (" + Logging.describe(error) + ")" : "")
+        + ". Repeat this when it has caught up, or stop the source to go on without its last writes");
   }
 
   /** Returns true if a future completes within a time. */

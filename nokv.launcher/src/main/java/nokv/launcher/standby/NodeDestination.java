@@ -31,6 +31,10 @@ record NodeDestination(StandbyStore standby, Runnable sync) implements Destinati
   @Override
   public void release() {}
 
+  /** A single write is never too large. */
+  @Override
+  public void checkSize(WriteBatch.Put put) {}
+
   @Override
   public long write(List<WriteBatch.Write> writes) {
     var batch = new WriteBatch();

@@ -65,11 +65,13 @@ public final class PromoteCommand implements Callable<Integer> {
         var node = Node.assemble(config, threads.environment(), plugins)) {
       boolean embedded = config.topology().embedded();
       if (embedded) NodeOptions.requireDirectory(node);
-      else Standby.probe(node.store());
-      if (!(node.store() instanceof StandbyStore store) || store.refresh() == 0
-          || store.record().phase() == StandbyRecord.Phase.PROMOTED) {
-        throw noStandby(Standby.describe(node));
+      else ClusterProbe.check(node.store());
+      if (!(node.store() instanceof StandbyStore store)) throw noStandby(Standby.describe(node));
+      if (store.refresh() == 0) {
+        throw new InvalidArgumentException(Standby.describe(node) + " has not begun its first copy, so it is not "
+            + "promoted; start a gateway, and let it run until /health says ok");
       }
+      if (store.record().phase() == StandbyRecord.Phase.PROMOTED) throw noStandby(Standby.describe(node));
       String source = StandbyOptions.of(config).source();
       // The gateways may have the option on their command lines.
       try (Standby standby = Standby.open(node, source.isEmpty() && !embedded ? store.record().source() : source)) {

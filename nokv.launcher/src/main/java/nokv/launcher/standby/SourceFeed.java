@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
 import nokv.api.Entry;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
@@ -21,6 +22,7 @@ import nokv.spi.standby.StandbyStore;
  */
 record SourceFeed(KvStore store, StandbyRecord standby) {
   private static final byte[] SOURCE_ID = {1};
+  private static final int MAX_ATTEMPTS = 5;
 
   private byte[] key() {
     return standby.feed().getBytes(StandardCharsets.UTF_8);
@@ -31,8 +33,8 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
   }
 
   /**
-   * Creates the feed, and returns the position at which the first copy begins. Keeps a feed that exists: another gateway
-   * of the standby may have received its position.
+   * Creates the feed, and returns the position at which the first copy begins. Keeps a feed that exists: another
+   * gateway of the standby may have received its position.
    *
    * @param random becomes the ID of a store that has none
    */
@@ -101,14 +103,24 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
    * @return the version of this write
    */
   long confirm(long acknowledged) {
-    try (var transaction = store.begin()) {
-      transaction.put(ColumnFamily.FEED, key(), keeping(Math.max(held(transaction), acknowledged)));
-      return transaction.commit();
+    for (int attempt = 1;; attempt++) {
+      try (var transaction = store.begin()) {
+        transaction.put(ColumnFamily.FEED, key(), keeping(Math.max(held(transaction), acknowledged)));
+        return transaction.commit();
+      } catch (ConflictException e) {
+        // With another process of the standby.
+        if (attempt == MAX_ATTEMPTS) throw e;
+      }
     }
   }
 
   void drop() {
     if (standby.position().version() != 0) checkSource();
+    byte[] feed = store.get(ColumnFamily.FEED, key());
+    if (feed != null && FeedRecord.decode(feed).held() > standby.position().version()) {
+      throw new InvalidArgumentException(
+          "another copy of this standby has read the feed further; keep it for that one");
+    }
     store.dropFeed(standby.feed());
   }
 }

@@ -75,20 +75,6 @@ public final class Standby implements AutoCloseable {
     return !node.config().topology().embedded();
   }
 
-  /**
-   * Reads a cluster, to find out if it answers.
-   *
-   * @throws NoKVException if it does not; or if it is a standby, and did not answer when this client was opened
-   */
-  public static void probe(KvStore client) {
-    if (client instanceof StandbyStore standby) {
-      standby.refresh();
-    } else if (unpromoted(client.get(ColumnFamily.STANDBY, StandbyRecord.key())) instanceof StandbyRecord record) {
-      throw new NoKVException("this cluster is a standby of " + record.source() + ", but did not say so in time "
-          + "for this process; start it again, or set standby.source in its config file");
-    }
-  }
-
   /** Returns the record of a store that is a standby, and otherwise null. */
   static @Nullable StandbyRecord unpromoted(byte @Nullable [] stored) {
     StandbyRecord record = stored == null ? null : StandbyRecord.decode(stored);
@@ -244,12 +230,10 @@ public final class Standby implements AutoCloseable {
   /** Promotes the standby, and describes what it has of the source. */
   synchronized Map<String, Object> promote() {
     store.refresh();
-    if (store.record().phase() == Phase.PROMOTED) {
-      throw new InvalidArgumentException(describe(node) + " was promoted already");
-    }
+    if (store.record().phase() == Phase.PROMOTED) throw promotedAlready();
     applier.checkPromotable();
     String missing = follower == null ? "standby.source is not set" : follower.catchUp(CATCH_UP_LIMIT);
-    applier.promote();
+    if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
     StandbyRecord record = store.record();
     Instant time = Instant.ofEpochMilli(Timestamp.physicalMillis(record.position().version()));
@@ -270,6 +254,10 @@ public final class Standby implements AutoCloseable {
       result.put("next", "if the source runs again, run nokv-launcher feed drop " + record.feed() + " there: " + kept);
     }
     return result;
+  }
+
+  private InvalidArgumentException promotedAlready() {
+    return new InvalidArgumentException(describe(node) + " was promoted already");
   }
 
   /** Returns null if the feed is gone, otherwise why it may not be. */

@@ -3,11 +3,13 @@ package nokv.launcher.standby;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.List;
@@ -15,6 +17,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Entry;
@@ -128,6 +132,41 @@ final class StandbyModelTest {
             .put(ColumnFamily.DEFAULT, key, next.encode()));
       };
       assertArrayEquals(Phase.FOLLOWING.encode(), client.get(key));
+    }
+  }
+
+  @Test
+  void aClusterKeepsItsStateAtAValueThatItCannotTake() {
+    try (var pair = new Pair(0, CONFIG, "2MiB")) {
+      var gateway = pair.new Gateway();
+      while (gateway.view.record().phase() != Phase.FOLLOWING) gateway.step(true);
+      pair.source.store.put(new byte[] {1}, new byte[3 << 20]);
+      var refusal = assertThrows(NoKVException.class, () -> {
+        for (int i = 0; i < 100; i++) gateway.step(true);
+      });
+      assertTrue(String.valueOf(refusal.getMessage()).contains("a value of 3145728 bytes"), refusal::getMessage);
+      assertNull(gateway.view.get(new byte[] {1}));
+      assertTrue(gateway.own.promote());
+    }
+  }
+
+  @Test
+  void aPromotionWaitsForASourceThatFailsForAMoment() {
+    try (var pair = new Pair(0, CONFIG)) {
+      pair.catchUp();
+      pair.write();
+      var failures = new AtomicInteger(3);
+      var busy = (Source) Proxy.newProxyInstance(Source.class.getClassLoader(), new Class<?>[] {Source.class},
+          (proxy, method, arguments) -> {
+            if (failures.getAndDecrement() > 0) throw new BusyException("it answers with status 503");
+            return pair.sender.read((Source.Request) arguments[0]);
+          });
+      var follower = new Follower(pair.standby, pair.applier, busy, "source", pair.copy.environment);
+      var _ = follower.start();
+      assertNull(follower.catchUp(Duration.ofMinutes(1)));
+      follower.stop();
+      follower.awaitEnd();
+      assertEquals(pair.history.lastEntry().getValue(), Pair.contents(pair.standby));
     }
   }
 

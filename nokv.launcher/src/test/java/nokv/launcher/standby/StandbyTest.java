@@ -16,6 +16,7 @@ import nokv.api.ConfigException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.NoKVException;
 import nokv.api.ReadOnlyException;
 import nokv.api.WriteBatch;
 import nokv.config.HoconTopologyReader;
@@ -120,6 +121,20 @@ final class StandbyTest {
   }
 
   @Test
+  void aRestoredBackupOfAStandbyIsAStoreOfItsOwn() throws Exception {
+    try (var source = new RunningNode(node("source"))) {
+      copy(source);
+      InProcessLauncher.run("backup", "--workdir", path("standby"), "--to", path("backup"));
+      InProcessLauncher.run("restore", "--workdir", path("restored"), path("backup"));
+      try (var restored = new RunningNode(standbyOf(source).withDirectory(path("restored")))) {
+        assertEquals("key", new String(restored.store().get(KEY), UTF_8));
+        restored.store().delete(KEY);
+      }
+      assertEquals(1, source.store().feeds().size());
+    }
+  }
+
+  @Test
   void aWrongPasswordAndADroppedFeedShowInHealthEventsAndMetrics() throws Exception {
     try (var source = new RunningNode(node("source").with("metrics", "password", "secret"))) {
       try (var standby = new RunningNode(standbyOf(source).with("standby", "password", "wrong"))) {
@@ -149,8 +164,10 @@ final class StandbyTest {
             metrics.listen_addr: "127.0.0.1:0"
             tso { standby_port_offset: 1, lease: 300ms }
             stores: [{ store_id: 1, listen_addr: "127.0.0.1:%d", addr: "127.0.0.1:%2$d" }]
-            regions: [{ id: 1, end_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 11 }] },
-                      { id: 2, start_key: m, epoch: { version: 1, conf_version: 1 }, peers: [{ store_id: 1, peer_id: 21 }] }]
+            regions: [{ id: 1, end_key: m, epoch: { version: 1, conf_version: 1 },
+                        peers: [{ store_id: 1, peer_id: 11 }] },
+                      { id: 2, start_key: m, epoch: { version: 1, conf_version: 1 },
+                        peers: [{ store_id: 1, peer_id: 21 }] }]
             """
             .formatted(path(name), FreePorts.free(1)));
   }
@@ -169,9 +186,9 @@ final class StandbyTest {
       source.store().put(KEY, KEY);
       assertContains("has data of its own", assertThrows(ConfigException.class,
           () -> new RunningNode(read(from).with("standby", "source", to.toString()))));
-      var first = new RunningNode(following);
-      try (first) {
+      try (KvStore early = NoKV.fromConfig(to); var first = new RunningNode(following)) {
         await(first, "/health", "\"ok\"");
+        assertContains("did not know", assertThrows(NoKVException.class, () -> ClusterProbe.check(early)));
       }
       try (var second = new RunningNode(following)) {
         source.store().write(new WriteBatch().put(family, KEY, KEY).put(family, new byte[] {'z'}, KEY).delete(KEY));

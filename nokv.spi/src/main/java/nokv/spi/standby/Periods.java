@@ -3,9 +3,9 @@ package nokv.spi.standby;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.ColumnFamily;
-import nokv.api.Entry;
 import nokv.api.KvStore;
 import nokv.spi.standby.StandbyRecord.Phase;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,21 +45,24 @@ final class Periods {
 
   long current() {
     long last = known;
-    return cluster == null || last == PROMOTED
-        ? last
-        : learn(cluster.getEntry(ColumnFamily.STANDBY, StandbyRecord.phaseKey()));
+    return cluster == null || last == PROMOTED ? last : Stages.await(currentAsync());
   }
 
   CompletionStage<Long> currentAsync() {
     long last = known;
-    return cluster == null || last == PROMOTED
-        ? CompletableFuture.completedFuture(last)
-        : cluster.getEntryAsync(ColumnFamily.STANDBY, StandbyRecord.phaseKey()).thenApply(this::learn);
+    if (cluster == null || last == PROMOTED) return CompletableFuture.completedFuture(last);
+    return cluster.getEntryAsync(ColumnFamily.STANDBY, StandbyRecord.phaseKey()).thenCompose(phase -> {
+      if (phase != null)
+        return CompletableFuture.completedFuture(learn(number(Phase.decode(phase.value()), phase.version())));
+      // A cluster that was made of a promoted node has only the record.
+      return cluster.getAsync(ColumnFamily.STANDBY, StandbyRecord.key()).thenApply(record -> learn(
+          record != null && StandbyRecord.decode(record).phase() == Phase.PROMOTED ? PROMOTED : INCOMPLETE));
+    });
   }
 
-  private synchronized long learn(@Nullable Entry phase) {
+  private synchronized long learn(long number) {
     // An answer from before the promotion can arrive after one from later.
-    if (known != PROMOTED) known = phase == null ? INCOMPLETE : number(Phase.decode(phase.value()), phase.version());
+    if (known != PROMOTED) known = number;
     return known;
   }
 }

@@ -4,6 +4,7 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.HexFormat;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
@@ -52,6 +53,10 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
      */
     public byte[] encode() {
       return new byte[] {(byte) code};
+    }
+
+    private Phase restored() {
+      return this == FOLLOWING ? PROMOTED : this;
     }
 
     static Phase decode(byte... value) {
@@ -111,6 +116,21 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
    */
   public StandbyRecord in(Phase next) {
     return new StandbyRecord(next, id, source, position);
+  }
+
+  /**
+   * Converts an entry of {@link ColumnFamily#STANDBY} for a restored backup, which must not use the feed of the standby
+   * that was backed up. It is a promoted store or, if its data are incomplete, another standby.
+   *
+   * @param key the entry's key
+   * @param value its value in the backup
+   * @return its value in the restored store
+   */
+  public static byte[] restoredValue(byte[] key, byte[] value) {
+    if (Arrays.equals(key, phaseKey())) return Phase.decode(value).restored().encode();
+    if (!Arrays.equals(key, key())) return value;
+    StandbyRecord record = decode(value);
+    return new StandbyRecord(record.phase.restored(), record.id + 1, record.source, record.position).encode();
   }
 
   /**

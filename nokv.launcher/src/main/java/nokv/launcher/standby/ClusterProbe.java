@@ -1,0 +1,51 @@
+package nokv.launcher.standby;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import nokv.api.ClosedException;
+import nokv.api.ColumnFamily;
+import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.spi.Environment;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyStore;
+import org.jspecify.annotations.Nullable;
+
+/** Finds out if a cluster is a standby, although one of its clients was opened as if it were none. */
+public final class ClusterProbe {
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  private ClusterProbe() {}
+
+  /** Throws if the cluster does not answer, or if the client would take writes that it must refuse. */
+  public static void check(KvStore client) {
+    if (client instanceof StandbyStore standby) standby.refresh();
+    else if (unnoticed(client) instanceof NoKVException reason) throw reason;
+  }
+
+  private static @Nullable NoKVException unnoticed(KvStore client) {
+    StandbyRecord record = Standby.unpromoted(client.get(ColumnFamily.STANDBY, StandbyRecord.key()));
+    if (record == null) return null;
+    return new NoKVException("this cluster is a standby of " + record.source() + ", which this process did not know "
+        + "at its start; start it again, and set standby.source in its config file");
+  }
+
+  /** Checks once a second, until the client is closed. The stage completes with the reason why it must end. */
+  public static CompletionStage<NoKVException> watch(KvStore client, Environment environment) {
+    var reason = new CompletableFuture<NoKVException>();
+    if (!(client instanceof StandbyStore)) checkLater(client, environment, reason);
+    return reason;
+  }
+
+  private static void checkLater(KvStore client, Environment environment, CompletableFuture<NoKVException> reason) {
+    environment.timer().schedule(INTERVAL, () -> {
+      try {
+        if (unnoticed(client) instanceof NoKVException found) reason.complete(found);
+        else checkLater(client, environment, reason);
+      } catch (NoKVException e) {
+        if (!(e instanceof ClosedException)) checkLater(client, environment, reason);
+      }
+    });
+  }
+}
