@@ -32,6 +32,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a store that is restored from the backups of a cluster equals the cluster at that version. Method: backups are
@@ -49,9 +51,11 @@ final class BackupSimulationTest {
   private static final int RESTORES = 8;
   private static final Duration PATIENCE = Duration.ofMinutes(20);
 
-  @Test
-  void aRestoredStoreEqualsTheClusterAtItsVersion() {
-    new Run(1).run();
+  /** With the second seed, a read gets no answer while it resolves a lock. */
+  @ParameterizedTest
+  @ValueSource(longs = {1, 1963})
+  void aRestoredStoreEqualsTheClusterAtItsVersion(long seed) {
+    new Run(seed).run();
   }
 
   /** {@code -Dnokv.seed} is the first seed, {@code -Dnokv.seeds} their number. */

@@ -16,6 +16,8 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.OutcomeUnknownException;
+import nokv.api.UnavailableException;
 import nokv.raftstore.client.FollowerReads;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.key.RegionRange;
@@ -29,6 +31,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.feed.ChangeSource.Detail;
 import nokv.spi.txn.ReadSet;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -285,7 +288,14 @@ final class ClusterReader {
   /** Resolves or waits for a lock; completes when the read can be retried. Fails on other errors. */
   private static CompletionStage<@Nullable Void> awaitLock(KeyError error, long version, Operation operation) {
     return error.hasLocked()
-        ? operation.awaitLock(error, version)
+        ? operation.awaitLock(error, version).exceptionallyCompose(ClusterReader::failRead)
         : CompletableFuture.failedFuture(ProtoConversions.toException(error));
+  }
+
+  /** Resolving a lock is a write. Whether that took effect does not matter to the reader, which can read again. */
+  private static CompletionStage<@Nullable Void> failRead(Throwable error) {
+    return CompletableFuture.failedFuture(Stages.cause(error) instanceof OutcomeUnknownException unknown
+        ? new UnavailableException("cannot resolve the lock of another transaction: " + unknown.getMessage(), unknown)
+        : Stages.cause(error));
   }
 }
