@@ -131,12 +131,7 @@ final class BackupSeries {
         throw new InvalidArgumentException(
             directory + " is not empty, and not from backup --follow; give a new directory");
       }
-      name = "backup " + directory.substring(directory.lastIndexOf('/') + 1) + " "
-          + UUID.randomUUID().toString().substring(0, MAX_DIGITS);
-      try (VfsFile file = vfs.open(nameFile, Vfs.Mode.CREATE)) {
-        file.write(0, MemorySegment.ofArray(name.getBytes(UTF_8)));
-        file.sync();
-      }
+      chooseName(nameFile);
       return;
     }
     try (VfsFile file = vfs.open(nameFile, Vfs.Mode.READ)) {
@@ -151,7 +146,22 @@ final class BackupSeries {
     }
     var feed = store.feeds().stream().filter(each -> each.name().equals(name)).findFirst();
     checkStore(feed.isPresent());
-    if (feed.isPresent() && feed.get().ended()) beginAnew();
+    // After an interrupted first backup, another store may have a feed of this name.
+    if (feed.isEmpty()) chooseName(nameFile);
+    else if (feed.get().ended()) beginAnew();
+  }
+
+  private void chooseName(String nameFile) {
+    name = "backup " + directory.substring(directory.lastIndexOf('/') + 1) + " "
+        + UUID.randomUUID().toString().substring(0, MAX_DIGITS);
+    String next = vfs.exists(nameFile) ? nameFile + ".new" : nameFile;
+    if (vfs.exists(next)) vfs.delete(next);
+    try (VfsFile file = vfs.open(next, Vfs.Mode.CREATE)) {
+      file.write(0, MemorySegment.ofArray(name.getBytes(UTF_8)));
+      file.sync();
+    }
+    if (!next.equals(nameFile)) vfs.rename(next, nameFile);
+    vfs.syncDirectory(directory);
   }
 
   /** Called before each backup, because another store can take over the address. */

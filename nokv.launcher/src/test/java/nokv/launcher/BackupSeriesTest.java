@@ -2,6 +2,7 @@ package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
@@ -11,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import nokv.api.ChangeOption;
 import nokv.api.ColumnFamily;
+import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -51,6 +53,20 @@ final class BackupSeriesTest {
   private List<Boolean> hasTables(Node node) {
     return BackupChain.numbered(node.vfs(), series()).stream()
         .map(backup -> !Backup.read(node.vfs(), backup).tables().isEmpty()).toList();
+  }
+
+  @Test
+  void aStoreWhoseFirstBackupWasInterruptedDoesNotContinueTheSeriesOfAnother() {
+    try (var threads = Environment.system(2, 256 << 20, new MetricRegistry());
+        var first = Node.assemble(NodeConfig.embedded(directory.resolve("first").toString()), threads.environment(),
+            plugins);
+        var second = Node.assemble(NodeConfig.embedded(directory.resolve("second").toString()), threads.environment(),
+            plugins)) {
+      open(first).addBackup();
+      first.vfs().delete(series() + "/000001/" + Backup.DESCRIPTOR);
+      open(second).addBackup();
+      assertThrows(InvalidArgumentException.class, () -> open(first));
+    }
   }
 
   @Test

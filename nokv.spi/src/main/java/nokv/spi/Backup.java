@@ -369,7 +369,7 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     // A backup without tables may have been extended since the store was restored from it.
     if (backup.from != end && !(backup.tables.isEmpty() && backup.from < end && end <= backup.to)) {
       throw new InvalidArgumentException(directory + " begins at version " + backup.from + ", but the store ends at "
-          + end + "; restore the full backup and then each incremental one in order");
+          + end + "; restore the full backup and then each incremental one in order, into an empty directory");
     }
   }
 

@@ -1,0 +1,65 @@
+package nokv.launcher;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.api.SnapshotTooOldException;
+import nokv.spi.Backup;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import nokv.spi.StorageEngineProvider;
+import nokv.spi.Vfs;
+import nokv.spi.txn.Limits;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recognizes the backup of another store by its content: a store that can continue a backup still has the state at its
+ * end, with the same versions. A standby has the same data as its source, but other versions.
+ */
+final class BackupOrigin implements Consumer<EngineBatch.Entry> {
+  private static final int SAMPLES = 16;
+
+  /** The last versions of some keys that exist at the end of the backup. */
+  private final List<EngineBatch.Entry> samples = new ArrayList<>();
+  private EngineBatch.@Nullable Entry last;
+
+  private BackupOrigin() {}
+
+  /** Throws if a backup is of another store. Reads its smallest table. A backup without lasting entries passes. */
+  static void check(KvStore store, StorageEngineProvider tables, Vfs vfs, String directory) {
+    Backup backup = Backup.read(vfs, directory);
+    var origin = new BackupOrigin();
+    // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
+    backup.tables().stream().min(Comparator.comparingLong(Backup.Table::bytes))
+        .map(table -> directory + "/" + table.name())
+        .filter(vfs::exists).ifPresent(path -> tables.readTable(vfs, path, origin));
+    try {
+      if (origin.samples.isEmpty() || origin.samples.stream().anyMatch(each -> has(store, each, backup.to() - 1)))
+        return;
+    } catch (SnapshotTooOldException e) {
+      return; // The backup is refused for this reason.
+    }
+    throw new InvalidArgumentException(directory + " is a backup of another store, such as the source of a promoted "
+        + "standby; take a full backup");
+  }
+
+  private static boolean has(KvStore store, EngineBatch.Entry sample, long end) {
+    return store.getAt(new ColumnFamily(sample.family(), "sample"), sample.key(), end) instanceof Entry stored
+        && stored.version() == sample.version();
+  }
+
+  /** The versions of a key come from new to old. */
+  @Override
+  public void accept(EngineBatch.Entry version) {
+    if (samples.size() == SAMPLES || Limits.isInternal(version.family())) return;
+    boolean isOlder = last != null && last.family() == version.family() && Arrays.equals(last.key(), version.key());
+    last = version;
+    if (!isOlder && version.kind() == Kind.PUT && version.expiryMillis() == 0) samples.add(version);
+  }
+}
