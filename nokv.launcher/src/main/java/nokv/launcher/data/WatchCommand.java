@@ -13,6 +13,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.NoKVException;
 import nokv.launcher.admin.KeyValueText;
 import nokv.launcher.cli.StoreSource;
 import org.jspecify.annotations.Nullable;
@@ -95,7 +96,11 @@ final class WatchCommand extends AbstractDataCommand {
         // A feed acknowledges whole batches: it must not lose the rest, nor return the same part forever.
         boolean cut = shown.size() > left && feed == null;
         if (cut) shown = shown.subList(0, (int) left);
-        if (!printer.print(shown, cut ? 0 : batch.resolved())) break;
+        if (!printer.print(shown, cut ? 0 : batch.resolved())) {
+          if (feed == null) break; // such as a pipe to head
+          throw new NoKVException("the output is closed or its disk is full; the feed continues with what was not "
+              + "written");
+        }
         if (feed != null) ((Feed) changes).acknowledge(batch);
         left -= shown.size();
         if (ends && batch.resolved() != 0) break;

@@ -171,7 +171,7 @@ final class WatchCommandTest {
         public void close() {}
       };
       var watcher = new Watcher(node.store(), closedPipe, "watch", "--feed", "f");
-      assertEquals(0, watcher.join());
+      assertEquals(1, watcher.join(), "an audit job on a full disk must not end as a success");
       assertEquals(0, node.store().feeds().getFirst().acknowledged(), "no reader has received the change");
     }
   }
