@@ -245,7 +245,7 @@ final class Follower {
     long millis = standby.now() + offsetMillis - Timestamp.physicalMillis(standby.record().position().version());
     throw new NoKVException("not promoted: this standby is still " + millis / 1000 + " s behind " + name
         + (failure instanceof Throwable error ? " (" + Logging.describe(error) + ")" : "")
-        + ". Repeat this when it has caught up, or stop the source to go on without its last writes");
+        + ". Repeat this when it has caught up, or add --as-is to go on without the last writes");
   }
 
   /** Returns true if a future completes within a time. */

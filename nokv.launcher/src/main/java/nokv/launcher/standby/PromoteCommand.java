@@ -28,6 +28,8 @@ public final class PromoteCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin
   private final NodeOptions options = new NodeOptions();
+  @Option(names = "--" + Standby.AS_IS, description = Standby.AS_IS_DOC)
+  private boolean asIs;
   @Option(names = "--json", description = "Prints JSON.")
   private boolean json;
   @Spec
@@ -55,7 +57,7 @@ public final class PromoteCommand implements Callable<Integer> {
           "--store-id does not apply to this command, which promotes the whole cluster; remove it");
     }
     var used = access.config().topology().embedded()
-        ? access.run(true, this::promote, PromoteCommand::promote)
+        ? access.run(true, this::promote, this::promoteRunning)
         : access.runOnCluster(this::promote);
     return ResultPrinter.print(spec.commandLine(), used, json);
   }
@@ -72,17 +74,15 @@ public final class PromoteCommand implements Callable<Integer> {
             + "promoted; start a gateway, and let it run until /health says ok");
       }
       if (store.record().phase() == StandbyRecord.Phase.PROMOTED) throw noStandby(Standby.describe(node));
-      String source = StandbyOptions.of(config).source();
-      // The gateways may have the option on their command lines.
-      try (Standby standby = Standby.open(node, source.isEmpty() && !embedded ? store.record().source() : source)) {
+      try (Standby standby = Standby.open(node, asIs ? "" : StandbyOptions.of(config).source())) {
         if (standby == null) throw noStandby(Standby.describe(node));
-        return standby.promote();
+        return standby.promote(asIs);
       }
     }
   }
 
-  private static Map<String, Object> promote(AdminClient node) {
-    Map<String, Object> result = node.runCommand(Standby.PROMOTE, Map.of());
+  private Map<String, Object> promoteRunning(AdminClient node) {
+    Map<String, Object> result = node.runCommand(Standby.PROMOTE, Map.of(Standby.AS_IS, asIs));
     if (result == null) throw noStandby("the node on " + node.address());
     return result;
   }

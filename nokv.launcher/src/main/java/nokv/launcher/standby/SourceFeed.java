@@ -68,7 +68,7 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
     byte[] id = store.get(ColumnFamily.STANDBY, SOURCE_ID);
     if (id != null && decode(id) == standby.position().sourceId()) return;
     throw new InvalidArgumentException("it is not the store of which this standby is a copy; name that one in "
-        + "standby.source, remove the option, or begin anew with an empty directory");
+        + "standby.source. If that store is lost, run nokv-launcher standby promote --as-is");
   }
 
   /** Checks that the standby is a copy of this store and can continue. Returns the version that the feed holds. */
@@ -94,7 +94,8 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
 
   FeedEndedException ended(String reason, long oldest) {
     return new FeedEndedException("feed " + standby.feed() + " " + reason
-        + "; drop it at the source, and begin anew with an empty directory", oldest);
+        + ". If the standby has data that the source has lost, run nokv-launcher standby promote; otherwise begin anew "
+        + "with an empty directory, and drop the feed if the source still lists it", oldest);
   }
 
   /**

@@ -26,6 +26,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
+import nokv.spi.Option;
 import nokv.spi.OwnMetrics;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
@@ -41,6 +42,8 @@ public final class Standby implements AutoCloseable {
   static final String PROMOTE = "standby promote";
   static final String PROMOTE_DOC = "Makes a standby a store of its own, which takes writes and never follows again. "
       + "First gets the last changes, if the source answers.";
+  static final String AS_IS = "as-is";
+  static final String AS_IS_DOC = "Gets no further changes from the source.";
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
   private static final Pattern ADDRESS = Pattern.compile("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):\\d{1,5}");
   /** A start waits this long to find out if the source is the right one. */
@@ -58,6 +61,7 @@ public final class Standby implements AutoCloseable {
   private final @Nullable Follower follower;
   /** Null for a single node. */
   private volatile @Nullable RecordWatch watch;
+  private boolean reportedPromotion;
 
   private Standby(Node node, StandbyStore store, @Nullable Source source, String name) {
     this.node = node;
@@ -181,9 +185,8 @@ public final class Standby implements AutoCloseable {
   /** Waits for a command of this process, which still needs the source to drop the feed. */
   private void onPromoted() {
     if (follower != null) follower.stop();
-    synchronized (this) {
-      stopFollowing();
-    }
+    reportPromotion();
+    stopFollowing();
   }
 
   private String notFollowing() {
@@ -224,21 +227,21 @@ public final class Standby implements AutoCloseable {
 
   /** Returns the command that promotes this standby while it runs. */
   public Command command() {
-    return new Command(PROMOTE, PROMOTE_DOC, false, List.of(), context -> promote());
+    return new Command(PROMOTE, PROMOTE_DOC, false,
+        List.of(Option.of(AS_IS, Option.Type.BOOLEAN, "false", AS_IS_DOC)),
+        context -> promote(context.arguments().bool(AS_IS)));
   }
 
   /** Promotes the standby, and describes what it has of the source. */
-  synchronized Map<String, Object> promote() {
+  synchronized Map<String, Object> promote(boolean asIs) {
     store.refresh();
     if (store.record().phase() == Phase.PROMOTED) throw promotedAlready();
     applier.checkPromotable();
-    String missing = follower == null ? "standby.source is not set" : follower.catchUp(CATCH_UP_LIMIT);
+    String missing = asIs ? "--as-is was given" : catchUp();
     if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
     StandbyRecord record = store.record();
-    Instant time = Instant.ofEpochMilli(Timestamp.physicalMillis(record.position().version()));
-    environment.events().report(EventLog.Level.INFO, "standby-promoted",
-        "promoted with the state of " + record.source() + " at " + time + "; clients may write");
+    reportPromotion();
     String kept = dropFeed(record);
     stopFollowing();
     // So that all gateways take writes when the command ends.
@@ -246,7 +249,7 @@ public final class Standby implements AutoCloseable {
     var result = new LinkedHashMap<String, Object>();
     result.put("promoted", true);
     result.put("version", String.valueOf(record.position().version()));
-    result.put("state_of", time.toString());
+    result.put("state_of", timeOf(record).toString());
     result.put("caught_up", missing == null);
     if (missing != null) result.put("warning", "later writes of the source are missing: " + missing);
     result.put("feed_dropped", kept == null);
@@ -254,6 +257,39 @@ public final class Standby implements AutoCloseable {
       result.put("next", "if the source runs again, run nokv-launcher feed drop " + record.feed() + " there: " + kept);
     }
     return result;
+  }
+
+  /** Returns null if all changes have arrived, otherwise why not. Without the option, asks the last source. */
+  private @Nullable String catchUp() {
+    if (follower != null) return follower.catchUp(CATCH_UP_LIMIT);
+    String name = store.record().source();
+    Source last;
+    try {
+      last = connect(name, node);
+    } catch (NoKVException e) {
+      return Logging.describe(e);
+    }
+    var once = new Follower(store, applier, last, name, environment);
+    var _ = once.start();
+    try {
+      return once.catchUp(CATCH_UP_LIMIT);
+    } finally {
+      once.stop();
+      last.close();
+      once.awaitEnd();
+    }
+  }
+
+  private static Instant timeOf(StandbyRecord record) {
+    return Instant.ofEpochMilli(Timestamp.physicalMillis(record.position().version()));
+  }
+
+  private synchronized void reportPromotion() {
+    if (reportedPromotion) return;
+    reportedPromotion = true;
+    environment.events().report(EventLog.Level.INFO, "standby-promoted",
+        "promoted with the state of " + store.record().source() + " at " + timeOf(store.record())
+            + "; clients may write");
   }
 
   private InvalidArgumentException promotedAlready() {

@@ -108,7 +108,7 @@ final class StandbyTest {
       }
       source.store().delete(KEY);
       assertContains("\"caught_up\": false",
-          InProcessLauncher.run("standby", "promote", "--workdir", path("standby"), "--json"));
+          InProcessLauncher.run("standby", "promote", "--workdir", path("standby"), "--as-is", "--json"));
       assertContains("promoted already",
           InProcessLauncher.call("standby", "promote", "--workdir", path("standby")).errors());
       Await.until("the feed is dropped", () -> source.store().feeds().isEmpty());
@@ -118,6 +118,27 @@ final class StandbyTest {
         assertEquals(List.of(), source.store().feeds());
       }
     }
+  }
+
+  @Test
+  void aPromotionGetsTheLastChangesAlsoWithoutTheOptionAndEndsTheChainOfBackups() throws Exception {
+    String keep = "-Dtxn.keep_versions=25h";
+    try (var source = new RunningNode(node("source"))) {
+      source.store().put(new byte[] {1}, KEY);
+      source.store().backup(Path.of(path("full")), 0, bytes -> {});
+      copy(source);
+      source.store().delete(KEY);
+      try (var standby = new RunningNode(node("standby").with("txn", "keep_versions", "25h"))) {
+        assertContains("\"caught_up\": true",
+            InProcessLauncher.run("standby", "promote", "-Dmetrics.listen_addr=" + standby.address(), "--json"));
+        assertNull(standby.store().get(KEY));
+      }
+    }
+    InProcessLauncher.run("put", "--workdir", path("other"), keep, "k", "v");
+    assertContains("another store", InProcessLauncher
+        .call("backup", "--workdir", path("other"), keep, "--after", path("full"), "--to", path("next")).errors());
+    assertContains("full backup", InProcessLauncher
+        .call("backup", "--workdir", path("standby"), keep, "--after", path("full"), "--to", path("next")).errors());
   }
 
   @Test
