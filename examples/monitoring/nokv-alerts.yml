@@ -232,8 +232,8 @@ groups:
         annotations:
           summary: "the standby {{ $labels.instance }} cannot continue"
           description: >-
-            The source no longer has the changes that this standby needs. Drop its feed there, and start it anew with an
-            empty directory.
+            The source no longer has the changes that this standby needs. Promote it if the source has lost data;
+            otherwise drop its feed there, and start it anew with an empty directory.
       - alert: GarbageCollection
         expr: rate(nokv_jvm_gc_seconds_total[10m]) > 0.1
         for: 10m

@@ -28,7 +28,7 @@ import nokv.spi.standby.StandbyStore;
  *
  * A round that is too large for a commit is staged completely. Then the record gets the new position and the phase
  * APPLYING, in which clients cannot read, and the pages are applied and deleted one by one. This needs no source: after
- * a crash, the next start or a promotion completes it.
+ * a crash, the next start, another gateway or a promotion completes it.
  *
  * A page that is itself too large for a commit is written in parts, in order, with the bookkeeping last. Writing a page
  * again after a crash gives the same result.

@@ -184,6 +184,8 @@ final class ClusterDestination implements Destination {
       Stages.await(oracle.advancePast(last));
       Stages.await(environment.timer().completeAfter(ADVANCE_POLL));
     }
-    standby.committed(List.of(), promoted, write(List.of(Applier.put(promoted))));
+    // A crash may have left a trial.
+    var trial = new WriteBatch.Delete(ColumnFamily.STANDBY, TRIAL);
+    standby.committed(List.of(), promoted, write(List.of(trial, Applier.put(promoted))));
   }
 }

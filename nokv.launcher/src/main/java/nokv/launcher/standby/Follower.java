@@ -1,6 +1,7 @@
 package nokv.launcher.standby;
 
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import nokv.api.BusyException;
@@ -49,8 +50,10 @@ final class Follower {
   private volatile CompletableFuture<@Nullable Void> pause = new CompletableFuture<>();
   /** Of the last step; null = it has succeeded. */
   private volatile @Nullable Throwable failure;
-  /** Of the last request; null = it has succeeded. */
+  /** Of the last request; null = it has succeeded, or none has ended since a promotion began. */
   private volatile @Nullable Throwable sourceFailure;
+  /** True if a request has succeeded since a promotion began. */
+  private volatile boolean answered;
   private volatile boolean requesting;
   private volatile long requestedNanos;
   /** How far the source's time is ahead of the standby's. */
@@ -151,6 +154,7 @@ final class Follower {
     try {
       Page page = source.read(request);
       sourceFailure = null;
+      answered = true;
       return page;
     } catch (RuntimeException e) {
       sourceFailure = e;
@@ -225,6 +229,9 @@ final class Follower {
   String catchUp(Duration limit) {
     var result = new CompletableFuture<@Nullable Throwable>();
     long version = standby.record().position().version();
+    Throwable earlier = failure;
+    sourceFailure = null;
+    answered = false;
     catchingUp = result;
     pause.complete(null);
     long began = environment.clock().nanos();
@@ -233,7 +240,7 @@ final class Follower {
       long now = environment.clock().nanos();
       if (record.phase() == Phase.PROMOTED) result.complete(null);
       boolean applies = record.phase() == Phase.APPLYING && record.position().version() == version;
-      if (applies && (failure == null || sourceFailure != null)) began = now;
+      if (applies && (failure == null || Objects.equals(failure, earlier))) began = now;
       if (now - began > limit.toNanos() && result.cancel(false)) return explainLag(limit);
     }
     return result.join() instanceof Throwable error ? describe(error) : null;
@@ -241,7 +248,7 @@ final class Follower {
 
   private String explainLag(Duration limit) {
     if (isSilent(limit.dividedBy(2))) return name + " does not answer";
-    if (sourceFailure instanceof Throwable error) return describe(error);
+    if (!answered && sourceFailure instanceof Throwable error) return describe(error);
     long millis = standby.now() + offsetMillis - Timestamp.physicalMillis(standby.record().position().version());
     throw new NoKVException("not promoted: this standby is still " + millis / 1000 + " s behind " + name
         + (failure instanceof Throwable error ? " (" + Logging.describe(error) + ")" : "")

@@ -4,7 +4,6 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import nokv.api.ColumnFamily;
-import nokv.api.ConflictException;
 import nokv.api.Entry;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
@@ -22,7 +21,6 @@ import nokv.spi.standby.StandbyStore;
  */
 record SourceFeed(KvStore store, StandbyRecord standby) {
   private static final byte[] SOURCE_ID = {1};
-  private static final int MAX_ATTEMPTS = 5;
 
   private byte[] key() {
     return standby.feed().getBytes(StandardCharsets.UTF_8);
@@ -104,14 +102,9 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
    * @return the version of this write
    */
   long confirm(long acknowledged) {
-    for (int attempt = 1;; attempt++) {
-      try (var transaction = store.begin()) {
-        transaction.put(ColumnFamily.FEED, key(), keeping(Math.max(held(transaction), acknowledged)));
-        return transaction.commit();
-      } catch (ConflictException e) {
-        // With another process of the standby.
-        if (attempt == MAX_ATTEMPTS) throw e;
-      }
+    try (var transaction = store.begin()) {
+      transaction.put(ColumnFamily.FEED, key(), keeping(Math.max(held(transaction), acknowledged)));
+      return transaction.commit();
     }
   }
 
@@ -120,7 +113,7 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
     byte[] feed = store.get(ColumnFamily.FEED, key());
     if (feed != null && FeedRecord.decode(feed).held() > standby.position().version()) {
       throw new InvalidArgumentException(
-          "another copy of this standby has read the feed further; keep it for that one");
+          "another copy of this standby has read the feed further");
     }
     store.dropFeed(standby.feed());
   }

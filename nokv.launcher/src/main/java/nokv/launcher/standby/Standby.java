@@ -61,7 +61,6 @@ public final class Standby implements AutoCloseable {
   private final @Nullable Follower follower;
   /** Null for a single node. */
   private volatile @Nullable RecordWatch watch;
-  private boolean reportedPromotion;
 
   private Standby(Node node, StandbyStore store, @Nullable Source source, String name) {
     this.node = node;
@@ -183,8 +182,7 @@ public final class Standby implements AutoCloseable {
   }
 
   /** Waits for a command of this process, which still needs the source to drop the feed. */
-  private void onPromoted() {
-    if (follower != null) follower.stop();
+  private synchronized void onPromoted() {
     reportPromotion();
     stopFollowing();
   }
@@ -241,7 +239,8 @@ public final class Standby implements AutoCloseable {
     if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
     StandbyRecord record = store.record();
-    reportPromotion();
+    // In a cluster, the watch of each gateway does that.
+    if (!isCluster(node)) reportPromotion();
     String kept = dropFeed(record);
     stopFollowing();
     // So that all gateways take writes when the command ends.
@@ -254,7 +253,8 @@ public final class Standby implements AutoCloseable {
     if (missing != null) result.put("warning", "later writes of the source are missing: " + missing);
     result.put("feed_dropped", kept == null);
     if (kept != null) {
-      result.put("next", "if the source runs again, run nokv-launcher feed drop " + record.feed() + " there: " + kept);
+      result.put("next", "if the source has the feed and no other standby reads it, run nokv-launcher "
+          + "feed drop " + record.feed() + " there; it was kept: " + kept);
     }
     return result;
   }
@@ -284,9 +284,7 @@ public final class Standby implements AutoCloseable {
     return Instant.ofEpochMilli(Timestamp.physicalMillis(record.position().version()));
   }
 
-  private synchronized void reportPromotion() {
-    if (reportedPromotion) return;
-    reportedPromotion = true;
+  private void reportPromotion() {
     environment.events().report(EventLog.Level.INFO, "standby-promoted",
         "promoted with the state of " + store.record().source() + " at " + timeOf(store.record())
             + "; clients may write");

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
@@ -33,12 +34,14 @@ import nokv.api.Snapshot;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
+import nokv.testkit.ManualClock;
 import nokv.vfs.MemVfs;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -167,6 +170,33 @@ final class StandbyModelTest {
       follower.stop();
       follower.awaitEnd();
       assertEquals(pair.history.lastEntry().getValue(), Pair.contents(pair.standby));
+    }
+  }
+
+  @Test
+  void aPromotionIsRefusedIfASourceThatHasAnsweredEndsWithAnError() {
+    try (var pair = new Pair(0, CONFIG)) {
+      pair.catchUp();
+      var requests = new AtomicInteger();
+      var promoting = new AtomicBoolean();
+      var clock = new ManualClock();
+      var flaky = (Source) Proxy.newProxyInstance(Source.class.getClassLoader(), new Class<?>[] {Source.class},
+          (proxy, method, arguments) -> {
+            // Only the requests of a promotion do not wait, apart from the first.
+            if (requests.incrementAndGet() > 1 && !((Source.Request) arguments[0]).waits()) {
+              if (!promoting.getAndSet(true))
+                return new Page(pair.standby.record().position(), Page.Kind.LAST, 0, List.of());
+              clock.advance(Duration.ofSeconds(1));
+            }
+            throw new BusyException("it answers with status 503");
+          });
+      Environment real = pair.copy.environment;
+      var follower = new Follower(pair.standby, pair.applier, flaky, "source", new Environment(clock, real.io(),
+          real.background(), real.timer(), real.random(), real.memory(), real.metrics(), real.syncs()));
+      follower.start().join();
+      assertThrows(NoKVException.class, () -> follower.catchUp(Duration.ofMillis(2_500)));
+      follower.stop();
+      follower.awaitEnd();
     }
   }
 
