@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.IntToLongFunction;
+import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.InternalKey;
@@ -102,7 +103,8 @@ public final class RowCache {
    *     later versions than it reads
    */
   void put(int family, byte[] key, long version, long expiryMillis, byte[] value, long visible) {
-    if (visible < validFrom) return;
+    // The store reads these records by itself. They must not start the cache, which every write then has to update.
+    if (visible < validFrom || family == ColumnFamily.FEED.id() || family == ColumnFamily.STANDBY.id()) return;
     RowCacheTable rows = this.rowTable;
     if (!rows.put(family, key, version, expiryMillis, value, visible) && !growing && rows.bytes() != limitBytes) {
       resize();

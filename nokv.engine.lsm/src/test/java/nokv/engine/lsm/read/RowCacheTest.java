@@ -12,6 +12,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.engine.lsm.table.BlockCache;
@@ -168,6 +169,17 @@ class RowCacheTest {
       }
     });
     changes.add(rows::endChange);
+  }
+
+  @Test
+  void theRecordsOfFeedsAndStandbysDoNotStartTheCache() {
+    var allocations = new ArrayList<Runnable>();
+    rows = new RowCache(new BlockCache(4 << 20), 1 << 20, allocations::add, () -> {});
+    rows.put(ColumnFamily.FEED.id(), key(1), 1, 0, bytes(1), visible);
+    rows.put(ColumnFamily.STANDBY.id(), key(1), 1, 0, RowCacheTable.ABSENT, visible);
+    assertEquals(0, allocations.size());
+    rows.put(ColumnFamily.DEFAULT.id(), key(1), 1, 0, bytes(1), visible);
+    assertEquals(1, allocations.size());
   }
 
   @Test
