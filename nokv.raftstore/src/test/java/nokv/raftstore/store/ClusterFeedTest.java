@@ -179,6 +179,33 @@ final class ClusterFeedTest {
     }
   }
 
+  @Test
+  void changesGatherForALimitedTimeWhileWritesKeepComingButNotAfterAPause() {
+    var script = new ScriptedCluster(5, 1, "m");
+    try (var stream = script.client.changes(FAMILY, KeyRange.ALL, put(script, "a", bytes("0")))) {
+      int batches = 0;
+      var next = stream.nextAsync().toCompletableFuture();
+      long end = script.cluster.world.nanos() + Duration.ofSeconds(2).toNanos();
+      for (int i = 0; script.cluster.world.nanos() < end; i++) {
+        var _ = script.client.writeAsync(new WriteBatch().put(FAMILY, bytes("a" + i), bytes("1")));
+        script.pass(Duration.ofMillis(1));
+        if (!next.isDone()) continue;
+        batches++;
+        next = stream.nextAsync().toCompletableFuture();
+      }
+      assertTrue(batches >= 18 && batches <= 28, batches + " batches in two seconds");
+      while (!script.get(next).changes().isEmpty()) next = stream.nextAsync().toCompletableFuture();
+      for (int i = 0; i < 5; i++) {
+        next = stream.nextAsync().toCompletableFuture();
+        long began = script.cluster.world.nanos();
+        put(script, "b", bytes("1"));
+        assertEquals(1, script.get(next).changes().size());
+        long millis = (script.cluster.world.nanos() - began) / 1_000_000;
+        assertTrue(millis < 50, "a single change took " + millis + " ms");
+      }
+    }
+  }
+
   /** Reads batches for some time, and returns the last resolved version. */
   private static long idle(ScriptedCluster script, ChangeStream stream, Duration time) {
     long end = script.cluster.world.nanos() + time.toNanos();

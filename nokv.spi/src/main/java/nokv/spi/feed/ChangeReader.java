@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  * is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
  *
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
- * target is opened only some milliseconds after the last: the changes in between share its cost.
+ * target is opened only some milliseconds after the last: the changes in between share its cost. Where a target costs
+ * requests, the interval grows with the number of changes in the last one. A write after a pause never waits.
  *
  * The old target stays open until the new one is reached, because it keeps the versions in between.
  */
@@ -35,7 +36,8 @@ import org.jspecify.annotations.Nullable;
 class ChangeReader implements ChangeStream {
   /** Time after which a batch without changes is returned. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(1);
-  private static final Duration TARGET_INTERVAL = Duration.ofMillis(4);
+  /** The least time between two targets, and what each change adds to it. */
+  private static final Duration INTERVAL_STEP = Duration.ofMillis(4);
 
   final Feeds feeds;
   final KeyRange range;
@@ -47,6 +49,8 @@ class ChangeReader implements ChangeStream {
   private @Nullable Position position;
   private @Nullable Snapshot target;
   private long targetNanos;
+  /** Changes that were read since the target was opened. */
+  private long targetChanges;
   /** Keeps the versions between the position and the target; null = they are kept elsewhere. */
   private @Nullable Snapshot held;
   /** The call in progress. */
@@ -126,6 +130,7 @@ class ChangeReader implements ChangeStream {
     return feeds.source().read(family, unread.range(), unread.after(), seen, detail).thenCompose(page -> {
       Position next = reached.with(page.range(), page.version());
       position = next;
+      targetChanges += page.changes().size();
       return page.changes().isEmpty() && clock.nanos() - waitEndNanos < 0
           ? read(waitEndNanos, isPresent)
           : CompletableFuture.completedFuture(batch(next, page.changes()));
@@ -148,7 +153,8 @@ class ChangeReader implements ChangeStream {
 
   /** Completes when the next target is open. */
   private CompletionStage<@Nullable Void> awaitWrite(Snapshot reached) {
-    long earliest = targetNanos + TARGET_INTERVAL.toNanos();
+    long interval = INTERVAL_STEP.toNanos() * Math.max(1, targetChanges);
+    long earliest = targetNanos + Math.min(interval, feeds.source().maxInterval().toNanos());
     CompletionStage<Void> written = reached.awaitWriteAsync(family, range);
     CompletionStage<@Nullable Void> ready = written.thenCompose(done -> {
       long rest = earliest - clock.nanos();
@@ -166,6 +172,7 @@ class ChangeReader implements ChangeStream {
       if (reached != null) held = reached;
       target = opened;
       targetNanos = clock.nanos();
+      targetChanges = 0;
       if (reached != null && released != null) released.close();
       return null;
     });

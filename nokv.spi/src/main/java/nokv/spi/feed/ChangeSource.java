@@ -1,5 +1,6 @@
 package nokv.spi.feed;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import nokv.api.Change;
@@ -50,4 +51,12 @@ public interface ChangeSource {
    *     request, the first {@link #read} fails instead
    */
   Snapshot snapshotAt(long version);
+
+  /**
+   * Returns the time for which a reader lets changes gather while writes keep coming. It delays them by that much, and
+   * divides the fixed cost of a snapshot, a read and an acknowledgement among them.
+   */
+  default Duration maxInterval() {
+    return Duration.ofMillis(4);
+  }
 }

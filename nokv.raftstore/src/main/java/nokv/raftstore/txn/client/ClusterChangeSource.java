@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,6 +44,12 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
   @Override
   public Snapshot snapshotAt(long version) {
     return store.snapshotAt(version);
+  }
+
+  /** A snapshot, a read and an acknowledgement together cost as much as several puts. */
+  @Override
+  public Duration maxInterval() {
+    return Duration.ofMillis(100);
   }
 
   @Override
