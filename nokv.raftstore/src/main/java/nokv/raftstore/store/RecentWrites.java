@@ -47,6 +47,8 @@ public final class RecentWrites {
   private static final long MAX_BYTES = 32 << 20;
   /** Memory of a remembered write besides its key. */
   private static final long WRITE_BYTES = 80;
+  /** A reader that is further behind scans the region: each of its pages would copy the list while the applier waits. */
+  private static final int MAX_VISITED_WRITES = 16 << 10;
   /** Recording ends after so long without a request for changes. A series of backups pauses for a minute. */
   private static final Duration MAX_IDLE = Duration.ofSeconds(90);
   /** Stands for the number of a family in {@link #since}. */
@@ -211,8 +213,10 @@ public final class RecentWrites {
     synchronized (recording) {
       begin(recording);
       if (recording.completeFrom > since) return null;
+      int visited = 0;
       for (Write write : recording.writes.reversed()) {
         if (write.newest < since) break;
+        if (++visited > MAX_VISITED_WRITES) return null;
         if (write.family != family && family != EVERY_FAMILY || write.version < since) continue;
         Span clipped = clip(write.keys, range);
         if (clipped != null) spans.add(clipped);

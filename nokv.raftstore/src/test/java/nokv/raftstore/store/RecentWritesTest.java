@@ -2,10 +2,12 @@ package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 
 import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
@@ -125,6 +127,23 @@ class RecentWritesTest {
     moveLeader(script);
     RecentWrites recent = script.store(script.leader(1)).store.recentWrites();
     assertEquals(List.of(), recent.since(1, 0, KeyRange.ALL, reached + 1), "a new leader need not read the region");
+  }
+
+  @Test
+  void aReaderThatIsFarBehindReadsTheRegionInsteadOfTheList() {
+    var script = new ScriptedCluster(9, 1, "m");
+    script.get(script.client.writeAsync(new WriteBatch().put(ColumnFamily.DEFAULT, bytes("a"), bytes("1"))));
+    RecentWrites recent = script.store(script.leader(1)).store.recentWrites();
+    recent.want();
+    var versions = new ArrayList<Long>();
+    for (int i = 0; i < 17; i++) {
+      var batch = new WriteBatch();
+      for (int j = 0; j < 1_000; j++) batch.put(ColumnFamily.DEFAULT, bytes("a" + j), bytes("1"));
+      versions.add(script.get(script.client.writeAsync(batch)));
+    }
+    script.pass(Duration.ofMillis(200));
+    assertEquals(1_000, recent.since(1, 0, KeyRange.ALL, versions.get(2)).size());
+    assertNull(recent.since(1, 0, KeyRange.ALL, versions.getFirst()));
   }
 
   @Test
