@@ -130,11 +130,7 @@ final class BackupCommand implements Callable<Integer> {
    * @param previous the previous backup; null = a full one
    */
   private Backup copy(Node node, long expectedBytes, String target, @Nullable String previous) {
-    long from = previous == null ? 0 : Backup.read(node.vfs(), previous).to();
-    if (previous != null) {
-      var tables = plugins.get(StorageEngineProvider.class, node.config().plugins().engine());
-      BackupOrigin.check(node.store(), tables, node.vfs(), previous);
-    }
+    long from = BackupOrigin.nextVersion(node, previous);
     try (var progress = new ProgressPrinter(spec.commandLine().getErr(), "backup", expectedBytes)) {
       node.store().backup(Path.of(target), from, rate == null ? progress : RateLimit.of(progress, rate));
     }

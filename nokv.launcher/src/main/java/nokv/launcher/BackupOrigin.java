@@ -13,8 +13,8 @@ import nokv.api.SnapshotTooOldException;
 import nokv.spi.Backup;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
+import nokv.spi.Node;
 import nokv.spi.StorageEngineProvider;
-import nokv.spi.Vfs;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -31,22 +31,36 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
 
   private BackupOrigin() {}
 
-  /** Throws if a backup is of another store. Reads its smallest table. A backup without lasting entries passes. */
-  static void check(KvStore store, StorageEngineProvider tables, Vfs vfs, String directory) {
-    Backup backup = Backup.read(vfs, directory);
+  /**
+   * Returns the version at which the next backup of a node begins.
+   *
+   * @param previous the directory of the backup that it continues; null = none
+   * @throws InvalidArgumentException if that is of another store
+   */
+  static long nextVersion(Node node, @Nullable String previous) {
+    if (previous == null) return 0;
+    Backup backup = Backup.read(node.vfs(), previous);
+    if (isOfAnotherStore(node, backup, previous)) {
+      throw new InvalidArgumentException(previous + " is a backup of another store, such as the source of a promoted "
+          + "standby; take a full backup");
+    }
+    return backup.to();
+  }
+
+  /** Reads the smallest table. A backup without lasting entries there passes. */
+  private static boolean isOfAnotherStore(Node node, Backup backup, String directory) {
+    var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     var origin = new BackupOrigin();
     // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
     backup.tables().stream().min(Comparator.comparingLong(Backup.Table::bytes))
         .map(table -> directory + "/" + table.name())
-        .filter(vfs::exists).ifPresent(path -> tables.readTable(vfs, path, origin));
+        .filter(node.vfs()::exists).ifPresent(path -> tables.readTable(node.vfs(), path, origin));
     try {
-      if (origin.samples.isEmpty() || origin.samples.stream().anyMatch(each -> has(store, each, backup.to() - 1)))
-        return;
+      return !origin.samples.isEmpty()
+          && origin.samples.stream().noneMatch(each -> has(node.store(), each, backup.to() - 1));
     } catch (SnapshotTooOldException e) {
-      return; // The backup is refused for this reason.
+      return false; // The backup is refused for this reason.
     }
-    throw new InvalidArgumentException(directory + " is a backup of another store, such as the source of a promoted "
-        + "standby; take a full backup");
   }
 
   private static boolean has(KvStore store, EngineBatch.Entry sample, long end) {

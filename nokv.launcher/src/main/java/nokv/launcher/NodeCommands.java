@@ -53,7 +53,7 @@ final class NodeCommands {
       throw new InvalidArgumentException("\"to\" is missing, expected the directory for the backup");
     }
     String to = arguments.text("to");
-    long from = arguments.has("after") ? Backup.read(node.vfs(), arguments.text("after")).to() : 0;
+    long from = BackupOrigin.nextVersion(node, arguments.has("after") ? arguments.text("after") : null);
     node.store().backup(Path.of(to), from, bytes -> {});
     return new LinkedHashMap<>(BackupCommand.describe(Backup.read(node.vfs(), to), to));
   }

@@ -137,6 +137,10 @@ final class StandbyTest {
     InProcessLauncher.run("put", "--workdir", path("other"), keep, "k", "v");
     assertContains("another store", InProcessLauncher
         .call("backup", "--workdir", path("other"), keep, "--after", path("full"), "--to", path("next")).errors());
+    try (var other = new RunningNode(node("other").with("txn", "keep_versions", "25h"))) {
+      assertContains("another store",
+          other.ask("/commands/backup", "{\"after\": \"" + path("full") + "\", \"to\": \"" + path("next") + "\"}"));
+    }
     assertContains("full backup", InProcessLauncher
         .call("backup", "--workdir", path("standby"), keep, "--after", path("full"), "--to", path("next")).errors());
   }
