@@ -3,7 +3,6 @@ package nokv.spi.feed;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -25,6 +24,7 @@ import nokv.api.Snapshot;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.Environment;
+import nokv.spi.Keys;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -94,11 +94,8 @@ public record Feeds(KvStore store, ChangeSource source, Environment environment)
 
   private static String describe(KeyRange range) {
     byte[] end = range.end();
-    return "from 0x" + hex(range.start()) + " to " + (end == null ? "the end" : "0x" + hex(end));
-  }
-
-  private static String hex(byte[] key) {
-    return HexFormat.of().formatHex(key);
+    String first = range.start().length == 0 ? "the beginning" : Keys.format(range.start());
+    return "from " + first + " to " + (end == null ? "the end" : Keys.format(end));
   }
 
   /** Returns the record of a feed, or null. */
