@@ -47,6 +47,10 @@ final class FeedBench implements Callable<Integer> {
       description = "the backlog has the writes of this time, made at full speed (default: ${DEFAULT-VALUE})")
   private int minutes;
 
+  @Option(names = "--rounds", defaultValue = "3",
+      description = "backlogs; in the first, the JVMs compile the reader's code (default: ${DEFAULT-VALUE})")
+  private int rounds;
+
   private final SplittableRandom random = new SplittableRandom(1);
   private long written;
   private long read;
@@ -60,20 +64,25 @@ final class FeedBench implements Callable<Integer> {
         : Files.writeString(work.resolve("store.conf"), "engine.sync = none, workdir = \"" + work.resolve("db") + '"');
     try (KvStore store = NoKV.fromConfig(file); Feed feed = store.feed("bench", ColumnFamily.DEFAULT, KeyRange.ALL)) {
       measureAtRest(store, feed);
-      long last = 0;
-      for (long left = 60L * minutes * rate; left > 0; left -= BATCH) {
-        var batch = new WriteBatch();
-        int first = random.nextInt(KEYS);
-        // Different keys, because a batch has one change for each.
-        for (int i = 0; i < BATCH; i++) batch.put(key((first + 997 * i) % KEYS), value());
-        last = store.write(batch);
-        written += BATCH;
-      }
-      measureCatchingUp(store, feed, last);
+      for (int round = 0; round < rounds; round++) measureCatchingUp(store, feed, writeBacklog(store));
     } finally {
       Bench.delete(work);
     }
     return 0;
+  }
+
+  /** Returns the last version. */
+  private long writeBacklog(KvStore store) {
+    long last = 0;
+    for (long left = 60L * minutes * rate; left > 0; left -= BATCH) {
+      var batch = new WriteBatch();
+      int first = random.nextInt(KEYS);
+      // Different keys, because a batch has one change for each.
+      for (int i = 0; i < BATCH; i++) batch.put(key((first + 997 * i) % KEYS), value());
+      last = store.write(batch);
+      written += BATCH;
+    }
+    return last;
   }
 
   private static byte[] key(int number) {
