@@ -289,6 +289,38 @@ final class KeyChangesTest {
     }
   }
 
+  /** Each load is cut somewhere, and a small change would still fit behind a large one that does not. */
+  @ParameterizedTest
+  @ValueSource(longs = {1, 2, 3})
+  void aBacklogOfSmallAndLargeChangesArrivesWithoutGaps(long seed) throws IOException {
+    var random = new Random(seed);
+    var options = NoKV.options().vfs("mem").set("engine.sync", "none").set("engine.memtable_size", "1MiB");
+    try (var served = TestServer.on(options.open()); var client = served.client()) {
+      String id = present(client);
+      var written = new ArrayList<String>();
+      for (int i = 0; i < 400; i++) {
+        var pairs = new TreeMap<String, String>();
+        for (int n = random.nextInt(1, 8); n > 0; n--) {
+          pairs.put("k" + random.nextInt(100_000), i + "x".repeat(random.nextInt(4) == 0 ? random.nextInt(60_000) : 1));
+        }
+        client.call("MSET " + pairs.entrySet().stream().map(pair -> pair.getKey() + " " + pair.getValue())
+            .collect(Collectors.joining(" ")));
+        pairs.forEach((key, value) -> written.add(brief("set " + key + "=" + value)));
+      }
+      client.call("SET kz 1");
+      written.add(brief("set kz=1"));
+      // Tables are read in the order of the keys.
+      for (int i = 0; i < 100; i++) client.call("SET " + "other".repeat(5_000) + i + " 1");
+      var read = new ArrayList<String>();
+      for (String reply; !(reply = client.call("XREAD STREAMS __keychanges@0__:k* " + id))
+          .equals("*-1\r\n");) {
+        for (String text : texts(reply)) read.add(brief(text));
+        id = lastId(reply);
+      }
+      assertEquals(written, read);
+    }
+  }
+
   private static String brief(String text) {
     return text.length() + text.substring(0, Math.min(text.length(), 15));
   }

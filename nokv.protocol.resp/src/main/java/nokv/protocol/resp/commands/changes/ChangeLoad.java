@@ -13,6 +13,7 @@ import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.RedisStream.StreamEntry;
 import nokv.protocol.resp.commands.data.StreamId;
 import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the entries after an ID from the store. A long backlog arrives in the order of the keys, so all of it is read
@@ -26,7 +27,8 @@ final class ChangeLoad {
   private long bytes;
   /** Number of changes that are left out because they belong to the transaction of {@link #after}, but not after it. */
   private long skipped;
-  private boolean cut;
+  /** The oldest change without room. No later one is kept, even if it is small enough: that would leave a gap. */
+  private @Nullable KeyChange firstDropped;
 
   /**
    * The oldest entries after an ID.
@@ -65,11 +67,12 @@ final class ChangeLoad {
         skipped++;
         continue;
       }
+      if (firstDropped != null && KeyChange.ORDER.compare(change, firstDropped) > 0) continue;
       oldest.add(change);
       bytes += change.bytes();
       while (bytes > MAX_BYTES && oldest.size() > 1) {
-        bytes -= oldest.remove().bytes();
-        cut = true;
+        firstDropped = oldest.remove();
+        bytes -= firstDropped.bytes();
       }
     }
   }
@@ -85,6 +88,6 @@ final class ChangeLoad {
       version = change.version();
       entries.add(change.entry(ChangeIds.of(version, place)));
     }
-    return new Loaded(entries, cut ? version - 1 : resolved);
+    return new Loaded(entries, firstDropped != null ? version - 1 : resolved);
   }
 }
