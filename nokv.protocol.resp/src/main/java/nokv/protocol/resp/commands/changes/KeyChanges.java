@@ -368,6 +368,7 @@ public final class KeyChanges implements AutoCloseable {
     try {
       loaded = ChangeLoad.read(store, known.name, place.after, known.upTo, known.present);
     } catch (SnapshotTooOldException e) {
+      history.onLost(known.upTo);
       failure = tooOld(place.after, known.present);
     } catch (ClosedException e) {
       return; // the server stops

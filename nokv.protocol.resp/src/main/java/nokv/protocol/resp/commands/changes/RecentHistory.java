@@ -37,6 +37,8 @@ final class RecentHistory {
   private final Clock clock;
   private final Duration idle;
   private final TreeMap<Long, Kept> streams = new TreeMap<>();
+  /** Some versions after this one are gone. A cluster opens a stream there all the same, and only its read fails. */
+  private long lost;
   private boolean closed;
 
   /** @param idle time after the last use for which versions are kept */
@@ -54,7 +56,7 @@ final class RecentHistory {
   void keep(long version) {
     synchronized (this) {
       Map.Entry<Long, Kept> before = streams.floorEntry(version);
-      if (before != null) {
+      if (before != null && (before.getKey() > lost || version <= lost)) {
         before.getValue().usedNanos = clock.nanos();
         if (Timestamp.physicalMillis(version) - Timestamp.physicalMillis(before.getKey()) < INTERVAL_MILLIS) return;
       }
@@ -80,7 +82,13 @@ final class RecentHistory {
 
   /** Returns the oldest version after which all others are kept, or {@code otherwise}. */
   synchronized long oldest(long otherwise) {
-    return streams.isEmpty() ? otherwise : Math.min(streams.firstKey(), otherwise);
+    Long first = streams.higherKey(lost);
+    return first == null ? otherwise : Math.min(first, otherwise);
+  }
+
+  /** Notes that the store has dropped versions after a given one. */
+  synchronized void onLost(long version) {
+    lost = Math.max(lost, version);
   }
 
   /** Closes the streams that were not used for a while. */
