@@ -71,11 +71,13 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     int begin = 0;
     for (int i = 1; i < backups.size(); i++) {
       if (backups.get(i).from() > 0) continue;
-      if (!series) {
+      // What follows the backup of a store that was never written to begins at 0, too.
+      boolean afterNothing = backups.get(i - 1).to() == 0;
+      if (!series && !afterNothing) {
         throw new InvalidArgumentException(directories.get(i) + " is a full backup, but not the first one; give one "
             + "full backup, and then its incremental ones in order");
       }
-      if (at == 0 || backups.get(i).to() <= at + 1) begin = i;
+      if (at == 0 || afterNothing || backups.get(i).to() <= at + 1) begin = i;
     }
     if (at == 0) return part(begin, backups.size());
     long first = backups.get(begin).to() - 1;

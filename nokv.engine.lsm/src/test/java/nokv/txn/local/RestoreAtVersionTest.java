@@ -74,6 +74,24 @@ final class RestoreAtVersionTest {
         () -> NoKV.restore(directory.resolve("gap"), List.of(backups.get(0), backups.get(2)), states.lastKey()));
   }
 
+  @Test
+  void aChainCanBeginWithAStoreThatWasNeverWrittenTo() {
+    List<Path> backups = List.of(directory.resolve("empty"), directory.resolve("later"));
+    long first;
+    try (KvStore store = NoKV.open(directory.resolve("data"))) {
+      long next = store.backup(backups.getFirst(), 0, bytes -> {});
+      first = store.put(new byte[] {1}, new byte[0]);
+      store.put(new byte[] {2}, new byte[0]);
+      store.backup(backups.getLast(), next, bytes -> {});
+    }
+    NoKV.restore(directory.resolve("restored"), backups);
+    try (KvStore store = NoKV.open(directory.resolve("restored"))) {
+      assertEquals(2, store.stream(FAMILY, KeyRange.ALL).count());
+    }
+    // The second one is a full backup, which may lack overwritten versions.
+    assertThrows(InvalidArgumentException.class, () -> NoKV.restore(directory.resolve("between"), backups, first));
+  }
+
   /** Its later writes would follow those that the restore has undone. */
   @Test
   void aRestoredStoreDoesNotContinueABackupThatEndsLater() {
