@@ -47,7 +47,7 @@ public interface Feed extends ChangeStream {
    * must not be before the acknowledged one, because older versions may be gone.
    *
    * @param position {@link ChangeBatch#position} of a batch of this feed
-   * @throws InvalidArgumentException if this is no position of this feed
+   * @throws InvalidArgumentException if this is no position, or one of another range
    */
   void seek(byte[] position);
 }
