@@ -77,6 +77,8 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
+          <!-- These tests mostly wait, and share the state of their process, such as its log. -->
+          <forkCount>3</forkCount>
           <!-- The admin endpoint closes stalled requests after 10 s; a test need not wait so long. -->
           <systemPropertyVariables><sun.net.httpserver.maxReqTime>2</sun.net.httpserver.maxReqTime></systemPropertyVariables>
         </configuration>
