@@ -72,6 +72,7 @@ final class CommitSequencer {
   private long lastGiven;
   private long written;
   final SnapshotList snapshots;
+  final WritePauses pauses;
   private final FeedRetention feeds;
   /** Completed by the next commit; null = nothing waits for one. */
   private final AtomicReference<@Nullable CompletableFuture<Void>> awaited = new AtomicReference<>();
@@ -94,6 +95,7 @@ final class CommitSequencer {
     lastUnlisted = lastGiven;
     visible = lastGiven;
     this.feeds = feeds;
+    pauses = new WritePauses(engine, settings.keepVersions());
     snapshots = new SnapshotList(engine, this, clock, settings, feeds);
   }
 
@@ -151,6 +153,7 @@ final class CommitSequencer {
       version = Math.max(next, lastGiven + 1);
       commit.setPrecedingTimestamp(version - 1);
     }
+    pauses.onCommit(lastGiven, version);
     lastGiven = Math.max(lastGiven, version);
     commit.setVersion(version);
     if (snapshots.isEmpty()) lastUnlisted = lastGiven;

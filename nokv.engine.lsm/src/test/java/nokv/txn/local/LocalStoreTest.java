@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -397,9 +398,37 @@ final class LocalStoreTest {
     long first = store.put(bytes("a"), bytes("1"));
     store.delete(bytes("a"));
     world.advance(Duration.ofSeconds(5));
-    var refused = assertThrows(SnapshotTooOldException.class, () -> store.backup(java.nio.file.Path.of("backup"),
+    var refused = assertThrows(SnapshotTooOldException.class, () -> store.backup(Path.of("backup"),
         first + 1, bytes -> {}));
     assertTrue(refused.getMessage().contains("take a full backup"), refused.getMessage());
+  }
+
+  /** Returns false if the store lacks versions for a backup. This engine refuses only later, when it has to write. */
+  private boolean canBackUpFrom(long version) {
+    var refusal = assertThrows(RuntimeException.class, () -> store.backup(Path.of("backup"), version, bytes -> {}));
+    if (refusal instanceof SnapshotTooOldException) return false;
+    assertInstanceOf(InvalidArgumentException.class, refusal);
+    return true;
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aBackupOfAnIdleStoreCanBeContinuedForTheKeptTimeAfterTheNextWrite(boolean restarts) {
+    Map<String, Object> options = Map.of("keep_versions", "1m");
+    openWith(options);
+    long early = store.put(bytes("a"), bytes("0"));
+    long evening = store.put(bytes("a"), bytes("1"));
+    world.advance(Duration.ofMinutes(5));
+    if (restarts) openWith(options);
+    store.delete(bytes("a"));
+    world.advance(Duration.ofSeconds(50));
+    store.put(bytes("b"), bytes("1"));
+    world.advance(Duration.ofSeconds(2));
+    if (restarts) openWith(options);
+    assertTrue(canBackUpFrom(evening + 1));
+    assertFalse(canBackUpFrom(early + 1));
+    world.advance(Duration.ofSeconds(20));
+    assertFalse(canBackUpFrom(evening + 1));
   }
 
   @Test
@@ -407,7 +436,7 @@ final class LocalStoreTest {
     long first = store.put(bytes("a"), bytes("1"));
     long future = first + (1L << 40);
     var refused = assertThrows(InvalidArgumentException.class,
-        () -> store.backup(java.nio.file.Path.of("backup"), future,
+        () -> store.backup(Path.of("backup"), future,
             bytes -> {}));
     assertTrue(refused.getMessage().contains("after the present"), refused.getMessage());
   }

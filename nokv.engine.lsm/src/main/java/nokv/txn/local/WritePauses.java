@@ -1,0 +1,69 @@
+package nokv.txn.local;
+
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import nokv.api.Timestamp;
+import nokv.spi.StorageEngine;
+
+/**
+ * The latest long pauses between two commits. A backup ends at the last commit before it, however long ago that was.
+ * Nothing is overwritten during a pause, so the next backup can begin there although older versions may be gone.
+ * Thread-safe.
+ */
+final class WritePauses {
+  /** Metadata name for both versions of each pause, 8 bytes each, big-endian; the oldest pause is first. */
+  private static final String NAME = "txn.write_pauses";
+  /** A pause counts from this part of {@code txn.keep_versions} on, so this many reach back far enough. */
+  private static final int MAX_PAUSES = 256;
+  private static final long MIN_MILLIS = 1_000;
+
+  /** No commit has a version above {@code last} and below {@code next}. */
+  private record Pause(long last, long next) {}
+
+  private final StorageEngine engine;
+  private final long minMillis;
+  private final Deque<Pause> pauses = new ArrayDeque<>();
+
+  WritePauses(StorageEngine engine, Duration keep) {
+    this.engine = engine;
+    minMillis = keep.isZero() ? Long.MAX_VALUE : Math.max(MIN_MILLIS, keep.toMillis() / MAX_PAUSES);
+    byte[] stored = engine.metadata(NAME);
+    if (stored == null) return;
+    var buffer = ByteBuffer.wrap(stored);
+    while (buffer.remaining() >= 2 * Long.BYTES) pauses.add(new Pause(buffer.getLong(), buffer.getLong()));
+  }
+
+  /**
+   * Called for each commit, one at a time.
+   *
+   * @param last the greatest version before it; the commit's own is lower if the application has chosen it
+   */
+  void onCommit(long last, long version) {
+    if (version < last) forgetAround(version);
+    else if (last > 0 && Timestamp.physicalMillis(version - last) >= minMillis) add(new Pause(last, version));
+  }
+
+  private synchronized void forgetAround(long version) {
+    if (pauses.removeIf(pause -> pause.last < version && version < pause.next)) save();
+  }
+
+  private synchronized void add(Pause pause) {
+    if (pauses.size() == MAX_PAUSES) pauses.removeFirst();
+    pauses.add(pause);
+    save();
+  }
+
+  /** Does not wait. If a new pause is lost, a backup is refused that could have been made. */
+  private void save() {
+    var buffer = ByteBuffer.allocate(pauses.size() * 2 * Long.BYTES);
+    for (Pause pause : pauses) buffer.putLong(pause.last).putLong(pause.next);
+    engine.putMetadata(NAME, buffer.array());
+  }
+
+  /** Returns true if it is known that no commit has a version from {@code first} up to {@code last}. */
+  synchronized boolean includes(long first, long last) {
+    return pauses.stream().anyMatch(pause -> pause.last < first && last < pause.next);
+  }
+}
