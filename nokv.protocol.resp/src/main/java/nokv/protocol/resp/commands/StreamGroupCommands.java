@@ -174,6 +174,7 @@ final class StreamGroupCommands {
       return;
     }
     StreamId[] ids = StreamCommands.ids(call, 3);
+    group.prefetch(List.of(ids));
     long acknowledged = 0;
     for (StreamId id : ids) {
       StreamGroup.PendingEntry pending = group.pending(id);

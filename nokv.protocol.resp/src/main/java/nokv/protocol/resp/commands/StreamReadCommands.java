@@ -304,6 +304,7 @@ final class StreamReadCommands {
         : start == null ? List.of() : stream.range(start, StreamId.MAX, false, limit);
     if (found.isEmpty()) return found;
     StreamGroup.Consumer reader = of.findOrCreateConsumer(consumer, call.view.now());
+    if (!noAck) of.prefetch(found.stream().map(RedisStream.StreamEntry::id).toList());
     for (RedisStream.StreamEntry entry : found) {
       of.advance(entry.id());
       if (!noAck) of.putPending(entry.id(), of.pending(entry.id()), reader, call.view.now(), 1);

@@ -200,6 +200,17 @@ public final class StreamGroup {
     return concat(concat(lengthPrefixed(name), lengthPrefixed(consumer)), id.bytes());
   }
 
+  /** Announces that these entries are about to be delivered or acknowledged, so a cluster reads them together. */
+  public void prefetch(List<StreamId> ids) {
+    if (ids.size() < 2) return;
+    var records = new ArrayList<byte[]>();
+    for (StreamId id : ids) {
+      records.add(stream.elements.elementKey(RedisCollection.STREAM_PENDING, pendingKey(id)));
+      if (stream.hasChanges()) records.add(stream.elements.elementKey(RedisCollection.STREAM_ENTRY, id.bytes()));
+    }
+    stream.elements.keys.prefetch(records);
+  }
+
   public @Nullable PendingEntry pending(StreamId id) {
     byte[] record = stream.elements.get(RedisCollection.STREAM_PENDING, pendingKey(id));
     return record == null ? null : pending(id, record);
