@@ -17,8 +17,10 @@ import nokv.api.Entry;
 import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
+import nokv.api.UnavailableException;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -111,6 +113,9 @@ final class AdminChangeStream implements Feed {
           JsonWriter.write(Map.of("position", Base64.getEncoder().encodeToString(batch.position()))));
     } catch (ConflictException e) {
       throw ended(e);
+    } catch (OutcomeUnknownException e) {
+      throw new UnavailableException("the connection to the running node (" + client.address() + ") has failed; open "
+          + "the feed again, which may repeat the last changes", e);
     }
   }
 

@@ -26,8 +26,7 @@ final class ChangePrinter {
   private long resolvedNanos;
 
   ChangePrinter(PrintWriter out, boolean json, StoreSource source) {
-    // A writer without automatic flushes; `out` flushes after each line.
-    this.out = new PrintWriter(out);
+    this.out = out;
     this.json = json;
     this.source = source;
   }
@@ -41,6 +40,7 @@ final class ChangePrinter {
   boolean print(List<Change> changes, long version) {
     for (Change change : changes) {
       out.print((json ? EntryPrinter.line(ChangeText.describe(change)) : text(change)) + "\n");
+      out.flush(); // One write for each line, so that a kill leaves no half one.
     }
     if (json) printResolved(!changes.isEmpty(), version);
     return !out.checkError() && StandardOutput.hasReader();
