@@ -25,14 +25,15 @@ public final class Search {
         var input = new Scanner(System.in)) {
       while (input.hasNextLine()) {
         String[] command = input.nextLine().split(" ", 3);
-        switch (command[0]) {
-          case "put" -> DOCUMENTS.put(store, command[1], command[2]);
-          case "delete" -> DOCUMENTS.delete(store, command[1]);
-          case "find" -> {
+        // The command and the number of its arguments.
+        switch (command[0] + " " + (command.length - 1)) {
+          case "put 2" -> DOCUMENTS.put(store, command[1], command[2]);
+          case "delete 1" -> DOCUMENTS.delete(store, command[1]);
+          case "find 1" -> {
             index.await(newest(store));
             System.out.println(index.find(command[1]));
           }
-          case "count" -> {
+          case "count 0" -> {
             index.await(newest(store));
             long stored = store.count(DOCUMENTS.family(), KeyRange.ALL);
             System.out.println(stored + " documents, " + index.size() + " in the index");

@@ -1,9 +1,9 @@
 package example;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Locale.ROOT;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -44,6 +44,7 @@ final class SearchIndex implements AutoCloseable {
   private final Feed feed;
   private final Thread follower;
   private long resolved;
+  private Exception failure;
 
   SearchIndex(KvStore store, TypedMap<String, String> documents, Path path) throws IOException {
     directory = FSDirectory.open(path);
@@ -67,8 +68,12 @@ final class SearchIndex implements AutoCloseable {
       while (true) apply(feed.next());
     } catch (ClosedException e) {
       // close() ends the feed.
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    } catch (IOException | RuntimeException e) {
+      // Such as an index that is older than what the store keeps for its feed.
+      synchronized (this) {
+        failure = e;
+        notifyAll();
+      }
     }
   }
 
@@ -98,16 +103,18 @@ final class SearchIndex implements AutoCloseable {
   }
 
   /** Waits until the index has all changes up to a version of the store. */
-  synchronized void await(long version) throws InterruptedException {
-    while (resolved < version) wait();
+  synchronized void await(long version) throws IOException, InterruptedException {
+    while (resolved < version && failure == null) wait();
+    if (failure == null) return;
+    throw new IOException("the index has stopped; delete " + directory.getDirectory() + " to build it anew", failure);
   }
 
-  /** Returns the keys of up to 100 documents with a word in lower case, the best match first. */
+  /** Returns the keys of up to 100 documents with a word, the best match first. */
   List<String> find(String word) throws IOException {
     IndexSearcher searcher = searchers.acquire();
     try {
       var keys = new ArrayList<String>();
-      for (ScoreDoc found : searcher.search(new TermQuery(new Term("text", word)), 100).scoreDocs) {
+      for (ScoreDoc found : searcher.search(new TermQuery(new Term("text", word.toLowerCase(ROOT))), 100).scoreDocs) {
         keys.add(searcher.storedFields().document(found.doc).getBinaryValue("id").utf8ToString());
       }
       return keys;
