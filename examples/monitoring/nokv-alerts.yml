@@ -146,11 +146,11 @@ groups:
             The log is too large. Raft keeps wal.replicator_pinned_bytes, up to about raft.log_limit; if the rest is
             large, flushes lag or fail.
       - alert: FeedLags
-        expr: nokv_feed_lag_millis > 6 * 3600 * 1000
+        expr: nokv_feed_lag_millis > 6 * 3600 * 1000 or nokv_feed_held_bytes > 5 * 1024 ^ 3
         labels:
           severity: warning
         annotations:
-          summary: "a feed of {{ $labels.instance }} was not read for hours"
+          summary: "a feed of {{ $labels.instance }} is hours or gigabytes behind"
           description: >-
             The reader of a feed is away, and old versions are kept for it. nokv-launcher feed list shows which. Start
             it, or drop the feed; otherwise it ends at feed_history or feed_history_size.
