@@ -251,7 +251,8 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     String path = directory + "/" + DESCRIPTOR;
     if (!vfs.exists(path))
       throw new InvalidArgumentException(
-          directory + " holds no complete backup: it has no " + DESCRIPTOR + ", which is written last");
+          directory + " holds no complete backup: it has no " + DESCRIPTOR
+              + ", which is written last. If it has several backups, name each one");
     byte[] bytes;
     try (VfsFile file = vfs.open(path, Vfs.Mode.READ)) {
       bytes = new byte[(int) Math.min(file.size(), MAX_BYTES)];

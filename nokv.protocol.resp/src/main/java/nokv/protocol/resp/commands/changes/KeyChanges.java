@@ -267,8 +267,8 @@ public final class KeyChanges implements AutoCloseable {
     history.keep(oldest); // so that the client can use it
     return new RedisError("ERR changes after " + after + " may be missing: they are kept for clients that come back "
         + "within " + PAUSE.toMinutes()
-        + " minutes, and for consumer groups as long as txn.feed_history allows. A group "
-        + "can continue after XGROUP SETID. The oldest possible ID is " + ChangeIds.last(oldest));
+        + " minutes, and for consumer groups within the limits of feeds, but not over a restore or promotion. "
+        + "A group can continue after XGROUP SETID. The oldest possible ID is " + ChangeIds.last(oldest));
   }
 
   /** Returns the version up to which nothing follows a place. */
