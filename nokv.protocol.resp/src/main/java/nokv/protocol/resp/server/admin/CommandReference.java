@@ -107,7 +107,7 @@ final class CommandReference {
       | `key` | its name |
       | `type` | as TYPE replies; not with `del` |
       | `value` | of a string up to 64 KiB. Read others with a command |
-      | `expires` | when the key expires, in milliseconds since 1970, if it does. No entry follows then |
+      | `expires` | when the key expires, in milliseconds since 1970 of [the store's time](../guide/transactions.md#the-stores-time), if it does. No entry follows then |
 
       - A command, script or transaction causes one entry for each key, with its last state. Commands that a server
         commits together can share it.
@@ -127,13 +127,15 @@ final class CommandReference {
 
       - The store keeps what the group has not read yet, up to
         [`txn.feed_history`](configuration.md#txn-read-by-local) and `txn.feed_history_size`. A group that was away for
-        longer gets an error until XGROUP SETID. XGROUP DESTROY releases the history. DEL and FLUSHALL delete the groups,
-        whose readers get NOGROUP, and release it within a minute.
+        longer gets an error until XGROUP SETID. XGROUP DESTROY releases the history. Groups are stored under the stream's
+        name in the client's database: SWAPDB moves them, and DEL, FLUSHDB and FLUSHALL delete them. Their readers then get
+        NOGROUP, and the history is released within a minute.
       - Pending entries keep their content until XACK. XPENDING, XCLAIM, XAUTOCLAIM, XNACK, XINFO GROUPS and XINFO
         CONSUMERS work as for any stream; the lag is unknown.
       - To begin with the existing keys, create the group, SCAN them, then read the group.
-      - The user must be allowed to read all keys of the pattern, for example by `~user:*`.
-      - Replicas and RDB files do not contain the groups.
+      - The user must be allowed to read all keys of the pattern, for example by `~user:*`, beside the stream's name.
+      - A group without matching changes moves ahead once a minute, so the limit in bytes must exceed a minute of writes.
+      - SCAN, KEYS and DBSIZE show the name of a stream with groups. Replicas and RDB files do not contain the groups.
 
       Other commands on such streams reply an error, and so does reading inside of a transaction or script.
       """;
