@@ -59,7 +59,7 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
       return !origin.samples.isEmpty()
           && origin.samples.stream().noneMatch(each -> has(node.store(), each, backup.to() - 1));
     } catch (SnapshotTooOldException e) {
-      return false; // The backup is refused for this reason.
+      return false; // The store refuses the backup, unless it ends exactly at one of its own commits.
     }
   }
 

@@ -452,7 +452,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     try (StorageEngine.Pin pin = engine.pin()) {
       // Checked after pinning: the pin preserves all versions that existed when it was taken.
       long bound = snapshots.retentionBound();
-      if (fromVersion > 0 && fromVersion <= bound && !sequencer.pauses.includes(fromVersion, bound)) {
+      if (fromVersion > 0 && fromVersion <= bound && !sequencer.pauses.lasted(fromVersion - 1, bound)) {
         throw new SnapshotTooOldException(
             "overwritten versions between " + fromVersion + " and " + bound
                 + " may have been dropped; take a full backup, and set txn.keep_versions longer than the time between "

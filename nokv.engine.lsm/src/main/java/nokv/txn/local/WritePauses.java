@@ -62,8 +62,11 @@ final class WritePauses {
     engine.putMetadata(NAME, buffer.array());
   }
 
-  /** Returns true if it is known that no commit has a version from {@code first} up to {@code last}. */
-  synchronized boolean includes(long first, long last) {
-    return pauses.stream().anyMatch(pause -> pause.last < first && last < pause.next);
+  /**
+   * Returns true if a pause began with the commit at a version and lasted beyond a later one. A version within the
+   * pause does not count: a backup that ends there is of another store.
+   */
+  synchronized boolean lasted(long commit, long beyond) {
+    return pauses.stream().anyMatch(pause -> pause.last == commit && beyond < pause.next);
   }
 }

@@ -427,6 +427,7 @@ final class LocalStoreTest {
     if (restarts) openWith(options);
     assertTrue(canBackUpFrom(evening + 1));
     assertFalse(canBackUpFrom(early + 1));
+    assertFalse(canBackUpFrom(evening + 2), "no backup of this store ends within a pause");
     world.advance(Duration.ofSeconds(20));
     assertFalse(canBackUpFrom(evening + 1));
   }
