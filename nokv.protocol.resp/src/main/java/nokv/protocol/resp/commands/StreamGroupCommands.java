@@ -221,6 +221,7 @@ final class StreamGroupCommands {
     var ids = StreamCommands.EntryIds.parse(call, 3);
     RedisStream stream = RedisStream.find(call.keys, call.arg(1));
     StreamGroup group = stream == null ? null : StreamGroup.find(stream, call.arg(2));
+    if (group != null) group.prefetch(List.of(ids.ids()));
     var acknowledged = new HashSet<StreamId>();
     for (StreamId id : ids.ids()) {
       if (group == null || !(group.pending(id) instanceof StreamGroup.PendingEntry pending)) continue;
