@@ -29,7 +29,7 @@ final class KillIT {
 
   @Test
   void acknowledgedWritesSurviveSigkill() throws Exception {
-    killAndReadBack(new SplittableRandom().nextLong(), 2, 2_000);
+    killAndReadBack(new SplittableRandom().nextLong(), 3, 2_000);
   }
 
   /** The full load of 500,000 keys, which takes several minutes. */
