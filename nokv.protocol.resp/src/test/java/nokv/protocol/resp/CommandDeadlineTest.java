@@ -71,9 +71,12 @@ final class CommandDeadlineTest {
     try (var served = time.serveGateway(late(KvStore.class, time.store()));
         var client = served.client();
         var waiting = served.client()) {
+      // The gateway executes blocked requests again when it becomes ready, with deadlines of their own.
+      served.frontend().ready().toCompletableFuture().join();
       assertEquals(":1\r\n", client.call("SADD set x"));
       waiting.send("BLMOVE list other LEFT LEFT 0\r\n");
       Await.until("the client is blocked", () -> ((RespFrontend) served.frontend()).blocked().count() == 1);
+      time.awaitTasks(); // the client counts as blocked before its transaction ends
       delay = Duration.ofSeconds(seconds);
       for (String command : new String[] {"INCR n", "LPUSH list x", "SUNIONSTORE to set other", "SMOVE set to x",
           "EVAL \"redis.call('get','a') return redis.call('incr','b')\" 2 a b"}) {
