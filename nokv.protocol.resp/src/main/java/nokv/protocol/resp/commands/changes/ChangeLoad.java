@@ -1,28 +1,20 @@
 package nokv.protocol.resp.commands.changes;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.PriorityQueue;
-import nokv.api.ChangeBatch;
-import nokv.api.ChangeStream;
-import nokv.api.ColumnFamily;
-import nokv.api.KvStore;
 import nokv.protocol.resp.commands.data.ChangeIds;
-import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.RedisStream.StreamEntry;
 import nokv.protocol.resp.commands.data.StreamId;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the entries after an ID from the store. A long backlog arrives in the order of the keys, so all of it is read
- * and the oldest changes are kept. The next load continues behind them.
+ * The oldest changes after an ID that fit into a given memory. They are added in any order, but those of one
+ * transaction in the order of their IDs. Not thread-safe.
  */
 final class ChangeLoad {
-  private static final long MAX_BYTES = 8 << 20;
-
   private final StreamId after;
+  private final long maxBytes;
   private final PriorityQueue<KeyChange> oldest = new PriorityQueue<>(KeyChange.ORDER.reversed());
   private long bytes;
   /** Number of changes that are left out because they belong to the transaction of {@link #after}, but not after it. */
@@ -37,47 +29,44 @@ final class ChangeLoad {
    */
   record Loaded(List<StreamEntry> entries, long upTo) {}
 
-  private ChangeLoad(StreamId after) {
+  ChangeLoad(StreamId after, long maxBytes) {
     this.after = after;
+    this.maxBytes = maxBytes;
   }
 
-  /**
-   * Reads entries. Blocks.
-   *
-   * @param known there are none up to this version
-   * @param present reads at least up to this version, unless there are too many
-   * @throws nokv.api.SnapshotTooOldException if the store may have dropped some
-   */
-  static Loaded read(KvStore store, ChangesName name, StreamId after, long known, long present) {
-    var load = new ChangeLoad(after);
-    try (ChangeStream stream = store.changes(ColumnFamily.REDIS, name.range(), known)) {
-      ChangeBatch batch;
-      do {
-        batch = Stages.await(stream.nextAsync(Duration.ZERO));
-        load.add(KeyChange.of(store, batch.changes(), change -> change.matches(name)));
-      } while (batch.resolved() == 0 || batch.resolved() < present && load.bytes < MAX_BYTES / 2);
-      return load.result(batch.resolved());
+  /** Counts a change that does not follow the ID, although it has its version. Returns false for any other. */
+  boolean skip(KeyChange change) {
+    if (change.version() != ChangeIds.version(after) || skipped >= ChangeIds.place(after)) return false;
+    skipped++;
+    return true;
+  }
+
+  /** Returns false if a change would be left out. */
+  boolean accepts(KeyChange change) {
+    return firstDropped == null || KeyChange.ORDER.compare(change, firstDropped) < 0;
+  }
+
+  void add(KeyChange change) {
+    if (!accepts(change)) return;
+    oldest.add(change);
+    bytes += change.bytes();
+    while (bytes > maxBytes && oldest.size() > 1) {
+      firstDropped = oldest.remove();
+      bytes -= firstDropped.bytes();
     }
   }
 
-  /** @param changes in the order of their IDs; those of one transaction also arrive in this order */
-  private void add(List<KeyChange> changes) {
-    for (KeyChange change : changes) {
-      if (change.version() == ChangeIds.version(after) && skipped < ChangeIds.place(after)) {
-        skipped++;
-        continue;
-      }
-      if (firstDropped != null && KeyChange.ORDER.compare(change, firstDropped) > 0) continue;
-      oldest.add(change);
-      bytes += change.bytes();
-      while (bytes > MAX_BYTES && oldest.size() > 1) {
-        firstDropped = oldest.remove();
-        bytes -= firstDropped.bytes();
-      }
-    }
+  boolean isHalfFull() {
+    return bytes >= maxBytes / 2;
   }
 
-  private Loaded result(long resolved) {
+  /** Returns true if a change was left out. */
+  boolean isCut() {
+    return firstDropped != null;
+  }
+
+  /** @param resolved all changes up to this version were added, or the load {@link #isCut} */
+  Loaded result(long resolved) {
     List<KeyChange> changes = new ArrayList<>(oldest);
     changes.sort(KeyChange.ORDER);
     var entries = new ArrayList<StreamEntry>(changes.size());

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.changes;
 
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -11,8 +12,11 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import nokv.api.Change;
+import nokv.api.ChangeBatch;
+import nokv.api.ChangeStream;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.Metadata;
@@ -21,6 +25,7 @@ import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.RedisStream.StreamEntry;
 import nokv.protocol.resp.commands.data.StreamId;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +42,7 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
   /** A longer string is not copied into the entry. */
   private static final int MAX_VALUE_BYTES = 64 << 10;
   /** Memory of a change besides its key and value. */
-  private static final long OWN_BYTES = 200;
+  static final long OWN_BYTES = 200;
   private static final byte[] OP = text("op");
   private static final byte[] SET = text("set");
   private static final byte[] DEL = text("del");
@@ -82,6 +87,43 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
     return found;
   }
 
+  /**
+   * Adds the values and expiries to changes that have none. Reads the store, and blocks.
+   *
+   * @throws nokv.api.SnapshotTooOldException if the store may have dropped one
+   */
+  static List<KeyChange> reread(KvStore store, List<KeyChange> changes) {
+    var reads = new ArrayList<CompletionStage<@Nullable Entry>>();
+    for (KeyChange change : changes) {
+      if (change.type != null) reads.add(store.getAtAsync(ColumnFamily.REDIS, change.recordKey(), change.version));
+    }
+    var complete = new ArrayList<KeyChange>(changes.size());
+    var read = reads.iterator();
+    for (KeyChange change : changes) {
+      complete.add(change.type == null ? change : change.with(store, Stages.await(read.next())));
+    }
+    return complete;
+  }
+
+  private byte[] recordKey() {
+    return RedisKey.metadata(key, database);
+  }
+
+  /** @param entry null = it had expired when it was committed, so only a stream returns it */
+  private KeyChange with(KvStore store, @Nullable Entry entry) {
+    if (entry != null) return of(version, database, key, entry.value(), entry.expiryMillis());
+    byte[] encoded = recordKey();
+    var range = new KeyRange(encoded, ReadSet.behind(encoded));
+    try (ChangeStream stream = store.changes(ColumnFamily.REDIS, range, version - 1)) {
+      ChangeBatch batch;
+      do {
+        batch = Stages.await(stream.nextAsync(Duration.ZERO));
+      } while (batch.changes().isEmpty() && batch.resolved() < version);
+      Change first = batch.changes().getFirst();
+      return of(version, database, key, first.value(), first.expiryMillis());
+    }
+  }
+
   /** Returns the change of a key, or null if the record belongs to a collection's element, or to a consumer group. */
   private static @Nullable KeyChange of(Change change) {
     byte[] encoded = change.key();
@@ -89,12 +131,14 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
     if (RedisKey.kind(encoded, terminator) != RedisKey.KIND_METADATA) return null;
     byte[] key = RedisKey.userKey(encoded, terminator);
     if (ChangesName.isOne(key)) return null;
-    byte[] record = change.value();
+    return of(change.version(), RedisKey.db(encoded, terminator), key, change.value(), change.expiryMillis());
+  }
+
+  private static KeyChange of(long version, int database, byte[] key, byte @Nullable [] record, long storedExpiry) {
     Metadata.Type type = record == null ? null : Metadata.type(record);
     boolean copied = record != null && type == Metadata.Type.STRING && !Metadata.hasElements(record)
         && Metadata.stringLength(record) <= MAX_VALUE_BYTES;
-    return new KeyChange(change.version(), RedisKey.db(encoded, terminator), key, type, copied ? record : null,
-        PrimaryExpiry.of(change.expiryMillis()));
+    return new KeyChange(version, database, key, type, copied ? record : null, PrimaryExpiry.of(storedExpiry));
   }
 
   boolean matches(ChangesName name) {

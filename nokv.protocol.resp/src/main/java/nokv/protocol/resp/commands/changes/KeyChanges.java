@@ -65,6 +65,8 @@ public final class KeyChanges implements AutoCloseable {
   private static final int MAX_PLACES = 10_000;
   private static final long MAX_ENTRY_BYTES = 16 << 20;
   private static final int MAX_LOADS = 4;
+  private static final int LOAD_BYTES = 8 << 20;
+  private static final int INDEX_BYTES = (int) Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 64);
   /** Beyond this number, a stream is not watched any longer as soon as no client waits for it. */
   private static final int MAX_UNUSED_WATCHES = 1000;
 
@@ -134,6 +136,7 @@ public final class KeyChanges implements AutoCloseable {
   private final Consumer<ByteString> wake;
   private final Predicate<ByteString> awaited;
   private final RecentHistory history;
+  private final ChangeLoader loader;
   private final LinkedHashMap<Place, Known> places = new LinkedHashMap<>(16, 0.75f, true);
   private long entryBytes;
   private final Deque<Place> waitingLoads = new ArrayDeque<>();
@@ -158,6 +161,7 @@ public final class KeyChanges implements AutoCloseable {
     this.wake = wake;
     this.awaited = awaited;
     history = new RecentHistory(store, environment.clock(), PAUSE);
+    loader = new ChangeLoader(store, environment.clock(), LOAD_BYTES, INDEX_BYTES);
   }
 
   /** Returns the ID after all changes that a transaction can see, for {@code $}. */
@@ -366,7 +370,7 @@ public final class KeyChanges implements AutoCloseable {
     ChangeLoad.Loaded loaded = null;
     RedisError failure = null;
     try {
-      loaded = ChangeLoad.read(store, known.name, place.after, known.upTo, known.present);
+      loaded = loader.read(place.stream, known.name, place.after, known.upTo, known.present);
     } catch (SnapshotTooOldException e) {
       history.onLost(known.upTo);
       failure = tooOld(place.after, known.present);
@@ -505,13 +509,14 @@ public final class KeyChanges implements AutoCloseable {
 
   private void cleanUp() {
     history.expire();
+    boolean hasIndexes = loader.expire(PAUSE);
     synchronized (this) {
       cleanup = null;
       if (tail == null && environment.clock().nanos() - usedNanos > PAUSE.toNanos()) {
         places.clear();
         entryBytes = 0;
       }
-      if (!places.isEmpty() || !history.isEmpty()) scheduleCleanup();
+      if (hasIndexes || !places.isEmpty() || !history.isEmpty()) scheduleCleanup();
     }
   }
 
