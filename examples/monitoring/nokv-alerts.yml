@@ -154,6 +154,15 @@ groups:
           description: >-
             The reader of a feed is away, and old versions are kept for it. nokv-launcher feed list shows which. Start
             it, or drop the feed; otherwise it ends at feed_history or feed_history_size.
+      - alert: FeedEnded
+        expr: nokv_feed_ended > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "a feed of {{ $labels.instance }} has ended"
+          description: >-
+            A feed has exceeded its limits, or was restored from a backup: its reader gets no more changes.
+            nokv-launcher feed list shows which. Drop it, and let the reader begin anew.
       - alert: OldSnapshot
         expr: nokv_txn_oldest_snapshot_age_millis > 3.6e6
         labels:

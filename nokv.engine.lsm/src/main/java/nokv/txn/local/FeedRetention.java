@@ -3,6 +3,7 @@ package nokv.txn.local;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -36,6 +37,7 @@ final class FeedRetention {
 
   private final long maxAgeMillis;
   private final long maxBytes;
+  /** What each feed holds; 0 = it has ended. */
   private final Map<String, Long> versions = new ConcurrentHashMap<>();
   private volatile long oldest = NONE;
   private final WriteTotals totals;
@@ -61,15 +63,12 @@ final class FeedRetention {
   }
 
   private void put(byte[] key, byte[] value) {
-    long held;
     try {
-      held = FeedRecord.decode(value).held();
+      versions.put(name(key), FeedRecord.decode(value).held());
     } catch (CorruptException e) {
       // Of an application that used this column family before it was reserved.
-      held = 0;
+      versions.remove(name(key));
     }
-    if (held == 0) versions.remove(name(key));
-    else versions.put(name(key), held);
   }
 
   private static String name(byte[] key) {
@@ -78,7 +77,7 @@ final class FeedRetention {
 
   private void updateOldest() {
     long lowest = NONE;
-    for (long version : versions.values()) lowest = Math.min(lowest, version);
+    for (long version : versions.values()) if (version != 0) lowest = Math.min(lowest, version);
     oldest = lowest;
   }
 
@@ -118,6 +117,11 @@ final class FeedRetention {
     return held == NONE ? 0 : totals.bytesSince(held);
   }
 
+  /** The number of feeds that have ended and were not dropped. */
+  long endedFeeds() {
+    return Collections.frequency(versions.values(), 0L);
+  }
+
   /**
    * Returns the feeds that exceed a limit.
    *
@@ -127,6 +131,7 @@ final class FeedRetention {
   List<String> exceeding(long newest, boolean checkAge) {
     var names = new ArrayList<String>();
     versions.forEach((name, version) -> {
+      if (version == 0) return;
       long ageMillis = Timestamp.physicalMillis(newest) - Timestamp.physicalMillis(version);
       if (checkAge && ageMillis > maxAgeMillis || totals.bytesSince(version) > maxBytes) names.add(name);
     });

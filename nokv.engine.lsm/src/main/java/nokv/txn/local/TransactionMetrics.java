@@ -24,6 +24,7 @@ final class TransactionMetrics implements AutoCloseable {
       metrics.gauge("txn.oldest_snapshot_age_millis", snapshots::oldestAgeMillis);
       metrics.gauge("feed.lag_millis", () -> feeds.lagMillis(newestVersion.getAsLong()));
       metrics.gauge("feed.held_bytes", feeds::heldBytes);
+      metrics.gauge("feed.ended", feeds::endedFeeds);
     });
   }
 

@@ -70,6 +70,10 @@ final class FeedTest {
     store.put(key.getBytes(UTF_8), value.getBytes(UTF_8));
   }
 
+  private long gauge(String name) {
+    return (Long) world.environment.metrics().getGauges().get(name).getValue();
+  }
+
   private ChangeBatch next(ChangeStream stream) {
     return await(stream.nextAsync().toCompletableFuture());
   }
@@ -419,6 +423,7 @@ final class FeedTest {
     Feed later = store.feed("f", FAMILY, KeyRange.ALL);
     assertEquals("a=2 a=3 a=4 a=5 a=6 a=7 a=8 a=9", text(next(later)));
     assertFalse(store.feeds().getFirst().ended());
+    assertEquals(0, gauge("feed.ended"));
     world.advance(Duration.ofHours(3));
     put("a", "10");
     world.advance(Duration.ofSeconds(3));
@@ -427,7 +432,12 @@ final class FeedTest {
     assertTrue(ended.oldestVersion() > 0 && ended.getMessage().contains("\"f\""), ended.getMessage());
     later.close();
     assertEquals(0, store.feeds().getFirst().held());
+    assertEquals(1, gauge("feed.ended"));
+    reopen(Map.of());
+    assertEquals(1, gauge("feed.ended"));
+    assertEquals(0, gauge("feed.lag_millis"));
     assertTrue(store.dropFeed("f"));
+    assertEquals(0, gauge("feed.ended"));
     try (Feed anew = store.feed("f", FAMILY, KeyRange.ALL)) {
       assertEquals("a=10", text(next(anew)));
     }

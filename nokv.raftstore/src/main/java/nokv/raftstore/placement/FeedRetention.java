@@ -2,11 +2,13 @@ package nokv.raftstore.placement;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.OptionalLong;
+import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.Timestamp;
+import nokv.raftstore.proto.StoreReportResult;
 import nokv.spi.EventLog;
 import nokv.spi.feed.Feeds;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +20,8 @@ final class FeedRetention {
   private final Duration maxAge;
   /** Since this version, a store has applied more than its limit. */
   private final AtomicLong floor = new AtomicLong();
-  private volatile OptionalLong oldestPosition = OptionalLong.empty();
+  /** The positions that {@link #limit} has found; null = it has not run yet. */
+  private volatile @Nullable List<Long> positions;
 
   /**
    * @param events receives the feeds that have ended
@@ -35,9 +38,12 @@ final class FeedRetention {
     floor.accumulateAndGet(version, Math::max);
   }
 
-  /** Returns the oldest position that {@link #limit} has found; 0 = there was no feed; empty = it has not run yet. */
-  OptionalLong oldestPosition() {
-    return oldestPosition;
+  /** Tells a store the oldest position and the number of ended feeds, if they are known. */
+  void describe(StoreReportResult.Builder result) {
+    List<Long> found = positions;
+    if (found == null) return;
+    result.setFeedPosition(found.stream().filter(held -> held != 0).min(Long::compare).orElse(0L))
+        .setEndedFeeds(Collections.frequency(found, 0L));
   }
 
   /**
@@ -52,11 +58,12 @@ final class FeedRetention {
     // Read before the positions, which may have passed a later one.
     long oldestAllowed = floor.get();
     return feeds.heldAsync().thenCompose(held -> {
-      oldestPosition = OptionalLong.of(held.values().stream().mapToLong(Long::longValue).min().orElse(0));
+      positions = List.copyOf(held.values());
       long lowest = target;
       var ending = new ArrayList<CompletionStage<?>>();
       for (var feed : held.entrySet()) {
         long version = feed.getValue();
+        if (version == 0) continue;
         if (version < safePoint) {
           // Until its first position was stored, only the reader's connection kept the versions.
           ending.add(end(feed.getKey(), Math.max(safePoint, target),

@@ -187,7 +187,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
         if (registry.accepts(report)) {
           registry.onReport(lead, report);
           duty.feeds.raiseFloor(report.getFeedFloor());
-          duty.feeds.oldestPosition().ifPresent(result::setFeedPosition);
+          duty.feeds.describe(result);
           duty.safePoint.onReport(report);
           duty.safePoint.tick();
           duty.scheduler.onReport(report);
@@ -212,7 +212,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
           stores.update(response.getStoreReport().getStores());
           reports.onAcknowledged(report, response.getStoreReport());
           if (response.getStoreReport().hasFeedPosition()) {
-            feedHistory.setPosition(response.getStoreReport().getFeedPosition());
+            feedHistory.update(response.getStoreReport().getFeedPosition(), response.getStoreReport().getEndedFeeds());
           }
           return safePoint.raise(response.getStoreReport().getSafePoint());
         })).whenComplete((done, error) -> {

@@ -19,6 +19,7 @@ public final class FeedHistory {
   private final LongAdder applied = new LongAdder();
   /** The oldest position of a feed; 0 = none. */
   private volatile long position;
+  private volatile int ended;
 
   /** @param limit bytes that may be applied after the position of a feed */
   FeedHistory(StorageEngine engine, long limit) {
@@ -38,9 +39,19 @@ public final class FeedHistory {
     return totals.versionAtLimit();
   }
 
-  /** Sets the oldest position of a feed; 0 = no feed holds versions. */
-  public void setPosition(long oldest) {
+  /**
+   * Takes what placement knows.
+   *
+   * @param oldest the oldest position of a feed; 0 = no feed holds versions
+   * @param endedFeeds the number of feeds that have ended
+   */
+  public void update(long oldest, int endedFeeds) {
     position = oldest;
+    ended = endedFeeds;
+  }
+
+  long endedFeeds() {
+    return ended;
   }
 
   long heldBytes() {

@@ -97,6 +97,7 @@ public final class Store implements AutoCloseable {
     metrics.gauge("region.disk_unwritable", () -> disk.problem() == null ? 0 : 1);
     metrics.gauge("feed.lag_millis", feedHistory::lagMillis);
     metrics.gauge("feed.held_bytes", feedHistory::heldBytes);
+    metrics.gauge("feed.ended", feedHistory::endedFeeds);
     peers.restore(states);
     engine.onFlush(sequence -> loop.post(() -> peers.flushed(sequence)));
     stores.listen(list -> {

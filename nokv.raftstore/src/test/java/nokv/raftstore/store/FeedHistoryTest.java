@@ -64,7 +64,7 @@ final class FeedHistoryTest {
   }
 
   private boolean hasEnded(String name) {
-    return get(feeds.heldAsync()).get(name) == null;
+    return Long.valueOf(0).equals(get(feeds.heldAsync()).get(name));
   }
 
   /** All stores lose power halfway, so that neither they nor placement remember anything in memory. */
@@ -82,6 +82,7 @@ final class FeedHistoryTest {
       for (SimulatedStore each : cluster.stores) {
         assertEquals(7, gauge(each, "feed.held_bytes") / VALUE_BYTES);
         assertTrue(gauge(each, "feed.lag_millis") > 900);
+        assertEquals(0, gauge(each, "feed.ended"));
       }
       cluster.stores.forEach(SimulatedStore::crash);
       cluster.start();
@@ -95,7 +96,11 @@ final class FeedHistoryTest {
       for (SimulatedStore each : cluster.stores) {
         assertTrue(each.store.safePoint().get() > version);
         assertTrue(gauge(each, "feed.held_bytes") < 3 * VALUE_BYTES);
+        assertEquals(1, gauge(each, "feed.ended"));
       }
+      assertTrue(feeds.drop("away"));
+      write(1, reader);
+      for (SimulatedStore each : cluster.stores) assertEquals(0, gauge(each, "feed.ended"));
     }
   }
 }

@@ -177,15 +177,14 @@ public record Feeds(KvStore store, ChangeSource source, Environment environment)
   /**
    * Lists what the feeds hold, without blocking.
    *
-   * @return for each feed that holds old versions, the version above which all must be kept
+   * @return for each feed, the version above which all must be kept; 0 = it has ended
    */
   public CompletionStage<Map<String, Long>> heldAsync() {
     return store.scanAsync(ColumnFamily.FEED, KeyRange.ALL, Direction.FORWARD, Integer.MAX_VALUE).thenApply(entries -> {
       var held = new HashMap<String, Long>();
       for (Entry entry : entries) {
         try {
-          long version = FeedRecord.decode(entry.value()).held();
-          if (version != 0) held.put(FeedRecord.name(entry.key()), version);
+          held.put(FeedRecord.name(entry.key()), FeedRecord.decode(entry.value()).held());
         } catch (CorruptException e) {
           // Of an application that used this column family before it was reserved.
         }
