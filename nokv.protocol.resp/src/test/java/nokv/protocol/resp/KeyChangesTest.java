@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,8 +13,11 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.testkit.Await;
@@ -318,6 +322,30 @@ final class KeyChangesTest {
         id = lastId(reply);
       }
       assertEquals(written, read);
+    }
+  }
+
+  /** So a gateway keeps up with a group that other gateways read, too. */
+  @Test
+  void aLoadServesEveryIdWithinIt() throws IOException {
+    var loads = new AtomicInteger();
+    KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+    var counting = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
+        (proxy, method, args) -> {
+          if (method.getName().equals("changes") && !args[1].equals(KeyRange.ALL)) loads.incrementAndGet();
+          return method.invoke(store, args);
+        });
+    try (var served = TestServer.on(counting); var client = served.client()) {
+      String id = present(client);
+      for (int i = 0; i < 20; i++) client.call("MSET k" + i + "a 1 k" + i + "b 2 k" + i + "c 3");
+      List<Entry> all = entries(client.call("XREAD STREAMS __keychanges@0__:k* " + id));
+      assertEquals(60, all.size());
+      loads.set(0);
+      for (int i = 0; i < 55; i += 7) {
+        assertEquals(all.subList(i + 1, i + 5),
+            entries(client.call("XREAD COUNT 4 STREAMS __keychanges@0__:k* " + all.get(i).id)));
+      }
+      assertEquals(0, loads.get());
     }
   }
 

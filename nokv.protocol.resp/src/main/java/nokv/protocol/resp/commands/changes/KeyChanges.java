@@ -93,6 +93,14 @@ public final class KeyChanges implements AutoCloseable {
       return !entries.isEmpty() && (present >= since || count >= 0 && entries.size() >= count);
     }
 
+    /** Returns what follows its first entries. */
+    Known without(int first) {
+      var rest = new Known(name, upTo, present, State.COMPLETE);
+      rest.entries = entries.subList(first, entries.size());
+      rest.bytes = bytes - bytes(entries.subList(0, first));
+      return rest;
+    }
+
     Known(ChangesName name, long upTo, long present, State state) {
       this.name = name;
       this.upTo = upTo;
@@ -252,6 +260,8 @@ public final class KeyChanges implements AutoCloseable {
         keys.changes.afterCommit(() -> watch(place, name, seen));
         return null;
       }
+      Known loaded = withinLoad(place, since, count);
+      if (loaded != null) return take(place, loaded, count);
       put(place, new Known(name, from, present, Known.State.WANTED));
       keys.changes.afterCommit(() -> load(place));
       return null;
@@ -324,12 +334,25 @@ public final class KeyChanges implements AutoCloseable {
     List<StreamEntry> entries = known.entries.subList(0, taken);
     if (taken == 0) return entries;
     var behind = new Place(place.stream, entries.getLast().id());
-    if (places.containsKey(behind)) return entries;
-    var rest = new Known(known.name, known.upTo, known.present, Known.State.COMPLETE);
-    rest.entries = known.entries.subList(taken, known.entries.size());
-    rest.bytes = known.bytes - bytes(entries);
-    put(behind, rest);
+    if (!places.containsKey(behind)) put(behind, known.without(taken));
     return entries;
+  }
+
+  /**
+   * Returns what follows a place if it was loaded for an earlier one and suffices for a call, or null. A group that is
+   * read at other gateways too is never at the place of a load any more when that ends.
+   */
+  private @Nullable Known withinLoad(Place place, long since, long count) {
+    for (Map.Entry<Place, Known> each : places.reversed().entrySet()) {
+      List<StreamEntry> entries = each.getValue().entries;
+      if (entries.isEmpty() || !each.getKey().stream.equals(place.stream)) continue;
+      if (each.getKey().after.compareTo(place.after) > 0 || entries.getLast().id().compareTo(place.after) <= 0) continue;
+      int read = 0;
+      while (entries.get(read).id().compareTo(place.after) <= 0) read++;
+      Known rest = each.getValue().without(read);
+      if (rest.suffices(since, count)) return rest;
+    }
+    return null;
   }
 
   /** Loads what follows a place, or wakes the clients if that is known by now. */
