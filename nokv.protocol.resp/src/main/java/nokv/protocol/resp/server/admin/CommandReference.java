@@ -134,6 +134,8 @@ final class CommandReference {
         CONSUMERS work as for any stream; the lag is unknown.
       - To begin with the existing keys, create the group, SCAN them, then read the group.
       - The user must be allowed to read all keys of the pattern, for example by `~user:*`, beside the stream's name.
+      - The store scans a long backlog before the first reply, and again now and then. For 5 million entries, that
+        takes about 8 s. A shorter BLOCK ends without entries meanwhile; the scan goes on.
       - A group without matching changes moves ahead once a minute, so the limit in bytes must exceed a minute of writes.
       - SCAN, KEYS and DBSIZE show the name of a stream with groups. Replicas and RDB files do not contain the groups.
 
