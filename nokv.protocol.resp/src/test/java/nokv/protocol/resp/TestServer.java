@@ -5,6 +5,7 @@ import java.net.SocketAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.commands.call.CommandTable;
@@ -65,6 +66,11 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
 
   public TestServer startAnother(String... options) {
     return open(store, true, false, options);
+  }
+
+  /** Starts another gateway on a wrapper of the same store. */
+  public TestServer startAnother(UnaryOperator<KvStore> wrap) {
+    return open(wrap.apply(store), true, false);
   }
 
   public static TestServer on(KvStore store, String... options) {

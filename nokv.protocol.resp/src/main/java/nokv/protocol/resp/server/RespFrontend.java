@@ -185,7 +185,7 @@ public final class RespFrontend implements ProtocolFrontend {
         metrics);
     this.writes = local
         ? new SerialWriteExecutor(environment.io(), blocked, batches.get(), evictor::lags)
-        : new LatchedWriteExecutor(environment, blocked, batches, evictor::lags);
+        : new LatchedWriteExecutor(environment, blocked, links.turns(), batches, evictor::lags);
     this.executor = new PipelineExecutor(context, direct, keyspaces, pause, new ReadExecutor(runner, memory), writes,
         local);
 

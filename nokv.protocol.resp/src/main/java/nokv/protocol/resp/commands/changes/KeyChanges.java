@@ -346,7 +346,8 @@ public final class KeyChanges implements AutoCloseable {
     for (Map.Entry<Place, Known> each : places.reversed().entrySet()) {
       List<StreamEntry> entries = each.getValue().entries;
       if (entries.isEmpty() || !each.getKey().stream.equals(place.stream)) continue;
-      if (each.getKey().after.compareTo(place.after) > 0 || entries.getLast().id().compareTo(place.after) <= 0) continue;
+      if (each.getKey().after.compareTo(place.after) > 0 || entries.getLast().id().compareTo(place.after) <= 0)
+        continue;
       int read = 0;
       while (entries.get(read).id().compareTo(place.after) <= 0) read++;
       Known rest = each.getValue().without(read);

@@ -111,6 +111,7 @@ public final class CommandBatch {
   private boolean usesWriteBatch;
   private boolean limitsTime;
   private long startNanos;
+  private Runnable onConflict = () -> {};
 
   /** @param shared true if other gateways write to the store too */
   public CommandBatch(CommandContext context, KvStore store, Keyspace keys, boolean shared, BlockedClients blocked,
@@ -130,6 +131,12 @@ public final class CommandBatch {
   void execute(List<PipelineSlice> slices) {
     Throwable failure = tryExecute(slices);
     if (failure != null) recover(slices, failure);
+  }
+
+  /** @param beforeRetry runs after each conflict; it may block */
+  void execute(List<PipelineSlice> slices, Runnable beforeRetry) {
+    onConflict = beforeRetry;
+    execute(slices);
   }
 
   private @Nullable Throwable tryExecute(List<PipelineSlice> slices) {
@@ -159,6 +166,7 @@ public final class CommandBatch {
         return;
       }
       if (sharedStore && conflict || failure instanceof BusyException) backOff(conflicts);
+      if (conflict) onConflict.run();
       failure = tryExecute(slices);
     }
   }

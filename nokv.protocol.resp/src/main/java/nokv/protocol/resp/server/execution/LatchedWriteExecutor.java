@@ -13,6 +13,7 @@ import nokv.protocol.resp.commands.call.MultiState;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.protocol.resp.server.gateways.KeyTurns;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
@@ -29,7 +30,7 @@ import nokv.spi.txn.RequestDeadline;
  * Latches come before conflicts. A batch acquires the latches of its keys, so that commands of this frontend on the
  * same key wait for each other instead of conflicting; a command on a whole database acquires all latches. The
  * remaining conflicts are caused by other gateways. Such a transaction had no effect and is retried after a pause that
- * grows with the number of conflicts.
+ * grows with the number of conflicts. If it keeps losing, the others let it go first, see `KeyTurns`.
  *
  * Latches cover the keys that a command declares. A command that reads other keys (SORT … BY, a script that breaks the
  * rules) is still atomic, because the transaction validates the keys that were really read; it is only more likely to
@@ -51,6 +52,7 @@ public final class LatchedWriteExecutor implements WriteExecutor {
   private final Executor io;
   private final Clock clock;
   private final BlockedClients blocked;
+  private final KeyTurns turns;
   private final Supplier<CommandBatch> batches;
   private final BooleanSupplier mustWait;
   private final KeyLatches latches = new KeyLatches();
@@ -61,12 +63,14 @@ public final class LatchedWriteExecutor implements WriteExecutor {
    * @param batches create a new batch for each pipeline
    * @param mustWait returns true while room must be made before more data are written
    */
-  public LatchedWriteExecutor(Environment environment, BlockedClients blocked, Supplier<CommandBatch> batches,
+  public LatchedWriteExecutor(Environment environment, BlockedClients blocked, KeyTurns turns,
+      Supplier<CommandBatch> batches,
       BooleanSupplier mustWait) {
     this.mustWait = mustWait;
     this.io = environment.io();
     this.clock = environment.clock();
     this.blocked = blocked;
+    this.turns = turns;
     this.batches = batches;
   }
 
@@ -113,8 +117,9 @@ public final class LatchedWriteExecutor implements WriteExecutor {
           ? pipeline.next + 1
           : Math.min(pipeline.batchEnd(), pipeline.next + MAX_BATCH_REQUESTS);
       var slice = new CommandBatch.PipelineSlice(pipeline, pipeline.next, end);
-      try (var _ = acquireLatches(slice)) {
-        batch.execute(List.of(slice));
+      Set<ByteString> keys = declaredKeys(List.of(slice));
+      try (var _ = acquireLatches(slice, keys); KeyTurns.Turn turn = turns.await(keys)) {
+        batch.execute(List.of(slice), turn::onConflict);
         pipeline.next = slice.to;
         if (slice.waiter != null) {
           blocked.startWait(slice.waiter);
@@ -125,10 +130,10 @@ public final class LatchedWriteExecutor implements WriteExecutor {
     pipeline.connection.onExecuted(pipeline);
   }
 
-  private KeyLatches.HeldLatches acquireLatches(CommandBatch.PipelineSlice slice) {
+  private KeyLatches.HeldLatches acquireLatches(CommandBatch.PipelineSlice slice, Set<ByteString> keys) {
     for (int i = slice.from; i < slice.end; i++)
       if (writesUndeclaredKeys(slice.pipeline.requests.get(i))) return latches.acquireAll();
-    return latches.acquire(declaredKeys(List.of(slice)));
+    return latches.acquire(keys);
   }
 
   /** Returns true if a request writes without declaring its keys. */

@@ -96,6 +96,7 @@ public final class GatewayLinks implements ChangeListener {
   private final RespOptions options;
   private final boolean sharedStore;
   private final long maxUnsentBytes;
+  private final KeyTurns turns;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
   /** The fields below are guarded by this object. */
   private final LocalSubscriptions local = new LocalSubscriptions();
@@ -123,6 +124,7 @@ public final class GatewayLinks implements ChangeListener {
     this.sharedStore = shared;
     this.complete = !shared;
     this.maxUnsentBytes = Math.min(options.outputLimitBytes(), Runtime.getRuntime().maxMemory() / HEAP_DIVISOR);
+    this.turns = new KeyTurns(environment, this::report);
   }
 
   /** Opens links to all other gateways, now and whenever one appears. */
@@ -260,6 +262,10 @@ public final class GatewayLinks implements ChangeListener {
   }
 
   // Writes of this gateway
+
+  public KeyTurns turns() {
+    return turns;
+  }
 
   /** Returns true if clients of other gateways have subscribed to keys. */
   @Override
@@ -665,6 +671,7 @@ public final class GatewayLinks implements ChangeListener {
       case PUBLISH -> receiver.onPublished(message.integer(1) == 1, message.bytes(2), message.bytes(3));
       case REPLICAS -> subscriptions.setReplicas(message.integer(1) == 1);
       case REPLICATE -> receiver.onReplicated(message.integer(1) == 1, message.bytes(2), message.bytes(3));
+      case CLAIM -> turns.onClaim(message);
       case SYNC, SYNCED -> {}
     }
   }

@@ -55,7 +55,9 @@ record LinkMessage(byte[][] words) {
     /** 1 or 0: the sender has replicas, to which the messages of all clients are sent, or has none. */
     REPLICAS,
     /** Like PUBLISH, for the replicas of the receiver. */
-    REPLICATE;
+    REPLICATE,
+    /** ID, milliseconds, hashes of keys: begins or renews a claim, see {@link KeyTurns}. No hashes = it ends. */
+    CLAIM;
 
     private final byte[] word = name().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.US_ASCII);
   }
