@@ -7,10 +7,12 @@ import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -220,6 +222,8 @@ final class KeyChangesTest {
       client.send(read);
       assertEquals(List.of("set marker=2"), texts(client.reply()));
       assertEquals(List.of("set marker=2"), texts(silent.reply()));
+      other.call("SET none 1");
+      assertEquals(List.of("set none=1"), texts(other.call("XREAD STREAMS __keychanges@0__:none " + id)));
     }
   }
 
@@ -325,17 +329,55 @@ final class KeyChangesTest {
     }
   }
 
+  /** Returns a store that runs an action whenever the changes of a pattern are read. */
+  private static KvStore beforeLoads(Runnable action) {
+    KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+    return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
+        (proxy, method, args) -> {
+          if (method.getName().equals("changes") && !args[1].equals(KeyRange.ALL)) action.run();
+          return method.invoke(store, args);
+        });
+  }
+
+  @Test
+  void aReadThatEndsBeforeItsLoadIsAnErrorNotAnEmptyReply() throws IOException {
+    var loadMayRun = new CompletableFuture<Boolean>();
+    try (var served = TestServer.on(beforeLoads(loadMayRun::join));
+        var client = served.client();
+        var other = served.client()) {
+      try {
+        String number = client.call("CLIENT ID").substring(1).trim();
+        client.call("XGROUP CREATE __keychanges@0__:k* g $");
+        client.call("SET k 1");
+        client.send("XREADGROUP GROUP g c STREAMS __keychanges@0__:k* >\r\n");
+        Await.until("the wait is ended", () -> other.call("CLIENT UNBLOCK " + number).equals(":1\r\n"));
+        assertTrue(client.reply().startsWith("-TRYAGAIN "));
+      } finally {
+        loadMayRun.complete(true);
+      }
+      assertEquals(List.of("set k=1"), texts(client.call("XREADGROUP GROUP g c STREAMS __keychanges@0__:k* >")));
+    }
+  }
+
+  @Test
+  void readersOfSeveralBacklogsDoNotEvictEachOthersEntries() throws IOException {
+    var loads = new AtomicInteger();
+    try (var served = TestServer.on(beforeLoads(loads::incrementAndGet)); var client = served.client()) {
+      var ids = new ArrayList<>(Collections.nCopies(3, present(client)));
+      for (int i = 0; i < 90; i++) client.call("SET k" + i % 3 + " " + "x".repeat(60_000));
+      loads.set(0);
+      for (int i = 0; i < 90; i++) {
+        ids.set(i % 3, lastId(client.call("XREAD COUNT 1 STREAMS __keychanges@0__:k" + i % 3 + " " + ids.get(i % 3))));
+      }
+      assertTrue(loads.get() <= 6, loads + " loads");
+    }
+  }
+
   /** So a gateway keeps up with a group that other gateways read, too. */
   @Test
   void aLoadServesEveryIdWithinIt() throws IOException {
     var loads = new AtomicInteger();
-    KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
-    var counting = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (method.getName().equals("changes") && !args[1].equals(KeyRange.ALL)) loads.incrementAndGet();
-          return method.invoke(store, args);
-        });
-    try (var served = TestServer.on(counting); var client = served.client()) {
+    try (var served = TestServer.on(beforeLoads(loads::incrementAndGet)); var client = served.client()) {
       String id = present(client);
       for (int i = 0; i < 20; i++) client.call("MSET k" + i + "a 1 k" + i + "b 2 k" + i + "c 3");
       List<Entry> all = entries(client.call("XREAD STREAMS __keychanges@0__:k* " + id));

@@ -153,10 +153,14 @@ final class StreamReadCommands {
 
   private boolean block(List<@Nullable StreamId> after) {
     int[] positions = java.util.stream.IntStream.range(firstKey, firstKey + keys).toArray();
-    if (timeoutMillis < 0) return call.block(positions, MAX_LOAD_MILLIS, withSince(resumeArguments(after)), 0);
+    if (timeoutMillis < 0) {
+      // An empty reply would mean that there are no more changes.
+      return call.block(positions, MAX_LOAD_MILLIS, withSince(resumeArguments(after)), 0,
+          reply -> reply.error("TRYAGAIN the changes of keys are still being read; repeat the command"));
+    }
     long retryMillis = awaitsChanges && grouped ? KeyChanges.SKIP_INTERVAL.toMillis() : 0;
     if (minIdleMillis >= 0) retryMillis = Math.clamp(claimableMillis - call.view.now(), 1, minIdleMillis + 1);
-    return call.block(positions, timeoutMillis, resumeArguments(after), retryMillis);
+    return call.block(positions, timeoutMillis, resumeArguments(after), retryMillis, ReplyWriter::nilArray);
   }
 
   /** Returns true if a stream can have entries for this execution, see {@link Call#mayServe}. */

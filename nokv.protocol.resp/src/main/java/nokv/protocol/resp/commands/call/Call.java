@@ -138,7 +138,7 @@ public final class Call {
    * @return false if the command may not block here (in EXEC, in a script); it then replies as after a timeout
    */
   public boolean block(int[] arguments, long timeoutMillis) {
-    return block(arguments, timeoutMillis, null, 0);
+    return block(arguments, timeoutMillis, null, 0, ReplyWriter::nilArray);
   }
 
   /**
@@ -146,13 +146,14 @@ public final class Call {
    * start.
    *
    * @param retryMillis interval at which the command is executed again even if no key was written; 0 = never
+   * @param timeoutReply writes the reply after the timeout
    */
-  public boolean block(int[] arguments, long timeoutMillis, byte @Nullable [][] changed, long retryMillis) {
+  public boolean block(int[] arguments, long timeoutMillis, byte @Nullable [][] changed, long retryMillis,
+      Consumer<ReplyWriter> timeoutReply) {
     if (!blockable) return false;
     var encoded = new java.util.LinkedHashSet<ByteString>();
     for (int i : arguments) encoded.add(new ByteString(keys.metadataKey(arg(i))));
-    blockingRequest = new BlockingRequest(List.copyOf(encoded), timeoutMillis, changed, retryMillis,
-        ReplyWriter::nilArray);
+    blockingRequest = new BlockingRequest(List.copyOf(encoded), timeoutMillis, changed, retryMillis, timeoutReply);
     return true;
   }
 

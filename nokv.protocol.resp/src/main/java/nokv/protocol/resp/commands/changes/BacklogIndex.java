@@ -7,13 +7,14 @@ import nokv.protocol.resp.commands.data.Metadata;
 
 /**
  * The versions and keys of the oldest changes of a stream, without values and without an object for each. They are
- * added in any order. When there is no room, the newest transactions are left out whole. Thread-safe after the last
- * {@link #add}.
+ * added in any order. When there is no room, the newest transactions are left out whole. Thread-safe after
+ * {@link #finish}.
  */
 final class BacklogIndex {
   private static final Metadata.Type[] TYPES = Metadata.Type.values();
   /** Memory of a change besides its record. */
   private static final int OWN_BYTES = Long.BYTES + Integer.BYTES;
+  private static final int CHANGES_PER_MARK = 64;
 
   private final int database;
   private final long after;
@@ -27,6 +28,8 @@ final class BacklogIndex {
   private int[] starts = new int[1];
   /** For each change its type, 0 for a deletion, and its key. */
   private byte[] records = new byte[0];
+  /** In ascending order, the version of every {@value #CHANGES_PER_MARK}th change. */
+  private long[] marks = new long[0];
 
   /** @param after all changes above this version will be added, up to some later one */
   BacklogIndex(int database, long after, int maxBytes) {
@@ -61,11 +64,22 @@ final class BacklogIndex {
     versions[count++] = change.version();
     starts[count] = end;
     newest = Math.max(newest, change.version());
-    while (starts[count] + (long) count * OWN_BYTES > maxBytes) dropFrom(sortedVersions(after)[count * 3 / 4]);
+    while (bytes() > maxBytes) dropFrom(sortedVersions()[count * 3 / 4]);
   }
 
-  private long[] sortedVersions(long above) {
-    return Arrays.stream(versions, 0, count).filter(version -> version > above).sorted().toArray();
+  private long[] sortedVersions() {
+    return Arrays.stream(versions, 0, count).sorted().toArray();
+  }
+
+  /** Prepares for reading, after the last {@link #add}. */
+  void finish() {
+    long[] sorted = sortedVersions();
+    marks = new long[count / CHANGES_PER_MARK];
+    Arrays.setAll(marks, i -> sorted[i * CHANGES_PER_MARK]);
+  }
+
+  long bytes() {
+    return starts[count] + (long) count * OWN_BYTES;
   }
 
   private void dropFrom(long version) {
@@ -88,11 +102,11 @@ final class BacklogIndex {
   /**
    * Returns the oldest changes above a version that it {@link #continues}, in order, without values and expiries.
    *
-   * @param wanted this many, and the rest of the last transaction
+   * @param wanted about this many, and the rest of the last transaction
    */
   List<KeyChange> oldestAfter(long version, int wanted) {
-    long[] sorted = sortedVersions(version);
-    long last = sorted[Math.min(wanted, sorted.length) - 1];
+    long last = Arrays.stream(marks).filter(mark -> mark > version).skip(wanted / CHANGES_PER_MARK).findFirst()
+        .orElse(newest);
     var changes = new ArrayList<KeyChange>();
     for (int i = 0; i < count; i++) {
       if (versions[i] <= version || versions[i] > last) continue;

@@ -28,7 +28,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads the entries after an ID from the store. Thread-safe. */
 final class ChangeLoader {
-  private static final int MAX_INDEXES = 4;
+  private static final int MAX_INDEXES = 100;
+  /** All indexes together take the memory of this many full ones. */
+  private static final int FULL_INDEXES = 4;
   private static final int READS_IN_FLIGHT = 64;
 
   private record Backlog(ByteString stream, BacklogIndex index, long usedNanos) {}
@@ -76,7 +78,10 @@ final class ChangeLoader {
         }
       } while (batch.resolved() == 0 || batch.resolved() < present && !load.isHalfFull());
       ChangeLoad.Loaded loaded = load.result(batch.resolved());
-      if (load.isCut() && index.continues(loaded.upTo())) keep(stream, index);
+      if (load.isCut() && index.continues(loaded.upTo())) {
+        index.finish();
+        keep(stream, index);
+      }
       return loaded;
     }
   }
@@ -101,8 +106,11 @@ final class ChangeLoader {
   }
 
   private synchronized void keep(ByteString stream, BacklogIndex index) {
-    if (backlogs.size() == MAX_INDEXES) backlogs.removeFirst();
     backlogs.addLast(new Backlog(stream, index, clock.nanos()));
+    long bytes = backlogs.stream().mapToLong(each -> each.index.bytes()).sum();
+    while (backlogs.size() > MAX_INDEXES || bytes > (long) FULL_INDEXES * indexBytes) {
+      bytes -= backlogs.removeFirst().index.bytes();
+    }
   }
 
   /** Drops the indexes that were not used for this time. Returns true if some are left. */

@@ -63,9 +63,9 @@ public final class KeyChanges implements AutoCloseable {
   /** A group that reads no entries moves ahead after this time. */
   public static final Duration SKIP_INTERVAL = Duration.ofMinutes(1);
   private static final int MAX_PLACES = 10_000;
-  private static final long MAX_ENTRY_BYTES = 16 << 20;
   private static final int MAX_LOADS = 4;
-  private static final int LOAD_BYTES = 8 << 20;
+  private static final int LOAD_BYTES = 2 << 20;
+  private static final long CACHE_BYTES = Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 16);
   private static final int INDEX_BYTES = (int) Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 64);
   /** Beyond this number, a stream is not watched any longer as soon as no client waits for it. */
   private static final int MAX_UNUSED_WATCHES = 1000;
@@ -78,28 +78,13 @@ public final class KeyChanges implements AutoCloseable {
     private enum State { WANTED, LOADING, COMPLETE }
 
     final ChangesName name;
-    /** There are no other entries up to this version. */
+    /** There are no entries up to this version. */
     long upTo;
     /** The load reads at least up to this version. */
     final long present;
     State state;
-    List<StreamEntry> entries = List.of();
-    long bytes;
     @Nullable
     RedisError failure;
-
-    /** Returns true if no newer entries have to be added for a call. */
-    boolean suffices(long since, long count) {
-      return !entries.isEmpty() && (present >= since || count >= 0 && entries.size() >= count);
-    }
-
-    /** Returns what follows its first entries. */
-    Known without(int first) {
-      var rest = new Known(name, upTo, present, State.COMPLETE);
-      rest.entries = entries.subList(first, entries.size());
-      rest.bytes = bytes - bytes(entries.subList(0, first));
-      return rest;
-    }
 
     Known(ChangesName name, long upTo, long present, State state) {
       this.name = name;
@@ -146,7 +131,7 @@ public final class KeyChanges implements AutoCloseable {
   private final RecentHistory history;
   private final ChangeLoader loader;
   private final LinkedHashMap<Place, Known> places = new LinkedHashMap<>(16, 0.75f, true);
-  private long entryBytes;
+  private final LoadCache cache = new LoadCache(CACHE_BYTES);
   private final Deque<Place> waitingLoads = new ArrayDeque<>();
   private int loads;
   private final Map<ByteString, Watch> watches = new HashMap<>();
@@ -238,16 +223,17 @@ public final class KeyChanges implements AutoCloseable {
     synchronized (this) {
       usedNanos = environment.clock().nanos();
       scheduleCleanup();
+      ChangeLoad.Loaded loaded = cache.find(place.stream, after, since, count);
+      if (loaded != null) return take(place.stream, name, loaded, count);
       Known known = places.get(place);
       if (known != null && known.state != Known.State.COMPLETE) {
         keys.changes.afterCommit(() -> load(place));
         return null;
       }
       if (known != null && known.failure != null) {
-        remove(place);
+        places.remove(place);
         throw known.failure;
       }
-      if (known != null && known.suffices(since, count)) return take(place, known, count);
       long from = quietUpTo(place, known);
       if (since >= 0 && from >= since) return List.of();
       ChangeWindow latest = window;
@@ -260,8 +246,6 @@ public final class KeyChanges implements AutoCloseable {
         keys.changes.afterCommit(() -> watch(place, name, seen));
         return null;
       }
-      Known loaded = withinLoad(place, since, count);
-      if (loaded != null) return take(place, loaded, count);
       put(place, new Known(name, from, present, Known.State.WANTED));
       keys.changes.afterCommit(() -> load(place));
       return null;
@@ -287,7 +271,7 @@ public final class KeyChanges implements AutoCloseable {
 
   /** Returns the version up to which nothing follows a place. */
   private long quietUpTo(Place place, @Nullable Known known) {
-    long version = known != null && known.entries.isEmpty() ? known.upTo : ChangeIds.versionBefore(place.after);
+    long version = known != null ? known.upTo : ChangeIds.versionBefore(place.after);
     Watch watch = watches.get(place.stream);
     return window == null || watch == null ? version : watch.quietUpTo(version, window.to());
   }
@@ -295,15 +279,8 @@ public final class KeyChanges implements AutoCloseable {
   // ---- places
 
   private void put(Place place, Known known) {
-    remove(place);
     places.put(place, known);
-    entryBytes += known.bytes;
     if (places.size() > MAX_PLACES) evict();
-    if (entryBytes > MAX_ENTRY_BYTES) {
-      List<Place> loaded = places.entrySet().stream().filter(each -> each.getValue().bytes > 0)
-          .map(Map.Entry::getKey).toList();
-      for (int i = 0; i < loaded.size() - 1 && entryBytes > MAX_ENTRY_BYTES; i++) remove(loaded.get(i));
-    }
   }
 
   /**
@@ -316,44 +293,16 @@ public final class KeyChanges implements AutoCloseable {
       if (!isMuchLater(quietUpTo(eldest.getKey(), eldest.getValue()), eldest.getKey().after)) break;
       places.get(eldest.getKey()); // moves it to the end
     }
-    remove(places.firstEntry().getKey());
+    places.pollFirstEntry();
   }
 
-  private void remove(Place place) {
-    Known removed = places.remove(place);
-    if (removed != null) entryBytes -= removed.bytes;
-  }
-
-  private static long bytes(List<StreamEntry> entries) {
-    return entries.stream().mapToLong(KeyChange::bytesOf).sum();
-  }
-
-  /** Returns the next entries, and remembers the others for the place behind them. */
-  private List<StreamEntry> take(Place place, Known known, long count) {
-    int taken = count < 0 ? known.entries.size() : (int) Math.min(count, known.entries.size());
-    List<StreamEntry> entries = known.entries.subList(0, taken);
-    if (taken == 0) return entries;
-    var behind = new Place(place.stream, entries.getLast().id());
-    if (!places.containsKey(behind)) put(behind, known.without(taken));
+  /** Returns the first of the loaded entries. If these are all, remembers up to where nothing follows them. */
+  private List<StreamEntry> take(ByteString stream, ChangesName name, ChangeLoad.Loaded loaded, long count) {
+    List<StreamEntry> entries = loaded.entries();
+    if (count >= 0 && count < entries.size()) return entries.subList(0, (int) count);
+    var behind = new Place(stream, entries.getLast().id());
+    if (!places.containsKey(behind)) put(behind, new Known(name, loaded.upTo(), loaded.upTo(), Known.State.COMPLETE));
     return entries;
-  }
-
-  /**
-   * Returns what follows a place if it was loaded for an earlier one and suffices for a call, or null. A group that is
-   * read at other gateways too is never at the place of a load any more when that ends.
-   */
-  private @Nullable Known withinLoad(Place place, long since, long count) {
-    for (Map.Entry<Place, Known> each : places.reversed().entrySet()) {
-      List<StreamEntry> entries = each.getValue().entries;
-      if (entries.isEmpty() || !each.getKey().stream.equals(place.stream)) continue;
-      if (each.getKey().after.compareTo(place.after) > 0 || entries.getLast().id().compareTo(place.after) <= 0)
-        continue;
-      int read = 0;
-      while (entries.get(read).id().compareTo(place.after) <= 0) read++;
-      Known rest = each.getValue().without(read);
-      if (rest.suffices(since, count)) return rest;
-    }
-    return null;
   }
 
   /** Loads what follows a place, or wakes the clients if that is known by now. */
@@ -410,12 +359,8 @@ public final class KeyChanges implements AutoCloseable {
       known.state = Known.State.COMPLETE;
       known.failure = failure;
       if (loaded == null) return;
-      known.upTo = Math.max(known.upTo, loaded.upTo());
-      known.entries = loaded.entries();
-      if (places.get(place) != known) return;
-      remove(place);
-      known.bytes = bytes(known.entries);
-      put(place, known);
+      if (loaded.entries().isEmpty()) known.upTo = Math.max(known.upTo, loaded.upTo());
+      else cache.add(place.stream, place.after, known.present, loaded);
     }
   }
 
@@ -455,9 +400,7 @@ public final class KeyChanges implements AutoCloseable {
       }
       synchronized (this) {
         // What the tail knows is forgotten with it
-        places.forEach((place, known) -> {
-          if (known.entries.isEmpty()) known.upTo = quietUpTo(place, known);
-        });
+        places.forEach((place, known) -> known.upTo = quietUpTo(place, known));
         tail = null;
         window = null;
         tailStarted = false;
@@ -538,7 +481,7 @@ public final class KeyChanges implements AutoCloseable {
       cleanup = null;
       if (tail == null && environment.clock().nanos() - usedNanos > PAUSE.toNanos()) {
         places.clear();
-        entryBytes = 0;
+        cache.clear();
       }
       if (hasIndexes || !places.isEmpty() || !history.isEmpty()) scheduleCleanup();
     }
@@ -561,6 +504,7 @@ public final class KeyChanges implements AutoCloseable {
       if (cleanup != null) cleanup.cancel();
       watches.clear();
       places.clear();
+      cache.clear();
       waitingLoads.clear();
     }
     if (following != null) following.close();
