@@ -29,7 +29,8 @@ final class RetryState {
   /** Stores that did not respond. */
   Set<Long> unreachableStores = Set.of();
   Failure failure = Failure.UNAVAILABLE;
-  String lastError = "no store was asked";
+  String lastError = "no store was asked, because the time limit raft.request_deadline was over; other commands on the "
+      + "same keys, or the cluster, took too long";
   /** Stores tried since the last wait; they are not tried again before the next one. */
   private final Set<Long> triedStores = new HashSet<>(4);
   /** All stores tried so far. A hint to one of them contains no new information, so it is followed but not counted. */

@@ -13,6 +13,7 @@ import java.util.function.Consumer;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Environment;
 import nokv.spi.txn.RequestDeadline;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -31,7 +32,10 @@ import org.jspecify.annotations.Nullable;
 /** Lets commands that keep losing conflicts go before those of other gateways. Thread-safe. */
 public final class KeyTurns {
   private static final long PATIENCE_MILLIS = 1000;
-  private static final Duration CLAIM_LIFETIME = Duration.ofSeconds(2);
+  /** Half of the default time limit of a command, so that those that wait can still succeed. */
+  private static final Duration CLAIM_LIFETIME = Duration.ofSeconds(5);
+  /** Time for the commits that are under way when a claim arrives. */
+  private static final Duration COMMIT_TIME = Duration.ofMillis(50);
   private static final int MAX_CLAIMS = 1000;
   private static final int MAX_CLAIMED_KEYS = 1000;
 
@@ -70,7 +74,8 @@ public final class KeyTurns {
     /** Claims the keys if the command has taken long, and waits for older claims. */
     public void onConflict() {
       long elapsedMillis = RequestDeadline.elapsedMillis();
-      if (sinceMillis == Long.MAX_VALUE && elapsedMillis >= PATIENCE_MILLIS) {
+      boolean begins = sinceMillis == Long.MAX_VALUE && elapsedMillis >= PATIENCE_MILLIS;
+      if (begins) {
         id = environment.random().getAsLong();
         sinceMillis = environment.clock().millis() - elapsedMillis;
       }
@@ -79,6 +84,7 @@ public final class KeyTurns {
         keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
         send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
       }
+      if (begins) Stages.await(environment.timer().completeAfter(COMMIT_TIME).exceptionally(closed -> null));
       awaitOlderClaims();
     }
 

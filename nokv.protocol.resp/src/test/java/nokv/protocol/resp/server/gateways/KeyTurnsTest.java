@@ -34,6 +34,16 @@ final class KeyTurnsTest {
     return thread;
   }
 
+  /** Reports a conflict, and lets the time pass that a new claim leaves to the commits under way. */
+  private void beginClaim(KeyTurns.Turn turn) {
+    int timers = clock.waitingTimers();
+    Thread.ofPlatform().daemon().start(() -> {
+      Await.until("the command pauses", () -> clock.waitingTimers() > timers);
+      clock.advance(Duration.ofMillis(50));
+    });
+    turn.onConflict();
+  }
+
   @Test
   void aCommandClaimsItsKeysOnlyAfterASecondOfConflicts() {
     RequestDeadline.run(clock, () -> {
@@ -42,7 +52,7 @@ final class KeyTurnsTest {
         turn.onConflict();
         assertEquals(List.of(), sent);
         clock.advance(Duration.ofMillis(200));
-        turn.onConflict();
+        beginClaim(turn);
       }
     });
     assertEquals(2, sent.size());
@@ -57,7 +67,7 @@ final class KeyTurnsTest {
   void theClaimOfACrashedGatewayEnds() {
     claimElsewhere(clock.millis());
     Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
-    clock.advance(Duration.ofSeconds(2));
+    clock.advance(Duration.ofSeconds(5));
     Await.until("the command runs", () -> !waiting.isAlive());
   }
 
@@ -68,10 +78,10 @@ final class KeyTurnsTest {
       try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
         clock.advance(Duration.ofMillis(1500));
         claimElsewhere(start + 100);
-        turn.onConflict();
+        beginClaim(turn);
         claimElsewhere(start - 100);
         Thread waiting = startWaiting(turn::onConflict);
-        clock.advance(Duration.ofSeconds(2));
+        clock.advance(Duration.ofSeconds(5));
         Await.until("the command runs", () -> !waiting.isAlive());
       }
     });
