@@ -26,6 +26,28 @@ final class KeyChangeGroupsTest {
     return "XREADGROUP GROUP g " + consumer + " " + options + " STREAMS " + STREAM + " " + id;
   }
 
+  /** Each group stores what is pending in it. With the smaller limit that is too much even for one. */
+  @ParameterizedTest
+  @ValueSource(strings = {"4MiB", "1MiB"})
+  void groupsThatWakeTogetherDoNotShareTheLimitOfATransaction(String limit) throws IOException {
+    var options = NoKV.options().vfs("mem").set("engine.sync", "none").set("txn.max_transaction_size", limit);
+    var readers = new ArrayList<RawClient>();
+    try (var served = TestServer.on(options.open()); var client = served.client()) {
+      for (int i = 0; i < 6; i++) client.call("XGROUP CREATE " + STREAM + " g" + i + " $");
+      for (int i = 0; i < 25; i++) client.call("SET k" + i + " " + "x".repeat(60_000));
+      for (int i = 0; i < 6; i++) readers.add(served.client());
+      client.call("CLIENT PAUSE 100");
+      for (int i = 0; i < 6; i++) readers.get(i).send("XREADGROUP GROUP g" + i + " c STREAMS " + STREAM + " >\r\n");
+      for (RawClient each : readers) {
+        String reply = each.reply();
+        if (limit.equals("1MiB")) assertTrue(reply.startsWith("-ERR Too many writes"), reply);
+        else assertTrue(KeyChangesTest.entries(reply).size() > 10);
+      }
+    } finally {
+      for (RawClient each : readers) each.close();
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void noCommandOverwritesMovesOrExpiresTheGroups(boolean shared) throws IOException {

@@ -35,6 +35,7 @@ public final class Keyspace {
   /** Encoded keys of collections with this transaction's element version. */
   private final Set<ByteString> createdCollections = new HashSet<>();
   private int db;
+  private long writtenBytes;
   private boolean showsExpired;
 
   public Keyspace(KvStore store, Clock clock) {
@@ -263,6 +264,12 @@ public final class Keyspace {
   void write(byte[] encoded, byte @Nullable [] value, long expiryMillis) {
     changes.add(view, encoded, value, expiryMillis);
     view.write(REDIS, encoded, value, expiryMillis);
+    writtenBytes += encoded.length + (value == null ? 0 : value.length);
+  }
+
+  /** Returns the bytes of all records that were written through this object. */
+  public long writtenBytes() {
+    return writtenBytes;
   }
 
   public byte[] metadataKey(byte[] key) {
@@ -276,7 +283,8 @@ public final class Keyspace {
    */
   byte[] checkLength(byte[] encoded) {
     if (encoded.length > KvStore.MAX_KEY_BYTES) {
-      throw new RedisError("ERR key is longer than the maximum of " + KvStore.MAX_KEY_BYTES + " bytes");
+      throw new RedisError("ERR key is longer than the maximum of " + KvStore.MAX_KEY_BYTES
+          + " bytes, which includes a field or member, and up to some dozen bytes of the server");
     }
     return encoded;
   }

@@ -41,7 +41,7 @@ final class CommandReference {
 
       ## Limits
 
-      A key has at most 64 KiB, a string 512 MiB.
+      A key has at most 64 KiB less some dozen bytes, a string 512 MiB.
 
       A command, script or transaction can change 64 MiB, or the value of [`max_transaction_size`](configuration.md),
       because changes are held in memory until the commit. Beyond that the reply is `ERR Too many writes in one command;
@@ -106,7 +106,7 @@ final class CommandReference {
       | `op` | `set`: the key was written, or its expiry changed. `del`: it was deleted |
       | `key` | its name |
       | `type` | as TYPE replies; not with `del` |
-      | `value` | of a string up to 64 KiB. Read others with a command |
+      | `value` | of a string up to 64 KiB; after APPEND, SETRANGE or a command on bits up to 4 KiB. Read others with GET |
       | `expires` | when the key expires, in milliseconds since 1970 of [the store's time](../guide/transactions.md#the-stores-time), if it does. No entry follows then |
 
       - A command, script or transaction causes one entry for each key, with its last state. Commands that a server
@@ -135,7 +135,8 @@ final class CommandReference {
       - To begin with the existing keys, create the group, SCAN them, then read the group.
       - The user must be allowed to read all keys of the pattern, for example by `~user:*`, beside the stream's name.
       - The store scans a long backlog before the first reply, and again now and then. For 5 million entries, that
-        takes about 8 s. A shorter BLOCK ends without entries meanwhile; the scan goes on.
+        takes about 8 s. A shorter BLOCK ends without entries meanwhile, a call without BLOCK with TRYAGAIN after
+        30 s; the scan goes on.
       - A group without matching changes moves ahead once a minute, so the limit in bytes must exceed a minute of writes.
       - SCAN, KEYS and DBSIZE show the name of a stream with groups. Replicas and RDB files do not contain the groups.
 

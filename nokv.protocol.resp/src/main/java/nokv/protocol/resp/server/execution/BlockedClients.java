@@ -109,6 +109,10 @@ public final class BlockedClients {
       return end(timeoutReply);
     }
 
+    boolean readsStreams() {
+      return java.util.Objects.requireNonNull(request.command()).group().equals("stream");
+    }
+
     /** Takes the waiter for execution. Returns false if another thread holds it or it is over. */
     synchronized boolean claim() {
       if (state != State.WAITING) {
@@ -345,9 +349,8 @@ public final class BlockedClients {
    * blocked. A stream may have existed, so its waiter is executed again in any case.
    */
   private void lookAgain(Waiter waiter) {
-    boolean stream = java.util.Objects.requireNonNull(waiter.request.command()).group().equals("stream");
     for (ByteString key : waiter.keys) {
-      if (stream) retryOnce(key);
+      if (waiter.readsStreams()) retryOnce(key);
       else lookAgain(key);
     }
   }
@@ -360,7 +363,7 @@ public final class BlockedClients {
   }
 
   /** Executes the waiters of a key again, unless that is about to happen. */
-  private void retryOnce(ByteString key) {
+  void retryOnce(ByteString key) {
     synchronized (this) {
       if (closed || !waiters.containsKey(key) || !writtenElsewhere.add(key)) return;
     }

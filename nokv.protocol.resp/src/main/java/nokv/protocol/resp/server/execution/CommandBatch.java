@@ -68,6 +68,11 @@ public final class CommandBatch {
    * delayed by all others.
    */
   private static final long MAX_NANOS = 10_000_000;
+  /**
+   * When the served requests have written this much, those on streams wait for the next transaction: each group may
+   * write megabytes, and together they must not exceed the limit of a transaction.
+   */
+  private static final long MAX_SERVED_BYTES = 1 << 20;
   private static final long MIN_BACKOFF_MICROS = 200;
   private static final long MAX_BACKOFF_MICROS = 20_000;
 
@@ -107,6 +112,8 @@ public final class CommandBatch {
   private final List<BlockedClients.Waiter> servedWaiters = new ArrayList<>();
   /** Number of changed keys whose waiters were executed again. */
   private int servedChanges;
+  /** Bytes that the served waiters have written. */
+  private long servedBytes;
   /** True if the current batch is a write batch, which does not serve blocked requests. */
   private boolean usesWriteBatch;
   private boolean limitsTime;
@@ -296,6 +303,7 @@ public final class CommandBatch {
   private void runRequests(List<PipelineSlice> slices, ClientMemoryLimiter.ReadReservation values) {
     keys.changes.recordKeys(!blocked.isEmpty());
     servedChanges = 0;
+    servedBytes = 0;
     for (PipelineSlice slice : slices) {
       for (int i = slice.from; i < slice.end && !slice.pipeline.outputOverflowed; i++) {
         if (slice.pipeline.isReplyFull() && i > slice.from || isTimeUp(slice == slices.getFirst() && i == slice.from)) {
@@ -351,6 +359,10 @@ public final class CommandBatch {
 
   private void serveBlocked(ByteString key) {
     for (BlockedClients.Waiter waiter : blocked.waitersOf(key)) {
+      if (servedBytes > MAX_SERVED_BYTES && waiter.readsStreams()) {
+        keys.changes.afterCommit(() -> blocked.retryOnce(key));
+        continue;
+      }
       if (servedWaiters.contains(waiter) || !parkedWaiters.contains(waiter) && !waiter.claim()) continue;
       // Added before the execution: if that fails, the waiter must be released with the others.
       servedWaiters.add(waiter);
@@ -366,8 +378,10 @@ public final class CommandBatch {
   private boolean retryBlocked(BlockedClients.Waiter waiter, ByteString written) {
     ReplyWriter reply = waiter.pipeline.reply;
     waiter.mark = reply.mark();
+    long before = keys.writtenBytes();
     boolean answered = runner.retryBlocked(call, waiter.request, waiter.pipeline, written);
-    if (!answered) reply.rewind(waiter.mark);
+    if (answered) servedBytes += keys.writtenBytes() - before;
+    else reply.rewind(waiter.mark);
     return answered;
   }
 
@@ -384,6 +398,7 @@ public final class CommandBatch {
         keys.useTransaction(transaction);
         keys.changes.recordKeys(true);
         servedChanges = 0;
+        servedBytes = 0;
         serveBlocked(key);
         serveBlocked();
         keys.changes.complete(keys);
@@ -401,7 +416,8 @@ public final class CommandBatch {
       } catch (RuntimeException | Error e) {
         NoKVException failure = e instanceof NoKVException known ? known : runner.toInternalError(e);
         blocked.failServed(servedWaiters, failure);
-        return;
+        if (servedWaiters.isEmpty()) return;
+        break; // the waiters behind them were not executed
       } finally {
         keys.useStore();
         call.clear();

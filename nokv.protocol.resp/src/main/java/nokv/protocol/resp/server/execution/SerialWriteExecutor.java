@@ -187,14 +187,13 @@ public final class SerialWriteExecutor implements WriteExecutor {
 
   /**
    * Runs the waiting tasks between any two batches, so that a busy queue does not starve blocked requests, and waits for
-   * more while they must make room.
+   * more while they must make room. Those that they add wait for the next batch, so that they do not starve the queue.
    */
   private void runTasks() {
     try {
-      while (true) {
+      for (int left = tasks.size(); left > 0 || mustWait.getAsBoolean(); left--) {
         Runnable task = mustWait.getAsBoolean() ? tasks.poll(MAX_WAIT_MILLIS, TimeUnit.MILLISECONDS) : tasks.poll();
         if (task != null) task.run();
-        else if (!mustWait.getAsBoolean()) return;
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the server stops
