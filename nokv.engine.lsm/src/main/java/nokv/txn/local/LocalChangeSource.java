@@ -37,6 +37,8 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
   @Override
   public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail) {
     return Stages.on(store.io, () -> {
+      // A reader on a virtual thread and this task wake each other, which would keep the processor from commits.
+      Thread.yield();
       store.check();
       if (after == 0) return readStored(family, range, until);
       Page page = changes(family, range, after, until.timestamp(), detail);

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads the entries after an ID from the store. Thread-safe. */
 final class ChangeLoader {
-  private static final int MAX_INDEXES = 100;
+  private static final int MAX_INDEXES = 1000;
   /** All indexes together take the memory of this many full ones. */
   private static final int FULL_INDEXES = 4;
   private static final int READS_IN_FLIGHT = 64;
@@ -37,19 +37,14 @@ final class ChangeLoader {
 
   private final KvStore store;
   private final Clock clock;
-  private final int loadBytes;
   private final int indexBytes;
   /** The one that was used last is at the end. */
   private final Deque<Backlog> backlogs = new ArrayDeque<>();
 
-  /**
-   * @param loadBytes memory for the entries of one load
-   * @param indexBytes memory for one index
-   */
-  ChangeLoader(KvStore store, Clock clock, int loadBytes, int indexBytes) {
+  /** @param indexBytes memory for one index */
+  ChangeLoader(KvStore store, Clock clock, int indexBytes) {
     this.store = store;
     this.clock = clock;
-    this.loadBytes = loadBytes;
     this.indexBytes = indexBytes;
   }
 
@@ -59,9 +54,11 @@ final class ChangeLoader {
    * @param stream identifies {@code name}
    * @param known there are none up to this version
    * @param present reads at least up to this version, unless there are too many
+   * @param loadBytes memory for the entries
    * @throws nokv.api.SnapshotTooOldException if the store may have dropped some
    */
-  ChangeLoad.Loaded read(ByteString stream, ChangesName name, StreamId after, long known, long present) {
+  ChangeLoad.Loaded read(ByteString stream, ChangesName name, StreamId after, long known, long present,
+      int loadBytes) {
     var load = new ChangeLoad(after, loadBytes);
     BacklogIndex found = find(stream, known);
     if (found != null) return readListed(load, found.oldestAfter(known, (int) (loadBytes / KeyChange.OWN_BYTES)));
@@ -91,6 +88,8 @@ final class ChangeLoader {
     while (next < listed.size() && load.skip(listed.get(next))) next++;
     for (; next < listed.size() && !load.isCut(); next += READS_IN_FLIGHT) {
       KeyChange.reread(store, listed.subList(next, Math.min(listed.size(), next + READS_IN_FLIGHT))).forEach(load::add);
+      // Virtual threads that wake each other keep their processor, and commits would wait for it.
+      Thread.yield();
     }
     return load.result(listed.getLast().version());
   }

@@ -64,7 +64,6 @@ public final class KeyChanges implements AutoCloseable {
   public static final Duration SKIP_INTERVAL = Duration.ofMinutes(1);
   private static final int MAX_PLACES = 10_000;
   private static final int MAX_LOADS = 4;
-  private static final int LOAD_BYTES = 2 << 20;
   private static final long CACHE_BYTES = Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 16);
   private static final int INDEX_BYTES = (int) Math.min(64 << 20, Runtime.getRuntime().maxMemory() / 64);
   /** Beyond this number, a stream is not watched any longer as soon as no client waits for it. */
@@ -154,7 +153,7 @@ public final class KeyChanges implements AutoCloseable {
     this.wake = wake;
     this.awaited = awaited;
     history = new RecentHistory(store, environment.clock(), PAUSE);
-    loader = new ChangeLoader(store, environment.clock(), LOAD_BYTES, INDEX_BYTES);
+    loader = new ChangeLoader(store, environment.clock(), INDEX_BYTES);
   }
 
   /** Returns the ID after all changes that a transaction can see, for {@code $}. */
@@ -325,9 +324,10 @@ public final class KeyChanges implements AutoCloseable {
       Place next = waitingLoads.remove();
       Known known = places.get(next);
       loads++;
+      int bytes = cache.loadBytes(loads + waitingLoads.size());
       run(() -> {
         try {
-          if (known != null) complete(known, next);
+          if (known != null) complete(known, next, bytes);
         } finally {
           synchronized (this) {
             loads--;
@@ -339,11 +339,11 @@ public final class KeyChanges implements AutoCloseable {
     }
   }
 
-  private void complete(Known known, Place place) {
+  private void complete(Known known, Place place, int bytes) {
     ChangeLoad.Loaded loaded = null;
     RedisError failure = null;
     try {
-      loaded = loader.read(place.stream, known.name, place.after, known.upTo, known.present);
+      loaded = loader.read(place.stream, known.name, place.after, known.upTo, known.present, bytes);
     } catch (SnapshotTooOldException e) {
       history.onLost(known.upTo);
       failure = tooOld(place.after, known.present);

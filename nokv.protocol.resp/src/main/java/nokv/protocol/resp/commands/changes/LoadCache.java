@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LoadCache {
   private static final int MAX_LOADS = 1000;
+  private static final int MIN_LOAD_BYTES = 16 << 10;
+  private static final int MAX_LOAD_BYTES = 2 << 20;
   private static final Comparator<StreamEntry> BY_ID = Comparator.comparing(StreamEntry::id);
 
   private record Load(ByteString stream, StreamId after, long present, ChangeLoad.Loaded loaded, long bytes) {}
@@ -61,6 +63,16 @@ final class LoadCache {
       return new ChangeLoad.Loaded(rest, load.loaded.upTo());
     }
     return null;
+  }
+
+  /**
+   * Returns the size for the next load, at which readers do not evict each other's entries before they have read them.
+   *
+   * @param waiting number of readers that wait for a load
+   */
+  int loadBytes(int waiting) {
+    long readers = waiting + loads.stream().map(Load::stream).distinct().count();
+    return Math.clamp(maxBytes / (2 * Math.max(1, readers)), MIN_LOAD_BYTES, MAX_LOAD_BYTES);
   }
 
   void clear() {

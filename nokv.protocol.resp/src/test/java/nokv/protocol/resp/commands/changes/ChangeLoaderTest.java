@@ -59,7 +59,7 @@ final class ChangeLoaderTest {
           if (method.getName().equals("changes") && args[1].equals(ChangesName.parse(STREAM).range())) scans++;
           return method.invoke(store, args);
         });
-    return new ChangeLoader(counting, clock, LOAD_BYTES, indexBytes);
+    return new ChangeLoader(counting, clock, indexBytes);
   }
 
   /** Commits up to this many changes. Some expire, some have expired already, and some are not in the stream. */
@@ -98,7 +98,8 @@ final class ChangeLoaderTest {
     var texts = new ArrayList<String>();
     StreamId after = ChangeIds.last(beginning);
     for (long known = beginning; known < present;) {
-      ChangeLoad.Loaded loaded = loader.read(new ByteString(STREAM), ChangesName.parse(STREAM), after, known, present);
+      ChangeLoad.Loaded loaded = loader.read(new ByteString(STREAM), ChangesName.parse(STREAM), after, known, present,
+          LOAD_BYTES);
       List<StreamEntry> entries = loaded.entries();
       known = loaded.upTo();
       if (entries.size() > 1 && random.nextBoolean()) {
