@@ -4,12 +4,18 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.reflect.Proxy;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.Transaction;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
@@ -24,6 +30,39 @@ final class KeyChangeGroupsTest {
 
   private static String read(String consumer, String options, String id) {
     return "XREADGROUP GROUP g " + consumer + " " + options + " STREAMS " + STREAM + " " + id;
+  }
+
+  /** Wraps a store so that it counts the reads of transactions that would be requests of their own in a cluster. */
+  private static <T> T countRequests(Class<T> type, T wrapped, AtomicInteger requests) {
+    var prefetched = new HashSet<ByteBuffer>();
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, args) -> {
+      if (type == Transaction.class && method.getName().equals("prefetch")) {
+        requests.incrementAndGet();
+        prefetched.clear();
+        for (Object key : (List<?>) args[1]) prefetched.add(ByteBuffer.wrap((byte[]) key));
+      } else if (type == Transaction.class && method.getName().equals("get") && args[1] instanceof byte[] key) {
+        if (prefetched.add(ByteBuffer.wrap(key))) requests.incrementAndGet();
+      }
+      Object result = method.invoke(wrapped, args);
+      return result instanceof Transaction begun ? countRequests(Transaction.class, begun, requests) : result;
+    }));
+  }
+
+  @Test
+  void anAcknowledgementAsksEachOtherGroupOnceNotForEachEntry() throws IOException {
+    var requests = new AtomicInteger();
+    KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+    try (var served = TestServer.gateway(countRequests(KvStore.class, store, requests)); var client = served.client()) {
+      for (String group : List.of("g", "h", "i")) client.call("XGROUP CREATE " + STREAM + " " + group + " $");
+      for (int i = 0; i < 100; i++) client.call("SET k" + i + " 1");
+      var ids = new StringBuilder();
+      for (KeyChangesTest.Entry each : KeyChangesTest.entries(client.call(read("a", "", ">")))) {
+        ids.append(' ').append(each.id());
+      }
+      requests.set(0);
+      assertEquals(":100\r\n", client.call("XACK " + STREAM + " g" + ids));
+      assertTrue(requests.get() < 50, requests + " requests");
+    }
   }
 
   /** Each group stores what is pending in it. With the smaller limit that is too much even for one. */

@@ -90,9 +90,13 @@ public final class RedisStream {
   }
 
   /** Deletes the stored changes that are not pending in any group. */
-  public void dropAcknowledged(Iterable<StreamId> ids) {
-    List<StreamGroup> groups = StreamGroup.allOf(this);
-    for (StreamId id : ids) if (groups.stream().allMatch(group -> group.pending(id) == null)) delete(id);
+  public void dropAcknowledged(List<StreamId> ids) {
+    List<StreamId> unused = ids;
+    for (StreamGroup group : StreamGroup.allOf(this)) {
+      group.prefetch(unused);
+      unused = unused.stream().filter(id -> group.pending(id) == null).toList();
+    }
+    for (StreamId id : unused) delete(id);
   }
 
   /** Returns the IDs of all stored entries. */
