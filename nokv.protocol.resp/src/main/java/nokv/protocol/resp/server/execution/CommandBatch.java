@@ -388,8 +388,10 @@ public final class CommandBatch {
   /**
    * Serves the requests blocked on a key that was written outside of a batch. While the store is unavailable they keep
    * waiting, and another attempt follows: there may be no further write to trigger it.
+   *
+   * @param beforeRetry runs after each conflict; it may block
    */
-  void serveWaitersOf(ByteString key) {
+  void serveWaitersOf(ByteString key, Runnable beforeRetry) {
     for (int conflicts = 0; conflicts < MAX_REQUEST_CONFLICTS; conflicts++) {
       parkedWaiters.clear();
       servedWaiters.clear();
@@ -423,6 +425,7 @@ public final class CommandBatch {
         call.clear();
       }
       backOff(conflicts);
+      beforeRetry.run();
     }
     blocked.retryLater(key);
   }

@@ -12,6 +12,7 @@ import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.MultiState;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.gateways.KeyTurns;
 import nokv.protocol.resp.wire.ByteString;
@@ -81,7 +82,11 @@ public final class LatchedWriteExecutor implements WriteExecutor {
 
   @Override
   public void retryBlocked(ByteString key) {
-    io.execute(() -> RequestDeadline.run(clock, () -> batches.get().serveWaitersOf(key)));
+    io.execute(() -> RequestDeadline.run(clock, () -> {
+      try (KeyTurns.Turn turn = turns.await(List.of(new ByteString(RedisKey.userKey(key.bytes()))))) {
+        batches.get().serveWaitersOf(key, turn::onConflict);
+      }
+    }));
   }
 
   @Override

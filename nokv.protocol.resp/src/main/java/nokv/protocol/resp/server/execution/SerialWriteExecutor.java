@@ -80,7 +80,7 @@ public final class SerialWriteExecutor implements WriteExecutor {
 
   @Override
   public void retryBlocked(ByteString key) {
-    runBetweenCommands(List.of(key), () -> batch.serveWaitersOf(key));
+    runBetweenCommands(List.of(key), () -> batch.serveWaitersOf(key, () -> {}));
   }
 
   @Override

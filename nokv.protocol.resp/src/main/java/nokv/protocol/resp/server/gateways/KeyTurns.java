@@ -34,8 +34,7 @@ public final class KeyTurns {
   private static final long PATIENCE_MILLIS = 1000;
   /** Half of the default time limit of a command, so that those that wait can still succeed. */
   private static final Duration CLAIM_LIFETIME = Duration.ofSeconds(5);
-  /** Time for the commits that are under way when a claim arrives. */
-  private static final Duration COMMIT_TIME = Duration.ofMillis(50);
+  private static final long MAX_PAUSE_NANOS = 50_000_000;
   private static final int MAX_CLAIMS = 1000;
   private static final int MAX_CLAIMED_KEYS = 1000;
 
@@ -63,6 +62,7 @@ public final class KeyTurns {
   /** The attempts of one command, or of those that are committed together. Belongs to one thread. */
   public final class Turn implements AutoCloseable {
     private final Collection<ByteString> keys;
+    private final long startNanos = environment.clock().nanos();
     private long id;
     /** The greatest value = there is no claim. */
     private long sinceMillis = Long.MAX_VALUE;
@@ -84,8 +84,14 @@ public final class KeyTurns {
         keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
         send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
       }
-      if (begins) Stages.await(environment.timer().completeAfter(COMMIT_TIME).exceptionally(closed -> null));
+      if (begins) pause();
       awaitOlderClaims();
+    }
+
+    /** Lets the commits end that are under way when the claim arrives. That is worth it if attempts take long. */
+    private void pause() {
+      long nanos = Math.min(MAX_PAUSE_NANOS, (environment.clock().nanos() - startNanos) / 10);
+      Stages.await(environment.timer().completeAfter(Duration.ofNanos(nanos)).exceptionally(closed -> null));
     }
 
     private void awaitOlderClaims() {
