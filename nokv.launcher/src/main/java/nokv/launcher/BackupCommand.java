@@ -10,6 +10,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.launcher.admin.AdminClient;
 import nokv.launcher.admin.AdminStore;
+import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
@@ -99,6 +100,7 @@ final class BackupCommand implements Callable<Integer> {
 
   private int follow(NodeConfig config, KvStore store, Node node, BackupSeries.Copier copier) {
     var tables = plugins.get(StorageEngineProvider.class, config.plugins().engine());
+    StopSignals.exitWith(ExitCode.OK); // the only way in which it ends
     new BackupSeries(store, node.vfs(), tables, to.toString(), copier, spec.commandLine().getOut())
         .run(spec.commandLine().getErr());
     return 0;

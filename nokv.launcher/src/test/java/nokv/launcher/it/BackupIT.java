@@ -138,6 +138,8 @@ final class BackupIT {
     try (var output = process.inputReader()) {
       String line = output.readLine();
       assertTrue(line != null && line.contains("has every state up to"), line);
+      process.toHandle().destroy();
+      assertEquals(0, process.waitFor());
     } finally {
       process.destroyForcibly().waitFor();
     }
