@@ -162,7 +162,8 @@ groups:
           summary: "a feed of {{ $labels.instance }} has ended"
           description: >-
             A feed has exceeded its limits, or was restored from a backup: its reader gets no more changes.
-            nokv-launcher feed list shows which. Drop it, and let the reader begin anew.
+            nokv-launcher feed list shows which. Drop it, and let the reader begin anew. The feed of a Redis consumer
+            group needs XGROUP SETID instead, and only if the group gets an error.
       - alert: OldSnapshot
         expr: nokv_txn_oldest_snapshot_age_millis > 3.6e6
         labels:

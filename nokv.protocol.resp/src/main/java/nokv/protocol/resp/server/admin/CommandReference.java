@@ -126,12 +126,15 @@ final class CommandReference {
       ```
 
       - The store keeps what the group has not read yet, up to
-        [`txn.feed_history`](configuration.md#txn-read-by-local) and `txn.feed_history_size`. A group that was away for
-        longer gets an error until XGROUP SETID. XGROUP DESTROY releases the history. Groups are stored under the stream's
-        name in the client's database: SWAPDB moves them, and DEL, FLUSHDB and FLUSHALL delete them. Their readers then get
-        NOGROUP, and the history is released within a minute.
-      - Pending entries keep their content until XACK. XPENDING, XCLAIM, XAUTOCLAIM, XNACK, XINFO GROUPS and XINFO
-        CONSUMERS work as for any stream; the lag is unknown.
+        [`txn.feed_history`](configuration.md#txn-read-by-local) and `txn.feed_history_size`. Beyond that its feed ends.
+        The group reads on if the changes are still there; otherwise it gets an error until XGROUP SETID. XGROUP DESTROY
+        releases the history.
+      - Groups are stored under the stream's name in the client's database: SWAPDB moves them, and DEL, FLUSHDB and
+        FLUSHALL delete them. Their readers then get NOGROUP, blocked ones UNBLOCKED, and the history is released within
+        a minute. In a cluster, all groups of one name write this key, so they are fastest at one gateway.
+      - Pending entries keep their content until XACK, which makes reading in a cluster several times slower than with
+        NOACK. XPENDING, XCLAIM, XAUTOCLAIM, XNACK, XINFO GROUPS and XINFO CONSUMERS work as for any stream; the lag is
+        unknown.
       - To begin with the existing keys, create the group, SCAN them, then read the group.
       - The user must be allowed to read all keys of the pattern, for example by `~user:*`, beside the stream's name.
       - The store scans a long backlog before the first reply, and again now and then. For 5 million entries, that
