@@ -95,10 +95,13 @@ public final class KeyTurns {
     }
 
     private void awaitOlderClaims() {
-      if (claims.isEmpty()) return;
-      long endNanos = environment.clock().nanos() + CLAIM_LIFETIME.toNanos();
-      for (Claim older; (older = olderClaim()) != null && environment.clock().nanos() - endNanos < 0;)
-        older.ended.join();
+      Claim older = claims.isEmpty() ? null : olderClaim();
+      if (older == null) return;
+      CompletableFuture<?> timeUp = environment.timer().completeAfter(CLAIM_LIFETIME).exceptionally(closed -> null)
+          .toCompletableFuture();
+      for (; older != null && !timeUp.isDone(); older = olderClaim()) {
+        CompletableFuture.anyOf(older.ended, timeUp).join();
+      }
     }
 
     private @Nullable Claim olderClaim() {

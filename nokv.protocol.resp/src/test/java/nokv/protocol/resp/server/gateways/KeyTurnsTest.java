@@ -72,6 +72,17 @@ final class KeyTurnsTest {
   }
 
   @Test
+  void aRenewedClaimDoesNotProlongTheWait() {
+    long since = clock.millis();
+    claimElsewhere(since);
+    Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+    clock.advance(Duration.ofSeconds(4));
+    claimElsewhere(since);
+    clock.advance(Duration.ofSeconds(1));
+    Await.until("the command runs", () -> !waiting.isAlive());
+  }
+
+  @Test
   void ofTwoClaimsTheOlderGoesFirst() {
     long start = clock.millis();
     RequestDeadline.run(clock, () -> {
