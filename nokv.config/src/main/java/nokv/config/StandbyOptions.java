@@ -20,11 +20,17 @@ public record StandbyOptions(String source, String password) {
           "Makes this node or cluster a read-only [standby](../guide/standby.md) of another store: HOST:PORT of the "
               + "admin endpoint of a node or gateway, or the config file of a node or cluster. Unset = follows none."),
       Option.of("password", Type.TEXT, "",
-          "Password of the source's admin endpoint. Unset = that in its config file, or none."));
+          "Password of the source's admin endpoint. Unset = that in its config file, or none.").asSecret());
 
   public static StandbyOptions of(NodeConfig config) {
     var options = Options.parse(config.source() + ": " + BLOCK, ALL, config.blocks().getOrDefault(BLOCK, Map.of()));
     return new StandbyOptions(options.has("source") ? options.text("source") : "",
         options.has("password") ? options.text("password") : "");
+  }
+
+  /** Returns the source, without the password. */
+  @Override
+  public String toString() {
+    return source;
   }
 }

@@ -123,4 +123,11 @@ public record NodeConfig(String source, String directory, Plugins plugins, Topol
     return Options.parse(
         source + ": " + provider.block(), provider.options(), blocks.getOrDefault(provider.block(), Map.of()));
   }
+
+  /** Returns the configuration without the values of options, which may be secrets. */
+  @Override
+  public String toString() {
+    return "NodeConfig[source=" + source + ", directory=" + directory + ", plugins=" + plugins + ", topology="
+        + topology + ", blocks=" + blocks.keySet() + ", storeId=" + storeId + ", readOnly=" + readOnly + "]";
+  }
 }

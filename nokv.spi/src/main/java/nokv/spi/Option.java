@@ -11,8 +11,26 @@ import java.util.List;
  * @param doc meaning, limits, and when to change it, in one or two sentences
  * @param values allowed values of {@link Type#ENUM}; for numbers, sizes and durations the least and the greatest valid
  *     value, as written in the config file, see {@link #within}; otherwise empty
+ * @param secret true if no output may show the value, see {@link #asSecret}
  */
-public record Option(String name, Type type, String defaultText, String doc, List<String> values) {
+public record Option(String name, Type type, String defaultText, String doc, List<String> values, boolean secret) {
+  /** What outputs show in place of a secret. */
+  static final String HIDDEN = "(hidden)";
+  private static final List<String> SECRET_ENDINGS = List.of("pass", "password", "secret", "token");
+
+  /**
+   * Declares an option that is no secret.
+   *
+   * @param name the option's name
+   * @param type the type of the value
+   * @param defaultText the default as written in the config file; empty = unset
+   * @param doc meaning, limits, and when to change it
+   * @param values allowed values, or limits
+   */
+  public Option(String name, Type type, String defaultText, String doc, List<String> values) {
+    this(name, type, defaultText, doc, values, false);
+  }
+
   /** Type of an option's value. */
   public enum Type {
     /** {@code true} or {@code false}. */
@@ -77,7 +95,38 @@ public record Option(String name, Type type, String defaultText, String doc, Lis
    * @return the copy
    */
   public Option within(String least, String greatest) {
-    return new Option(name, type, defaultText, doc, List.of(least, greatest));
+    return new Option(name, type, defaultText, doc, List.of(least, greatest), secret);
+  }
+
+  /**
+   * Returns a copy whose value is a secret, such as a password or a key. No output or message shows it, and an empty
+   * override does not remove it. It keeps its {@link Type}, so {@link Options#text} or {@link Options#list} reads it.
+   * Preview.
+   *
+   * @return the copy
+   */
+  public Option asSecret() {
+    return new Option(name, type, defaultText, doc, values, true);
+  }
+
+  /**
+   * Returns a value as an output or a log may show it: without the login of a URL, and {@code (hidden)} for a secret.
+   * A text whose name ends in pass, password, secret or token counts as one, also if it is not declared so. Preview.
+   *
+   * @param value a value of this option
+   * @return the text to show; empty for an empty value
+   */
+  public String display(Object value) {
+    String text = String.valueOf(value).trim();
+    if (secret || type == Type.TEXT && SECRET_ENDINGS.stream().anyMatch(name::endsWith)) {
+      return text.isEmpty() ? "" : HIDDEN;
+    }
+    // up to the last @, because a password may have one that is not escaped
+    int scheme = text.indexOf("://");
+    int login = scheme < 0 ? 0 : scheme + "://".length();
+    int at = text.lastIndexOf('@');
+    boolean hasLogin = at > login && (scheme >= 0 || text.lastIndexOf(':', at) >= 0);
+    return hasLogin ? text.substring(0, login) + HIDDEN + text.substring(at) : text;
   }
 
   /** Returns true if the option has limits, and not a list of allowed values. */

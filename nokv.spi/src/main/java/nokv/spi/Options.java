@@ -67,7 +67,8 @@ public final class Options {
     Object converted = convert(option, value);
     if (converted != null && option.limited() && !withinLimits(option, converted)) converted = null;
     if (converted != null) return converted;
-    String text = String.valueOf(value).trim();
+    String text = option.display(value);
+    if (text.equals(Option.HIDDEN)) throw new ConfigException(where + " is invalid, expected " + option.expected());
     String near = option.type() == Option.Type.ENUM ? Nearest.hint(text, option.values()) : "";
     throw new ConfigException(where + " is \"" + text + "\", expected " + option.expected() + near);
   }
@@ -85,7 +86,7 @@ public final class Options {
             ? duration.isNegative() ? null : duration
             : parseAmount(text, DURATION_UNITS) instanceof Long nanos ? Duration.ofNanos(nanos) : null;
         case TEXT -> value instanceof Map || value instanceof Collection ? null : text;
-        case ADDRESS -> text.matches("(\\[[0-9a-fA-F:]+\\]|[^:\\s]+):\\d{1,5}") && port(text) <= 65535 ? text : null;
+        case ADDRESS -> text.matches("(\\[[0-9a-fA-F:.]+(%[\\w.-]+)?\\]|[^:\\s]+):\\d{1,5}") && port(text) <= 65535 ? text : null;
         case ENUM -> option.values().contains(text) ? text : null;
         case LIST -> value instanceof Collection<?> elements
             ? List.copyOf(elements)
@@ -224,13 +225,16 @@ public final class Options {
   }
 
   /**
-   * Returns all values as text, for display.
+   * Returns all values as text, for display. Secrets are hidden.
    *
    * @return texts by option name, in the order of declaration; a copy
    */
   public Map<String, Object> asMap() {
     var map = new LinkedHashMap<String, Object>();
-    for (String name : declared.keySet()) if (values.containsKey(name)) map.put(name, String.valueOf(values.get(name)));
+    for (Option option : declared.values()) {
+      Object value = values.get(option.name());
+      if (value != null) map.put(option.name(), option.secret() ? option.display(value) : String.valueOf(value));
+    }
     return map;
   }
 

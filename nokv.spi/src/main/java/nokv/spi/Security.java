@@ -104,4 +104,11 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
   public boolean tls() {
     return ca != null || cert != null;
   }
+
+  /** Returns the settings without the token. */
+  @Override
+  public String toString() {
+    return "Security[cert=" + cert + ", key=" + key + ", ca=" + ca + ", clientCertificates=" + clientCertificates
+        + ", token=" + (token == null ? null : Option.HIDDEN) + "]";
+  }
 }

@@ -68,13 +68,13 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       Option.of(
           "requirepass", Option.Type.TEXT, "",
           "Password of the user `default`, as in Redis. If set here, CONFIG SET and ACL SETUSER cannot change it. If "
-              + "unset, no password is needed, unless CONFIG SET has set one; that is kept in the store."),
+              + "unset, no password is needed, unless CONFIG SET has set one; that is kept in the store.").asSecret(),
       Option.of(
           "users", Option.Type.LIST, "",
           "Users that ACL SETUSER cannot change. Each is a text with name and rules, in the format of ACL LIST without "
               + "`user`: \"app on #<SHA-256 of the password> ~app:* +@all -@dangerous\". All other users are kept in "
               + "the "
-              + "store."),
+              + "store.").asSecret(),
       Option.of("notify_keyspace_events", Option.Type.TEXT, "",
           "Keyspace events that are published to subscribers, in Redis's letters, such as `KEA` or `Ex`; none "
               + "without `K` "
@@ -102,7 +102,7 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
           "User as which this server logs in to the Redis that it follows with REPLICAOF. Unset = `default`."),
       Option.of("masterauth", Option.Type.TEXT, "",
           "Password for the Redis that this server follows with REPLICAOF. CONFIG SET changes it until the server "
-              + "stops; set it here, so that the server can go on following after a restart.")),
+              + "stops; set it here, so that the server can go on following after a restart.").asSecret()),
       TlsOptions.OPTIONS.stream()).toList();
 
   public static RespOptions of(Options options) {
@@ -157,5 +157,11 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       throw new ConfigException("resp." + name + " is " + value + ", expected " + min + " to " + max);
     }
     return value;
+  }
+
+  /** Returns the address only: other options are secrets. */
+  @Override
+  public String toString() {
+    return "resp on " + host + ":" + port;
   }
 }
