@@ -46,8 +46,22 @@ final class ChangesReader {
 
   /** A group gives each change to one consumer, so a client must not leave out any. */
   static void requireAllKeys(Call call, byte[] stream) {
+    requireCommands(call, stream);
     if (!call.client().mayReadKeys(command(call), call.args(), ChangesName.parse(stream).pattern())) {
       throw new RedisError("NOPERM a consumer group requires the permission to read all keys that match its pattern");
+    }
+  }
+
+  /** The entries have values, and may be of another database: the client needs the commands that would read those. */
+  private static void requireCommands(Call call, byte[] stream) {
+    if (!call.client().mayGetAnyValue()) {
+      throw new RedisError("NOPERM the changes of keys contain values, and require the permission to run 'get'");
+    }
+    int database = ChangesName.parse(stream).database();
+    // Every connection begins in database 0.
+    if (database != 0 && database != call.request().db() && !call.client().maySelect(database)) {
+      throw new RedisError("NOPERM the changes of keys in database " + database
+          + " require the permission to run 'select' for it");
     }
   }
 
@@ -58,6 +72,7 @@ final class ChangesReader {
    */
   static @Nullable List<StreamEntry> read(Call call, byte[] stream, StreamId after, long since, long count) {
     requireWait(call);
+    requireCommands(call, stream);
     StreamId from = after;
     while (true) {
       List<StreamEntry> found = call.context.changes().read(call.keys, stream, from, since, count);

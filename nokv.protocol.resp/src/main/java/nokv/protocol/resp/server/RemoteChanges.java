@@ -68,12 +68,12 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
 
   @Override
   public void onUsersChanged() {
-    acl.refresh();
+    acl.refresh(true);
   }
 
   @Override
   public void onInterrupted() {
-    acl.refresh();
+    acl.refresh(false);
     evictor.onLinksChanged();
     server.tracking().invalidateAll();
     server.blocked().onInterrupted();

@@ -20,12 +20,12 @@ import nokv.spi.standby.StandbyStore;
 record SourceChanges(RemoteChanges remote, Runnable takeOver) implements StandbyStore.Listener {
   @Override
   public void onApplied(List<WriteBatch.Write> writes) {
+    if (remote.server().context().settings().isLoading()) return; // the users are read when the data are whole
     // Not in the background: a user's new rights must apply before later data can be read.
     if (writes.stream().anyMatch(write -> write.family().id() == ColumnFamily.REDIS_SYSTEM.id())) {
-      remote.acl().reloadIfChanged();
+      remote.acl().reloadFromSource();
       remote.server().links().reportUsers();
     }
-    if (remote.server().context().settings().isLoading()) return;
     var changes = new ArrayList<ChangeSet.Change>();
     for (WriteBatch.Write write : writes) {
       if (write.family().id() != ColumnFamily.REDIS.id()) continue;
@@ -59,7 +59,7 @@ record SourceChanges(RemoteChanges remote, Runnable takeOver) implements Standby
       settings.setLoading(true);
       return;
     }
-    remote.acl().reloadIfChanged();
+    remote.acl().reloadFromSource();
     remote.server().keyCounts().forget();
     settings.setLoading(false);
     if (phase == Phase.PROMOTED) {

@@ -1,15 +1,16 @@
 package nokv.protocol.resp.commands.acl;
 
+import static nokv.protocol.resp.commands.acl.UserDefinitions.key;
+
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
-import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.call.Access;
@@ -23,6 +24,8 @@ import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.RedisError;
+import nokv.spi.EventLog;
+import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,20 +38,27 @@ import org.slf4j.LoggerFactory;
  * and are shared by all gateways of a cluster. ACL SETUSER and the other commands change the record in their own
  * transaction; after the commit, `reload` reads all records again and updates this cache. Every change also writes a
  * new generation. Other gateways receive a message about the change (`onChange`) and read the records too. While that
- * may fail, they poll the generation every POLL_MILLIS.
+ * may fail, they poll the generation every POLL_MILLIS, and otherwise less often: a restore sends no message.
  *
  * Every command is checked when it arrives (`CommandPreprocessor`), those of a transaction again at EXEC, and
- * those of a script when they are called, always by `check` here. A blocked command (BLPOP) was checked before it
- * blocked.
+ * those of a script when they are called, always by `check` here. What lasts, such as a blocked command or a
+ * subscription, is checked again after each reload (`onRightsChanged`).
  *
  * Until the users have been read, commands fail with LOADING: an unavailable store must not let unauthenticated clients
  * in.
+ *
+ * A client that connects while the default user needs no password is logged in implicitly. As in Redis, it stays so
+ * when a command sets a password. A password that arrives otherwise comes with data that it protects: at the start,
+ * from the source of a standby, from a restore. It begins a new epoch, which ends the implicit logins of those before.
  */
 public final class Acl {
   private static final Logger LOG = LoggerFactory.getLogger(Acl.class);
   private static final byte[] GENERATION = {2};
-  private static final byte USER = 3;
   private static final long POLL_MILLIS = 200;
+  private static final int POLLS_PER_ROUTINE_READ = 10;
+  /** Values of {@link Principal#loginEpoch}. */
+  private static final long NO_LOGIN = -1;
+  private static final long EXPLICIT_LOGIN = Long.MAX_VALUE;
 
   private final CommandTable commands;
   private final CommandContext commandContext;
@@ -66,6 +76,9 @@ public final class Acl {
   private volatile long generation;
   /** True if the users may have changed since they were read. */
   private volatile boolean outdated;
+  /** True if a standby has data whose users could not be read yet. */
+  private volatile boolean behindData;
+  private final AtomicLong epoch = new AtomicLong();
   private volatile boolean closed;
 
   /**
@@ -85,35 +98,10 @@ public final class Acl {
     this.store = store;
     this.sharedStore = shared;
     this.onRightsChanged = changed;
-    this.configuredRights = parseConfiguredUsers(commands, options);
+    this.configuredRights = UserDefinitions.configured(commands, options.users(), options.password());
     this.defaultUser = new AclUser(AclUser.DEFAULT,
         configuredRights.getOrDefault(AclUser.DEFAULT, AclRights.ofDefaultUser(commands)));
     users.put(AclUser.DEFAULT, defaultUser);
-  }
-
-  private static Map<String, AclRights> parseConfiguredUsers(CommandTable commands, RespOptions options) {
-    var given = new HashMap<String, AclRights>();
-    for (String line : options.users()) {
-      List<String> words = List.of(line.trim().split(" +"));
-      String name = words.getFirst();
-      try {
-        AclRights before = name.equals(AclUser.DEFAULT) ? AclRights.ofDefaultUser(commands) : new AclRights(commands);
-        if (given.put(name, before.withRules(words.subList(1, words.size()), false)) != null) {
-          throw new ConfigException("resp.users names " + name + " twice");
-        }
-      } catch (RedisError e) {
-        throw new ConfigException("resp.users, user " + name + ": " + e.text().replace("ERR ", ""));
-      }
-    }
-    if (options.password().isEmpty()) return given;
-    if (given.containsKey(AclUser.DEFAULT)) {
-      throw new ConfigException(
-          "resp.requirepass and the user default in resp.users exclude each other; put >password into resp.users");
-    }
-    given.put(AclUser.DEFAULT, AclRights.ofDefaultUser(commands)
-        .withRules(List.of("resetpass",
-            ">" + AclSelector.text(options.password().getBytes(java.nio.charset.StandardCharsets.UTF_8))), false));
-    return given;
   }
 
   // Loading
@@ -121,11 +109,11 @@ public final class Acl {
   /** Reads the users, and starts polling for changes if other gateways can make them. */
   public void start() {
     try {
-      reload();
+      reload(false);
     } catch (NoKVException e) {
       LOG.warn("reading the users failed, clients get LOADING until a retry succeeds: {}", e.getMessage());
     }
-    if (sharedStore || !loaded.isDone()) poll();
+    if (needsPolls()) poll(1);
   }
 
   /** Completes when the users have been read; until then, commands fail. */
@@ -133,29 +121,52 @@ public final class Acl {
     return loaded;
   }
 
-  private void poll() {
+  private void poll(long round) {
     if (closed) return;
     commandContext.environment().timer().schedule(Duration.ofMillis(POLL_MILLIS), () -> {
-      if (!loaded.isDone() || outdated || pollsNeeded.getAsBoolean()) reloadIfChanged();
-      if (sharedStore || !loaded.isDone()) poll();
+      if (closed) return;
+      if (!isReady() || outdated || pollsNeeded.getAsBoolean() || sharedStore && round % POLLS_PER_ROUTINE_READ == 0) {
+        reloadIfChanged(false);
+      }
+      if (needsPolls()) poll(round + 1);
     });
   }
 
-  /** Reads the users again if their generation has changed. Blocks. */
-  public void reloadIfChanged() {
+  private boolean needsPolls() {
+    return sharedStore || store instanceof StandbyStore || !loaded.isDone();
+  }
+
+  private boolean isReady() {
+    return loaded.isDone() && !behindData;
+  }
+
+  /** Reads the users again if their generation has changed. Blocks. Returns false if that failed. */
+  private boolean reloadIfChanged(boolean byCommand) {
     outdated = false;
     try {
-      if (!loaded.isDone() || storedGeneration(keys()) != generation) reload();
+      if (!loaded.isDone() || storedGeneration(keys()) != generation) reload(byCommand);
+      behindData = false;
+      return true;
     } catch (NoKVException e) {
       outdated = true;
       LOG.debug("reading the users failed, will retry: {}", e.getMessage());
+      return false;
     }
   }
 
-  /** Reads the users again, because another frontend may have changed them. Does not block. */
-  public void refresh() {
-    outdated = true;
-    commandContext.environment().io().execute(this::reloadIfChanged);
+  /** Reads the users that a standby has received. Blocks. If that fails, so do commands until a retry succeeds. */
+  public void reloadFromSource() {
+    if (!reloadIfChanged(false)) behindData = true;
+  }
+
+  /**
+   * Reads the users again, because another frontend may have changed them. Does not block.
+   *
+   * @param reported true if it has reported a change
+   */
+  public void refresh(boolean reported) {
+    boolean byCommand = reported && !commandContext.settings().isStandby();
+    commandContext.environment().io().execute(() -> reloadIfChanged(byCommand));
   }
 
   public void close() {
@@ -168,39 +179,33 @@ public final class Acl {
   }
 
   /**
-   * Updates the users from the store. Closes the connections of deleted users, and those subscribed to channels that
-   * are no longer allowed.
+   * Updates the users from the store, and ends what their connections may no longer do.
+   *
+   * @param byCommand true if a command has changed them, which leaves implicit logins valid
    */
-  synchronized void reload() {
+  synchronized void reload(boolean byCommand) {
     Keyspace keys = keys();
     long now = storedGeneration(keys);
-    var found = new HashMap<String, AclRights>();
-    found.put(AclUser.DEFAULT, AclRights.ofDefaultUser(commands));
-    SystemRecords.forEach(keys, USER, (name, record) -> {
-      try {
-        found.put(AclSelector.text(name), parse(record));
-      } catch (RedisError e) {
-        LOG.error("user {} is ignored, its record cannot be read: {}", AclSelector.text(name), e.text());
-      }
-    });
+    Map<String, AclRights> found = UserDefinitions.stored(commands, keys, this::reportUnreadable);
+    boolean wasOptional = isLoginOptional();
     found.putAll(configuredRights);
     found.forEach((name, rights) -> {
       AclUser user = users.putIfAbsent(name, new AclUser(name, rights));
       if (user != null) user.rights(rights);
     });
     users.keySet().retainAll(found.keySet());
+    if (wasOptional && !isLoginOptional() && !byCommand) epoch.incrementAndGet();
     onRightsChanged.run();
     generation = now;
     loaded.complete(null);
   }
 
-  private AclRights parse(byte[] record) {
-    if (record[0] != Metadata.FORMAT_VERSION) {
-      throw new RedisError("ERR format version " + record[0] + " is not supported, this build reads version "
-          + Metadata.FORMAT_VERSION);
-    }
-    return AclRights.parse(commands,
-        new String(record, 1, record.length - 1, java.nio.charset.StandardCharsets.ISO_8859_1));
+  private void reportUnreadable(String name, String reason) {
+    if (configuredRights.containsKey(name)) return;
+    String user = AclSelector.decode(name);
+    commandContext.environment().events().problem("user " + user, EventLog.Level.ERROR, "user-unreadable",
+        "the Redis user " + user + " can do nothing, because its stored rules cannot be read (" + reason
+            + "); set them again with ACL SETUSER " + user + " reset RULES, or define the user in resp.users");
   }
 
   private Keyspace keys() {
@@ -242,11 +247,12 @@ public final class Acl {
   /** Makes a new connection one of the default user, and authenticates it if that user needs no password. */
   public void initialize(Principal client) {
     client.user = defaultUser;
-    client.authenticated = isLoginOptional();
+    long now = epoch.get(); // before the rights, which a reload changes first
+    client.loginEpoch = isLoginOptional() ? now : NO_LOGIN;
   }
 
   public boolean isAuthenticated(Principal client) {
-    return client.authenticated || isLoginOptional();
+    return client.loginEpoch >= epoch.get() || isLoginOptional();
   }
 
   /**
@@ -255,14 +261,16 @@ public final class Acl {
    * @throws RedisError if the password is wrong, or the user does not exist or is disabled
    */
   public void authenticate(Principal client, byte[] command, byte[] name, byte[] password) {
+    long now = epoch.get();
     AclUser user = users.get(AclSelector.text(name));
-    if (user == null || !user.rights().acceptsPassword(password)) {
+    AclRights rights = user == null ? null : user.rights();
+    if (user == null || rights == null || !rights.acceptsPassword(password)) {
       log(client, "auth", client.isInTransaction() ? AclLog.Context.MULTI : AclLog.Context.TOPLEVEL, command,
           AclSelector.text(name));
       throw new RedisError("WRONGPASS invalid username-password pair or user is disabled.");
     }
     client.user = user;
-    client.authenticated = true;
+    client.loginEpoch = user == defaultUser && rights.needsNoPassword() ? now : EXPLICIT_LOGIN;
   }
 
   // Permission checks
@@ -287,7 +295,7 @@ public final class Acl {
    * @throws RedisError if the connection is not authenticated, or its user lacks the permission
    */
   public void checkCommand(Principal client, RedisCommand command, byte[][] args) {
-    if (!loaded.isDone()) {
+    if (!isReady()) {
       // MULTI has no effect of its own; rejecting it would leave the following EXEC without a transaction
       if (command.has(Flag.IMMEDIATE) && command.access().apply(args) == Access.SESSION) return;
       throw new RedisError("LOADING the users are being read from the store");
@@ -316,12 +324,25 @@ public final class Acl {
     boolean allChannels = "allchannels".equals(commandContext.settings().get("acl-pubsub-default"));
     byte[] record = SystemRecords.get(call.keys, key(name));
     AclRights before = record != null
-        ? parse(record)
+        ? readForChange(name, record, rules)
         : name.equals(AclUser.DEFAULT)
             ? AclRights.ofDefaultUser(commands)
             : new AclRights(commands).withRules(allChannels ? List.of("allchannels") : List.of(), false);
-    SystemRecords.put(call.keys, key(name), before.withRules(rules, allChannels).toRecord());
+    byte[] changed = before.withRules(rules, allChannels).toRecord();
+    var _ = AclRights.fromRecord(commands, changed); // refuses rules that could not be read again
+    SystemRecords.put(call.keys, key(name), changed);
     publishChange(call);
+  }
+
+  /** Rules that cannot be read can only be replaced as a whole. */
+  private AclRights readForChange(String name, byte[] record, List<String> rules) {
+    try {
+      return AclRights.fromRecord(commands, record);
+    } catch (RedisError e) {
+      if (!rules.isEmpty() && rules.getFirst().equalsIgnoreCase("reset")) return new AclRights(commands);
+      throw new RedisError("ERR The stored rules of user '" + AclSelector.decode(name)
+          + "' cannot be read; replace them with ACL SETUSER and 'reset' as the first rule");
+    }
   }
 
   /**
@@ -348,7 +369,7 @@ public final class Acl {
    */
   public void checkNotConfigured(String name) {
     if (configuredRights.containsKey(name)) {
-      throw new RedisError("ERR User '" + name
+      throw new RedisError("ERR User '" + AclSelector.decode(name)
           + "' is defined in the node's file (resp.users, resp.requirepass) and must be changed there");
     }
   }
@@ -356,12 +377,7 @@ public final class Acl {
   private void publishChange(Call call) {
     SystemRecords.put(call.keys, GENERATION, java.nio.ByteBuffer.allocate(1 + Long.BYTES).put(Metadata.FORMAT_VERSION)
         .putLong(call.view.elementVersion()).array());
-    call.changes.afterCommit(this::reload);
+    call.changes.afterCommit(() -> reload(true));
     call.changes.afterCommit(onChange);
-  }
-
-  private static byte[] key(String name) {
-    byte[] bytes = AclSelector.bytes(name);
-    return java.nio.ByteBuffer.allocate(1 + bytes.length).put(USER).put(bytes).array();
   }
 }

@@ -200,7 +200,7 @@ public final class AclCommands {
   }
 
   static void load(Call call) {
-    Principal.of(call).acl.reload();
+    Principal.of(call).acl.reload(false);
     call.reply().ok();
   }
 

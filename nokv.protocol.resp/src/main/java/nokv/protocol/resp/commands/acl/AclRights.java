@@ -84,12 +84,14 @@ public final class AclRights {
       try {
         if (!whole.isEmpty()) changed.apply(whole, allChannels);
       } catch (RedisError e) {
-        throw new RedisError("ERR Error in ACL SETUSER modifier '" + whole + "': " + e.text());
+        throw new RedisError("ERR Error in ACL SETUSER modifier '" + AclSelector.decode(whole) + "': " + e.text());
       }
     }
     if (selector != null) {
       throw new RedisError("ERR Unmatched parenthesis in acl selector starting at '"
-          + rules.stream().filter(rule -> rule.startsWith("(") && !rule.endsWith(")")).findFirst().orElse("") + "'.");
+          + rules.stream().filter(rule -> rule.startsWith("(") && !rule.endsWith(")")).findFirst()
+              .map(AclSelector::decode).orElse("")
+          + "'.");
     }
     changed.unrestricted = changed.selectors.stream().anyMatch(AclSelector::allowsEverything);
     return changed;
@@ -187,6 +189,21 @@ public final class AclRights {
     return unrestricted;
   }
 
+  /** Returns true if the user is enabled and may run every command on every key. */
+  boolean isOperator() {
+    return enabled && selectors.stream().anyMatch(AclSelector::allowsAllData);
+  }
+
+  /** Returns true if a command, given by its full name, is allowed with some keys or channels. */
+  public boolean allowsCommand(String name) {
+    return allowsCommand(name, selector -> true);
+  }
+
+  /** Returns true if a command is allowed by a selector that passes a test. */
+  boolean allowsCommand(String name, Predicate<AclSelector> test) {
+    return unrestricted || selectors.stream().anyMatch(selector -> selector.allowsCommand(name) && test.test(selector));
+  }
+
   /**
    * Checks a command against all selectors.
    *
@@ -218,12 +235,10 @@ public final class AclRights {
         || selectors.stream().anyMatch(selector -> keys.test(selector) && selector.check(command, args) == null);
   }
 
-  public boolean allowsChannel(byte[] channel, boolean pattern) {
-    return selectors.stream().anyMatch(selector -> selector.allowsChannel(channel, pattern));
-  }
-
-  public boolean allowsAllChannels() {
-    return selectors.stream().anyMatch(AclSelector::allowsAllChannels);
+  /** Returns true if a command, given by its name, is allowed with this one argument. */
+  public boolean allows(String name, byte[] argument) {
+    byte[][] args = {AclSelector.bytes(name), argument};
+    return check(table.require(args), args) == null;
   }
 
   // Text form
@@ -258,6 +273,20 @@ public final class AclRights {
   /** Parses the result of {@link #describe}. */
   public static AclRights parse(CommandTable table, String description) {
     return new AclRights(table).withRules(List.of(description.trim().split(" +")), false);
+  }
+
+  /**
+   * Parses the result of {@link #toRecord}.
+   *
+   * @throws RedisError if it is damaged, or has a version or rules that this build does not know
+   */
+  static AclRights fromRecord(CommandTable table, byte[] record) {
+    if (record.length == 0) throw new RedisError("ERR the record is empty");
+    if (record[0] != Metadata.FORMAT_VERSION) {
+      throw new RedisError("ERR format version " + record[0] + " is not supported, this build reads version "
+          + Metadata.FORMAT_VERSION);
+    }
+    return parse(table, new String(record, 1, record.length - 1, StandardCharsets.ISO_8859_1));
   }
 
   public byte[] toRecord() {

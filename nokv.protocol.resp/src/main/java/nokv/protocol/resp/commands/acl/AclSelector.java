@@ -63,11 +63,16 @@ public final class AclSelector {
 
   /** Returns true if there are no restrictions. */
   boolean allowsEverything() {
-    return allKeys && allChannels && allCommands && commands.size() == table.allWithSubcommands().size();
+    return allChannels && allowsAllData();
   }
 
-  boolean allowsAllChannels() {
-    return allChannels;
+  /** Returns true if only channels may be restricted. */
+  boolean allowsAllData() {
+    return allKeys && allCommands && commands.size() == table.allWithSubcommands().size();
+  }
+
+  boolean allowsCommand(String name) {
+    return commands.contains(name);
   }
 
   boolean readsEveryKey() {
@@ -150,7 +155,7 @@ public final class AclSelector {
 
   private void command(String rule) {
     boolean allow = rule.charAt(0) == '+';
-    String name = rule.substring(1).toLowerCase(Locale.ROOT);
+    String name = lowerCase(rule.substring(1));
     if (name.startsWith("@")) {
       if (!CATEGORIES.contains(name.substring(1))) throw UNKNOWN;
       for (RedisCommand each : table.allWithSubcommands()) {
@@ -166,7 +171,7 @@ public final class AclSelector {
       return;
     }
     if (command.name().indexOf('|') >= 0) throw new RedisError("Allowing first-arg of a subcommand is not supported");
-    if (bar == name.length() - 1) throw SYNTAX;
+    if (bar == name.length() - 1 || hasForbiddenCharacters(name)) throw SYNTAX;
     if (command.subcommands().isEmpty()) {
       List<String> arguments = firstArguments.computeIfAbsent(command.name(), none -> new ArrayList<>());
       if (!arguments.contains(name.substring(bar + 1))) arguments.add(name.substring(bar + 1));
@@ -213,7 +218,7 @@ public final class AclSelector {
 
   private boolean allowsFirstArgument(RedisCommand command, byte[][] args) {
     List<String> allowed = firstArguments.get(command.name());
-    return allowed != null && args.length > 1 && allowed.contains(text(args[1]).toLowerCase(Locale.ROOT));
+    return allowed != null && args.length > 1 && allowed.contains(lowerCase(text(args[1])));
   }
 
   boolean allowsReading(byte[] key) {
@@ -242,7 +247,7 @@ public final class AclSelector {
    *
    * @param pattern true if {@code channel} is a pattern; it must then equal one of the rules' patterns
    */
-  boolean allowsChannel(byte[] channel, boolean pattern) {
+  private boolean allowsChannel(byte[] channel, boolean pattern) {
     if (allChannels) return true;
     if (pattern) return channels.contains(text(channel));
     for (String each : channels) if (new Glob(bytes(each)).matches(channel)) return true;
@@ -337,6 +342,23 @@ public final class AclSelector {
   /** Returns true if a name or pattern contains characters that are not allowed. */
   public static boolean hasForbiddenCharacters(String text) {
     return text.chars().anyMatch(c -> c == ' ' || c >= '\t' && c <= '\r' || c == 0);
+  }
+
+  /** Changes only ASCII letters, because other bytes are parts of characters. */
+  private static String lowerCase(String text) {
+    char[] letters = text.toCharArray();
+    for (int i = 0; i < letters.length; i++) if (letters[i] < 0x80) letters[i] = Character.toLowerCase(letters[i]);
+    return new String(letters);
+  }
+
+  /** Returns a user's text in the form of rules: one character for each byte that a client sends for it. */
+  static String encode(String text) {
+    return text(text.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** Returns a rule or name as text for a message. */
+  public static String decode(String rule) {
+    return new String(bytes(rule), StandardCharsets.UTF_8);
   }
 
   public static String text(byte[] bytes) {

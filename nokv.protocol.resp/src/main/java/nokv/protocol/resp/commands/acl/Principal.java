@@ -1,9 +1,11 @@
 package nokv.protocol.resp.commands.acl;
 
+import java.util.function.Predicate;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Client;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.wire.Glob;
+import nokv.protocol.resp.wire.RedisNumbers;
 import org.jspecify.annotations.Nullable;
 
 /** A client with the user it is authenticated as. */
@@ -11,7 +13,8 @@ public abstract class Principal extends Client {
   final Acl acl;
   /** The default user until the client logs in. */
   volatile AclUser user;
-  volatile boolean authenticated;
+  /** The last epoch of {@link Acl} in which the login is valid. */
+  volatile long loginEpoch;
 
   protected Principal(Acl acl) {
     this.acl = acl;
@@ -50,11 +53,26 @@ public abstract class Principal extends Client {
 
   @Override
   public final boolean mayReadKey(RedisCommand command, byte[][] args, byte[] key) {
-    return user.rights().allowsReading(command, args, selector -> selector.allowsReading(key));
+    return mayGet(command, args, selector -> selector.allowsReading(key));
   }
 
   @Override
   public final boolean mayReadKeys(RedisCommand command, byte[][] args, Glob pattern) {
-    return user.rights().allowsReading(command, args, selector -> selector.allowsReading(pattern));
+    return mayGet(command, args, selector -> selector.allowsReading(pattern));
+  }
+
+  private boolean mayGet(RedisCommand command, byte[][] args, Predicate<AclSelector> keys) {
+    AclRights rights = user.rights();
+    return rights.allowsReading(command, args, keys) && rights.allowsCommand("get", keys);
+  }
+
+  @Override
+  public final boolean mayGetAnyValue() {
+    return user.rights().allowsCommand("get");
+  }
+
+  @Override
+  public final boolean maySelect(int database) {
+    return user.rights().allows("select", RedisNumbers.format(database));
   }
 }

@@ -9,7 +9,7 @@ public abstract class Client {
    */
   public abstract boolean mayReadAnyKey(RedisCommand command, byte[][] args);
 
-  /** Returns true if the client may run this command and read this key, which is not among the arguments. */
+  /** Returns true if the client may run this command and GET this key, which is not among the arguments. */
   public boolean mayReadKey(RedisCommand command, byte[][] args, byte[] key) {
     return mayReadAnyKey(command, args);
   }
@@ -17,6 +17,15 @@ public abstract class Client {
   /** Like {@link #mayReadKey}, for all keys that match a pattern. */
   public boolean mayReadKeys(RedisCommand command, byte[][] args, Glob pattern) {
     return mayReadAnyKey(command, args);
+  }
+
+  /** Returns true if the client may run GET on some keys. */
+  public boolean mayGetAnyValue() {
+    return true;
+  }
+
+  public boolean maySelect(int database) {
+    return true;
   }
 
   /** Returns true if it sends what another server has executed before. */

@@ -31,6 +31,14 @@ public final class CommandTableBuilder {
   private final Map<String, Function<byte[][], Access>> accesses = new HashMap<>();
   /** By their notation, because most commands use one of a few. */
   private final Map<String, KeySpec> keySpecs = new HashMap<>();
+  private boolean needsHandlers = true;
+
+  /** Returns a table whose commands cannot be executed. It suffices to evaluate the rules of users. */
+  public static CommandTable withoutHandlers() {
+    var builder = new CommandTableBuilder();
+    builder.needsHandlers = false;
+    return builder.build();
+  }
 
   /**
    * Adds the handler of one or more commands.
@@ -125,7 +133,7 @@ public final class CommandTableBuilder {
     }
     if (specs.stream().anyMatch(spec -> !spec.isRange())) flags.add(Flag.MOVABLEKEYS);
     Function<byte[][], Access> access = words[1].equals(VARIES)
-        ? accesses.remove(name)
+        ? needsHandlers ? accesses.remove(name) : always(Access.NONE)
         : always(Access.valueOf(words[1]));
     if (access == null) throw new IllegalStateException(FILE + ": no code for the access of " + name);
     return new RedisCommand(name, Integer.parseInt(words[0]), flags, List.copyOf(specs), group,
@@ -161,6 +169,7 @@ public final class CommandTableBuilder {
   }
 
   private Handler handler(CommandDescription description) {
+    if (!needsHandlers) return CommandTableBuilder::container;
     Handler handler = handlers.remove(description.name());
     String refusal = description.fact("refused");
     if (refusal != null) {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import nokv.protocol.resp.commands.KeyCommands;
+import nokv.protocol.resp.commands.acl.AclSelector;
 import nokv.protocol.resp.commands.acl.AclUser;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
@@ -70,7 +71,9 @@ final class ServerCommands {
         throw ServerSettings.duplicate(call.text(i));
       }
     }
-    String password = changes.get("requirepass");
+    String password = null;
+    for (int i = 2; i < call.count(); i += 2)
+      if (call.is(i, "REQUIREPASS")) password = AclSelector.text(call.arg(i + 1));
     if (password != null) Session.of(call).acl().checkNotConfigured(AclUser.DEFAULT);
     int events = settings.keyspaceEvents();
     settings.set(changes);

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -27,6 +28,7 @@ import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.settings.OutputBufferLimit;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.ProtocolException;
+import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
@@ -784,11 +786,34 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Closes a client whose rights were revoked: after the current replies, or at once if it is blocked. Thread-safe.
+   * Ends what the user may no longer do. A blocked request gets an error, as in Redis. For all else the connection is
+   * closed: after the current replies, or at once if those may never end. Thread-safe.
    */
-  void revoke() {
-    if (blockedRequest != null) closeNow();
-    else close(true);
+  void enforceRights() {
+    BlockedRequest waiting = blockedRequest;
+    boolean replica = successor != null;
+    if (!session().isAllowed(replica)) {
+      if (waiting != null || replica) revoke();
+      else close(true);
+    } else if (waiting != null && !session().user().rights().isUnrestricted()) {
+      List<Request> requests = waiting.requests();
+      if (hasRefused(requests.subList(1, requests.size()))) revoke();
+      else eventLoop().execute(() -> {
+        if (pendingPipeline != null && hasRefused(pendingPipeline.requests)) revoke();
+      });
+      if (session().refusal(requests.getFirst()) instanceof RedisError e) waiting.end(reply -> reply.error(e.text()));
+    }
+  }
+
+  private boolean hasRefused(List<Request> requests) {
+    return requests.stream().anyMatch(request -> session().refusal(request) != null);
+  }
+
+  /** Ends the wait before it returns, so that a later write does not serve a client that cannot get the reply. */
+  private void revoke() {
+    closed = true;
+    closeNow();
+    if (blockedRequest instanceof BlockedRequest waiting) waiting.end(reply -> {});
   }
 
   /** Closes the connection at once, without waiting for replies. Thread-safe. */

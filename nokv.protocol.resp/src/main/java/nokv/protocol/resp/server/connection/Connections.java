@@ -54,10 +54,10 @@ public final class Connections {
     return open;
   }
 
-  /** Closes the connections whose user was deleted or may no longer read the subscribed channels. */
+  /** Ends what the users of the connections may no longer do. */
   public void closeForbidden() {
     for (Connection connection : open) {
-      if (connection.isAdmitted() && !connection.session().isAllowed()) connection.revoke();
+      if (connection.isAdmitted()) connection.enforceRights();
     }
   }
 }

@@ -1,11 +1,17 @@
 package nokv.protocol.resp.server.connection;
 
+import java.util.Objects;
 import nokv.protocol.resp.commands.acl.Acl;
+import nokv.protocol.resp.commands.acl.AclDenial;
 import nokv.protocol.resp.commands.acl.AclRights;
+import nokv.protocol.resp.commands.acl.AclSelector;
 import nokv.protocol.resp.commands.acl.Principal;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.MultiState;
+import nokv.protocol.resp.commands.call.RedisCommand;
+import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
 import org.jspecify.annotations.Nullable;
 
@@ -149,17 +155,43 @@ public final class Session extends Principal {
     return inMulti;
   }
 
-  /** Returns true if the user still exists and may read all subscribed channels. */
-  boolean isAllowed() {
+  /**
+   * Returns true if the user still exists, and may have all that the connection receives without a request.
+   *
+   * @param replica true if that includes the replication stream
+   */
+  boolean isAllowed(boolean replica) {
     if (!acl.isCurrent(user())) return false;
+    if (!acl.isAuthenticated(this)) {
+      return !replica && !monitoring && tracking == null && !subscribed && connection.blockedRequest == null;
+    }
     AclRights rights = user().rights();
-    if (rights.allowsAllChannels()) return true;
+    if (rights.isUnrestricted()) return true;
+    if (replica && !rights.allowsCommand("psync") && !rights.allowsCommand("sync")) return false;
+    if (monitoring && !rights.allowsCommand("monitor")) return false;
+    if (tracking != null && !rights.allowsCommand("client|tracking")) return false;
     for (SubscriptionKind kind : SubscriptionKind.values()) {
+      String command = switch (kind) {
+        case CHANNEL -> "subscribe";
+        case PATTERN -> "psubscribe";
+        case SHARD -> "ssubscribe";
+      };
       for (ByteString name : java.util.List.copyOf(subscriptions(kind))) {
-        if (!rights.allowsChannel(name.bytes(), kind == SubscriptionKind.PATTERN)) return false;
+        if (!rights.allows(command, name.bytes())) return false;
       }
     }
     return true;
+  }
+
+  /** Returns the error for a request, or a command of its transaction, that the user may no longer run; or null. */
+  @Nullable
+  RedisError refusal(Request request) {
+    RedisCommand command = request.command();
+    if (command == null) return null;
+    AclDenial denial = user().rights().check(command, request.args());
+    if (denial != null) return denial.toError(command);
+    if (!command.name().equals("exec") || !(request.transaction() instanceof MultiState queued)) return null;
+    return queued.requests.stream().map(this::refusal).filter(Objects::nonNull).findFirst().orElse(null);
   }
 
   /** Returns the current transaction with its watches; creates it if necessary. */
@@ -225,7 +257,7 @@ public final class Session extends Principal {
         + Math.clamp(lastReplyBytes, MIN_REPLY_BUFFER_BYTES, MAX_REPLY_BUFFER_BYTES) + " rbp=0 obl=0 oll=0 omem="
         + unreadBytes + " tot-mem=" + (heldBytes + unreadBytes) + " events=r cmd="
         + (blocked == null ? lastCommand : blocked.command())
-        + " user=" + user().name + " redir=" + (tracked == null ? -1 : tracked.redirectId)
+        + " user=" + AclSelector.decode(user().name) + " redir=" + (tracked == null ? -1 : tracked.redirectId)
         + " resp=" + (resp3 ? 3 : 2) + " lib-name=" + libraryName + " lib-ver=" + libraryVersion;
   }
 }

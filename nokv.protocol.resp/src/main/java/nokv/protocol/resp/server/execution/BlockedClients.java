@@ -100,6 +100,11 @@ public final class BlockedClients {
     }
 
     @Override
+    public List<Request> requests() {
+      return pipeline.requests.subList(index, pipeline.requests.size());
+    }
+
+    @Override
     public boolean end(Consumer<ReplyWriter> reply) {
       return BlockedClients.this.end(this, reply);
     }

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.acl;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -8,12 +9,16 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.NoKV;
+import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.RedisCommand;
+import nokv.protocol.resp.commands.data.Metadata;
 import nokv.testkit.Await;
+import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -136,6 +141,159 @@ final class AclTest {
       Await.until("the user may not read", () -> client.call("GET a").startsWith("-NOPERM"));
       admin.call("ACL DELUSER app");
       Await.until("the connection is closed", () -> client.call("PING").isEmpty());
+    }
+  }
+
+  /** Sends a command in UTF-8, and returns the reply in it. */
+  private static String call(RawClient client, String line) throws IOException {
+    String[] words = AclSelector.encode(line).split(" ");
+    var request = new StringBuilder("*" + words.length + "\r\n");
+    for (String word : words) request.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
+    client.send(request.toString());
+    return AclSelector.decode(client.reply());
+  }
+
+  @Test
+  void namesPasswordsAndPatternsKeepTheirLettersWhereverTheyAreSet() throws IOException {
+    String rules = " on >пароль ~東京:* &münchen +@all -get +get|東京:Ä";
+    try (var served = TestServer.inMemory(List.of("zoë" + rules)); var admin = served.client()) {
+      assertEquals(OK, call(admin, "ACL SETUSER 李" + rules));
+      for (String user : List.of("zoë", "李")) {
+        try (var client = served.client()) {
+          assertTrue(call(client, "AUTH " + user + " ??????").startsWith("-WRONGPASS"));
+          assertEquals(OK, call(client, "AUTH " + user + " пароль"));
+          assertEquals(OK, call(client, "SET 東京:1 x"));
+          assertEquals(NO_KEY, call(client, "SET ab:1 x"));
+          assertEquals("$-1\r\n", call(client, "GET 東京:Ä"));
+          assertEquals(":0\r\n", call(client, "PUBLISH münchen x"));
+          assertTrue(call(client, "CLIENT INFO").contains(" user=" + user + " "));
+        }
+      }
+      assertTrue(call(admin, "ACL LIST").contains("~東京:* resetchannels &münchen +@all -get +get|東京:Ä"));
+      assertTrue(call(admin, "ACL SETUSER zoë off").startsWith("-ERR User 'zoë' is"));
+      assertTrue(call(admin, "ACL SETUSER 李 может").contains("'может'"));
+      assertEquals(OK, call(admin, "CONFIG SET requirepass пароль"));
+      assertTrue(call(admin, "AUTH ??????").startsWith("-WRONGPASS"));
+      assertEquals(OK, call(admin, "AUTH пароль"));
+    }
+  }
+
+  @Test
+  void aUserWhoseRulesCannotBeReadCanDoNothingUntilTheyAreReplaced() throws IOException {
+    try (var served = TestServer.inMemory(List.of("root on >pw ~* +@all")); var root = served.client()) {
+      assertEquals(OK, root.call("AUTH root pw"));
+      for (String record : List.of("", "\177on nopass ~* +@all", (char) Metadata.FORMAT_VERSION + "on nopass +later")) {
+        try (var early = served.client()) {
+          assertEquals("$-1\r\n", early.call("GET a"));
+          served.store().put(ColumnFamily.REDIS_SYSTEM, UserDefinitions.key("default"), AclSelector.bytes(record));
+          assertEquals(OK, root.call("ACL LOAD"));
+          assertEquals(NO_AUTH, early.call("GET a"));
+          assertTrue(early.call("AUTH default any").startsWith("-WRONGPASS"));
+          assertTrue(root.call("ACL SETUSER default on").contains("cannot be read"));
+          assertEquals(OK, root.call("ACL SETUSER default reset on nopass ~* +get"));
+        }
+      }
+      for (String rule : List.of("\"+select|1 +@all\"", "\"(~a) +get)\"")) {
+        assertTrue(root.call("ACL SETUSER default " + rule).startsWith("-ERR"), "it would be stored as other rules");
+      }
+    }
+  }
+
+  @Test
+  void anImplicitLoginSurvivesOnlyAPasswordThatACommandSets() throws IOException {
+    try (var served = TestServer.inMemory(true); var admin = served.client(); var early = served.client()) {
+      assertEquals("+PONG\r\n", early.call("PING"));
+      assertEquals(OK, admin.call("CONFIG SET requirepass pw"));
+      assertEquals("+PONG\r\n", early.call("PING"));
+      var backup = new WriteBatch();
+      for (byte[] key : List.of(UserDefinitions.key("default"), new byte[] {2})) {
+        backup.put(ColumnFamily.REDIS_SYSTEM, key, served.store().get(ColumnFamily.REDIS_SYSTEM, key));
+      }
+      assertEquals(OK, admin.call("ACL SETUSER default nopass"));
+      assertEquals(OK, early.call("AUTH default guess"));
+      admin.call("SUBSCRIBE news");
+      served.store().write(backup); // as a restore does
+      assertEquals("", admin.reply());
+      assertEquals(NO_AUTH, early.call("PING"));
+    }
+  }
+
+  @Test
+  void whatLastsEndsWhenItsPermissionIsRevoked() throws IOException {
+    try (var served = TestServer.inMemory(); var admin = served.client()) {
+      for (String row : List.of("MONITOR, -monitor", "CLIENT TRACKING ON, -client|tracking", "SUBSCRIBE a, -subscribe",
+          "PSUBSCRIBE a*, resetchannels", "SSUBSCRIBE a, -@pubsub")) {
+        try (var client = logIn(served, admin)) {
+          client.call(row.split(", ")[0]);
+          admin.call("ACL SETUSER app " + row.split(", ")[1]);
+          String reply = client.reply();
+          assertEquals("", reply, row);
+        }
+      }
+      admin.call("XGROUP CREATE s g $ MKSTREAM");
+      admin.call("XGROUP CREATE __keychanges@0__:* g $");
+      for (String row : List.of("BLPOP l 0, -blpop", "BLPOP l 0, resetkeys", "XREAD BLOCK 0 STREAMS s $, -@read",
+          "XREADGROUP GROUP g c BLOCK 0 STREAMS s >, -xreadgroup",
+          "XREADGROUP GROUP g c BLOCK 0 STREAMS __keychanges@0__:* >, -@stream")) {
+        try (var client = logIn(served, admin)) {
+          block(admin, client, row.split(", ")[0]);
+          admin.call("ACL SETUSER app " + row.split(", ")[1]);
+          assertTrue(client.reply().startsWith("-NOPERM"), row);
+        }
+      }
+      try (var client = logIn(served, admin)) {
+        block(admin, client, "BLPOP l 0\r\nDEL l");
+        admin.call("ACL SETUSER app -del");
+        assertEquals("", client.reply());
+        assertEquals(":2\r\n", admin.call("RPUSH l a b"));
+        assertEquals(":2\r\n", admin.call("LLEN l"));
+      }
+      try (var replica = logIn(served, admin)) {
+        replica.send("PSYNC ? -1\r\n");
+        Await.until("it is a replica", () -> admin.call("CLIENT LIST").contains("flags=S"));
+        admin.call("ACL SETUSER app -@admin");
+        Await.until("it is closed", () -> admin.call("INFO replication").contains("connected_slaves:0"));
+      }
+    }
+  }
+
+  private static RawClient logIn(TestServer served, RawClient admin) throws IOException {
+    admin.call("ACL SETUSER app reset on >pw ~* &* +@all");
+    var client = served.client();
+    assertEquals(OK, client.call("AUTH app pw"));
+    return client;
+  }
+
+  private static void block(RawClient admin, RawClient client, String commands) throws IOException {
+    client.send(commands + "\r\n");
+    Await.until("it blocks", () -> admin.call("CLIENT LIST").contains("flags=b"));
+  }
+
+  @Test
+  void changesOfKeysNeedTheCommandsThatWouldReadThem() throws IOException {
+    try (var served = TestServer.inMemory(); var admin = served.client(); var client = logIn(served, admin)) {
+      for (int database : new int[] {0, 5}) admin.call("XGROUP CREATE __keychanges@" + database + "__:* g $");
+      admin.call("SET session TOKEN");
+      for (String row : List.of("-get, 0", "-select, 5", "-select +select|4, 5")) {
+        admin.call("ACL SETUSER app +@all " + row.split(", ")[0]);
+        String stream = "__keychanges@" + row.split(", ")[1] + "__:*";
+        for (String command : List.of("XREAD STREAMS % 0", "XREADGROUP GROUP g c STREAMS % >", "XCLAIM % g c 0 1-1",
+            "XREADGROUP GROUP g c STREAMS % 0", "XAUTOCLAIM % g c 0 0", "XGROUP CREATE % other $")) {
+          assertTrue(client.call(command.replace("%", stream)).startsWith("-NOPERM the changes"), row + command);
+        }
+        assertFalse(client.call("XINFO STREAM " + stream + " FULL").contains("TOKEN"));
+      }
+      assertTrue(client.call("XREAD STREAMS __keychanges@0__:* 0").contains("TOKEN"));
+      admin.call("ACL SETUSER app -get (+get ~other:*)");
+      assertFalse(client.call("XREAD STREAMS __keychanges@0__:* 0").contains("TOKEN"));
+    }
+  }
+
+  @Test
+  void anErrorInTheFileShowsNoPassword() {
+    for (String user : List.of("app <secret", "app >my secret", "app #secret")) {
+      String message = assertThrows(ConfigException.class, () -> TestServer.inMemory(List.of(user))).getMessage();
+      assertFalse(message.contains("secret"), message);
     }
   }
 

@@ -1,0 +1,119 @@
+package nokv.protocol.resp.commands.acl;
+
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+import nokv.api.ConfigException;
+import nokv.protocol.resp.commands.call.CommandTable;
+import nokv.protocol.resp.commands.call.CommandTableBuilder;
+import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.SystemRecords;
+import nokv.protocol.resp.wire.RedisError;
+import org.jspecify.annotations.Nullable;
+
+/** Reads users from where they are defined: the node's file, which takes precedence, and the store. */
+public final class UserDefinitions {
+  private static final byte USER = 3;
+
+  /** Loaded on first use: a process without a Redis server needs it only if users are defined. */
+  private static final class Descriptions {
+    static final CommandTable COMMANDS = CommandTableBuilder.withoutHandlers();
+  }
+
+  private UserDefinitions() {}
+
+  /**
+   * Returns the users of the node's file.
+   *
+   * @param users {@code resp.users}
+   * @param password {@code resp.requirepass}; empty = none
+   * @throws ConfigException if they are invalid
+   */
+  static Map<String, AclRights> configured(CommandTable commands, List<String> users, String password) {
+    var given = new HashMap<String, AclRights>();
+    for (String line : users) {
+      List<String> words = List.of(AclSelector.encode(line).trim().split(" +"));
+      String name = words.getFirst();
+      try {
+        AclRights before = name.equals(AclUser.DEFAULT) ? AclRights.ofDefaultUser(commands) : new AclRights(commands);
+        if (given.put(name, before.withRules(words.subList(1, words.size()), false)) != null) {
+          throw new ConfigException("resp.users names " + AclSelector.decode(name) + " twice");
+        }
+      } catch (RedisError e) {
+        throw new ConfigException(
+            "resp.users, user " + AclSelector.decode(name) + ": " + hidePasswords(e.text().replace("ERR ", ""), words));
+      }
+    }
+    if (password.isEmpty()) return given;
+    if (given.containsKey(AclUser.DEFAULT)) {
+      throw new ConfigException(
+          "resp.requirepass and the user default in resp.users exclude each other; put >password into resp.users");
+    }
+    given.put(AclUser.DEFAULT,
+        AclRights.ofDefaultUser(commands).withRules(List.of("resetpass", ">" + AclSelector.encode(password)), false));
+    return given;
+  }
+
+  /** An invalid rule after a password may be the rest of a password with spaces. */
+  private static String hidePasswords(String message, List<String> words) {
+    boolean afterPassword = false;
+    for (String word : words) {
+      boolean password = !word.isEmpty() && "><#!".indexOf(word.charAt(0)) >= 0;
+      if (password || afterPassword && message.endsWith("Syntax error")) {
+        message = message.replace("'" + AclSelector.decode(word) + "'",
+            password ? "with a password" : "after a password, which cannot contain spaces here");
+      }
+      afterPassword |= password;
+    }
+    return message;
+  }
+
+  /**
+   * Returns the users of the store, and the default user in any case. A user whose record cannot be read has no rights.
+   *
+   * @param onUnreadable receives the name of such a user, and the reason
+   */
+  static Map<String, AclRights> stored(CommandTable commands, Keyspace keys, BiConsumer<String, String> onUnreadable) {
+    var found = new HashMap<String, AclRights>();
+    found.put(AclUser.DEFAULT, AclRights.ofDefaultUser(commands));
+    SystemRecords.forEach(keys, USER, (name, record) -> {
+      try {
+        found.put(AclSelector.text(name), AclRights.fromRecord(commands, record));
+      } catch (RedisError e) {
+        found.put(AclSelector.text(name), new AclRights(commands));
+        onUnreadable.accept(AclSelector.text(name), e.text().replace("ERR ", ""));
+      }
+    });
+    return found;
+  }
+
+  /** Returns the key of a user's record. */
+  static byte[] key(String name) {
+    byte[] bytes = AclSelector.bytes(name);
+    return ByteBuffer.allocate(1 + bytes.length).put(USER).put(bytes).array();
+  }
+
+  /**
+   * Returns a test for the passwords of the users who may run every command on every key; null if a client may do that
+   * without a login. Needs no running server.
+   *
+   * @param keys null = only the users of the node's file count
+   */
+  public static @Nullable Predicate<byte[]> operatorPasswords(List<String> users, String password,
+      @Nullable Keyspace keys) {
+    boolean defaultStored = keys != null && SystemRecords.get(keys, key(AclUser.DEFAULT)) != null;
+    if (!defaultStored && users.isEmpty() && password.isEmpty()) return null;
+    CommandTable commands = Descriptions.COMMANDS;
+    Map<String, AclRights> all = configured(commands, users, password);
+    if (!defaultStored && !all.containsKey(AclUser.DEFAULT)) return null;
+    if (keys != null) stored(commands, keys, (name, reason) -> {}).forEach(all::putIfAbsent);
+    AclRights anonymous = all.get(AclUser.DEFAULT);
+    if (anonymous != null && anonymous.isOperator() && anonymous.needsNoPassword()) return null;
+    List<AclRights> operators = all.values().stream().filter(user -> user.isOperator() && !user.needsNoPassword())
+        .toList();
+    return given -> operators.stream().anyMatch(user -> user.acceptsPassword(given));
+  }
+}
