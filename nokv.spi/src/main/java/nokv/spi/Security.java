@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Transport security of connections between the processes of a cluster and to them. It corresponds to the block
  * {@code security} of the config file, which all plugins with connections of their own share. Certificates and keys are
- * PEM files, read when a connection or server is created.
+ * PEM files.
  *
  * @param cert this process's certificate; null = none (a client without a certificate, or no TLS)
- * @param key private key of {@code cert}, in PKCS #8
+ * @param key private key of {@code cert}
  * @param ca trusted certificate authorities; null = no TLS for client connections
  * @param clientCertificates true = servers require a client certificate issued by {@code ca}
  * @param token token that clients send and servers require; null = none
@@ -30,7 +30,7 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
           "PEM file with this process's certificate, followed by the intermediate certificates. Its alternative names "
               + "must include the host of `addr`. Unset = none."),
       Option.of(
-          "tls_key", Option.Type.TEXT, "", "PEM file with the private key of `tls_cert`, in PKCS #8, not encrypted."),
+          "tls_key", Option.Type.TEXT, "", "PEM file with the private key of `tls_cert`, not encrypted."),
       Option.of(
           "tls_ca", Option.Type.TEXT, "",
           "PEM file with the certificate authorities that this process trusts. Setting it enables TLS for every gRPC "

@@ -14,59 +14,47 @@ import io.grpc.ServerInterceptor;
 import io.grpc.Status;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.TlsServerCredentials;
-import java.io.File;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.concurrent.Executor;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
 import nokv.spi.Security;
+import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Creates gRPC credentials from {@link Security} for the timestamp service: TLS in both directions, and the token as
  * header {@code authorization: Bearer TOKEN} of every call.
  */
-record GrpcCredentials(Security security) {
+record GrpcCredentials(Security security, TlsFiles files) {
   private static final Metadata.Key<String> AUTHORIZATION = Metadata.Key.of("authorization",
       Metadata.ASCII_STRING_MARSHALLER);
   private static final String SCHEME = "Bearer ";
 
+  /** @throws ConfigException if a file cannot be used */
+  GrpcCredentials(Security security) {
+    this(security, TlsFiles.of(security));
+  }
+
   ChannelCredentials channelCredentials() {
     if (!security.tls()) return InsecureChannelCredentials.create();
     var tls = TlsChannelCredentials.newBuilder();
-    try {
-      if (security.ca() != null) tls.trustManager(readable("tls_ca", security.ca()));
-      if (security.cert() != null && security.key() != null)
-        tls.keyManager(readable("tls_cert", security.cert()), readable("tls_key", security.key()));
-    } catch (IOException e) {
-      throw new ConfigException("security: cannot read a certificate: " + e.getMessage(), e);
-    }
+    if (files.trustManager((refused, server) -> {}) instanceof TrustManager trust) tls.trustManager(trust);
+    if (files.keyManager() instanceof KeyManager keys) tls.keyManager(keys);
     return tls.build();
   }
 
   ServerCredentials serverCredentials() {
     if (!security.tls()) return InsecureServerCredentials.create();
-    if (security.cert() == null || security.key() == null) {
+    if (!(files.keyManager() instanceof KeyManager keys)) {
       throw new ConfigException(
           "security.tls_cert and security.tls_key are missing: a timestamp server needs a certificate to use TLS");
     }
-    var tls = TlsServerCredentials.newBuilder();
-    try {
-      tls.keyManager(readable("tls_cert", security.cert()), readable("tls_key", security.key()));
-      if (security.ca() != null) tls.trustManager(readable("tls_ca", security.ca()));
-      if (security.clientCertificates()) tls.clientAuth(TlsServerCredentials.ClientAuth.REQUIRE);
-    } catch (IOException e) {
-      throw new ConfigException("security: cannot read a certificate: " + e.getMessage(), e);
-    }
+    var tls = TlsServerCredentials.newBuilder().keyManager(keys);
+    if (files.trustManager((refused, server) -> {}) instanceof TrustManager trust) tls.trustManager(trust);
+    if (security.clientCertificates()) tls.clientAuth(TlsServerCredentials.ClientAuth.REQUIRE);
     return tls.build();
-  }
-
-  private static File readable(String option, Path file) {
-    if (!Files.isReadable(file))
-      throw new ConfigException("security." + option + " = " + file + " cannot be read; expected a PEM file");
-    return file.toFile();
   }
 
   /** Returns the credentials that a client attaches to its calls; null = none. */

@@ -1,27 +1,25 @@
 package nokv.launcher.metrics;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import nokv.api.ConfigException;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Timer.Cancellable;
+import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes for how many days the certificates of the configuration are valid, and reports those that expire soon or
- * have expired. It reads them once, as servers do, so a renewed one counts from the next start.
+ * have expired. A renewed one counts within a minute, if its key fits.
  *
  * <p>Of several certificates in a {@code tls_cert} the first to expire counts, because all of them are needed; of those
  * in a {@code tls_ca} the last, because one is enough.
@@ -29,10 +27,36 @@ import org.jspecify.annotations.Nullable;
 public final class CertificateMonitor implements AutoCloseable {
   /** A certificate expires soon if it is valid for no more than this time and a third of its lifetime. */
   private static final Duration SOON = Duration.ofDays(14);
-  private static final Duration INTERVAL = Duration.ofHours(1);
+  private static final Duration INTERVAL = Duration.ofMinutes(1);
 
-  /** @param option such as {@code security.tls_cert} */
-  private record Watched(String option, String file, X509Certificate certificate) {
+  private static final class Watched {
+    /** Such as {@code security.tls_cert}. */
+    final String option;
+    final Path file;
+    /** Null = none is needed. */
+    final @Nullable Path key;
+    volatile X509Certificate certificate;
+
+    Watched(String option, Path file, @Nullable Path key, X509Certificate certificate) {
+      this.option = option;
+      this.file = file;
+      this.key = key;
+      this.certificate = certificate;
+    }
+
+    /** Returns true if the file has another certificate, which servers can use. */
+    boolean renew() {
+      X509Certificate found = read(option, file);
+      if (found == null || found.equals(certificate)) return false;
+      try {
+        var _ = new TlsFiles(option, file, key, null);
+      } catch (ConfigException e) {
+        return false; // the part that uses it reports that
+      }
+      certificate = found;
+      return true;
+    }
+
     Instant end() {
       return certificate.getNotAfter().toInstant();
     }
@@ -54,28 +78,32 @@ public final class CertificateMonitor implements AutoCloseable {
     metrics = new OwnMetrics(environment.metrics());
     config.blocks().forEach((block, options) -> {
       for (String name : List.of("tls_cert", "tls_ca")) {
-        if (options.get(name) instanceof String file && !file.isEmpty()) watch(block + "." + name, file);
+        Path key = name.equals("tls_cert") ? path(options.get("tls_key")) : null;
+        if (path(options.get(name)) instanceof Path file) watch(block + "." + name, file, key);
       }
     });
     if (!watched.isEmpty()) check();
   }
 
-  private void watch(String option, String file) {
-    X509Certificate certificate = read(file, option.endsWith("_ca"));
+  private static @Nullable Path path(@Nullable Object value) {
+    return value instanceof String file && !file.isEmpty() ? Path.of(file) : null;
+  }
+
+  private void watch(String option, Path file, @Nullable Path key) {
+    X509Certificate certificate = read(option, file);
     if (certificate == null) return;
-    var found = new Watched(option, file, certificate);
+    var found = new Watched(option, file, key, certificate);
     watched.add(found);
     metrics.gauge("tls.certificate_days_left",
         () -> Math.floor(Duration.between(now(), found.end()).toMinutes() / 144.0) / 10, "option", option);
   }
 
   /** Returns null if the file is unreadable: the part that uses it reports that. */
-  private static @Nullable X509Certificate read(String file, boolean last) {
-    try (InputStream in = Files.newInputStream(Path.of(file))) {
+  private static @Nullable X509Certificate read(String option, Path file) {
+    try {
       var byEnd = Comparator.comparing(X509Certificate::getNotAfter);
-      return CertificateFactory.getInstance("X.509").generateCertificates(in).stream()
-          .map(X509Certificate.class::cast).min(last ? byEnd.reversed() : byEnd).orElse(null);
-    } catch (IOException | CertificateException e) {
+      return Collections.min(TlsFiles.certificates(option, file), option.endsWith("_ca") ? byEnd.reversed() : byEnd);
+    } catch (ConfigException e) {
       return null;
     }
   }
@@ -90,14 +118,17 @@ public final class CertificateMonitor implements AutoCloseable {
     Duration wait = INTERVAL;
     for (Watched each : watched) {
       String which = "the certificate of " + each.option + " (" + each.file + ")";
+      if (each.renew() && now.isBefore(each.soon())) {
+        environment.events().solved(each.option, "certificate-renewed", which + " is now valid until " + each.end());
+      }
       if (!now.isBefore(each.end())) {
         environment.events().problem(each.option, Level.ERROR, "certificate-expired", which + " has expired on "
-            + each.end() + "; connections that need it fail. Replace it and restart this process");
+            + each.end() + "; connections that need it fail. Replace the file");
         continue;
       }
       if (!now.isBefore(each.soon())) {
         environment.events().problem(each.option, Level.WARNING, "certificate-expiring", which + " expires on "
-            + each.end() + ". Renew it and restart this process");
+            + each.end() + ". Renew it");
       }
       Duration left = Duration.between(now, each.end());
       if (left.compareTo(wait) < 0) wait = left;

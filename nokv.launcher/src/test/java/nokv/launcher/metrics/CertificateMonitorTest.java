@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -53,6 +54,9 @@ final class CertificateMonitorTest {
       assertEquals(1, kindsUntil("2026-01-30T23:59:00Z").size());
       assertEquals(List.of("certificate-expired", "certificate-expiring"),
           kindsUntil("2026-01-31T00:00:01Z"));
+      Files.copy(Path.of("../nokv.protocol.resp/src/test/resources/nokv/protocol/resp/tls/ec.pem"), file,
+          StandardCopyOption.REPLACE_EXISTING);
+      assertEquals("certificate-renewed", kindsUntil("2026-01-31T00:02:00Z").getFirst());
     }
     assertEquals(0, environment.metrics().getNames().size());
   }

@@ -6,12 +6,10 @@ import io.grpc.InsecureServerCredentials;
 import io.grpc.ServerCredentials;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.TlsServerCredentials;
-import java.io.File;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
 import nokv.spi.Security;
 import org.jspecify.annotations.Nullable;
@@ -21,44 +19,22 @@ final class TlsCredentials {
   private TlsCredentials() {}
 
   static ChannelCredentials forClient(Security security, CertificateVerifier certificates) {
-    Path ca = security.ca();
-    Path cert = security.cert();
-    Path key = security.key();
     if (!security.tls()) return InsecureChannelCredentials.create();
     var tls = TlsChannelCredentials.newBuilder();
-    try {
-      if (ca != null) tls.trustManager(certificates.trustManager(readable("security.tls_ca", ca).toPath()));
-      if (cert != null && key != null)
-        tls.keyManager(readable("security.tls_cert", cert), readable("security.tls_key", key));
-    } catch (IOException e) {
-      throw new ConfigException("security: cannot read a certificate: " + e.getMessage(), e);
-    }
+    if (certificates.trustManager() instanceof TrustManager trust) tls.trustManager(trust);
+    if (certificates.keyManager() instanceof KeyManager keys) tls.keyManager(keys);
     return tls.build();
   }
 
   static ServerCredentials forServer(Security security, CertificateVerifier certificates) {
-    Path ca = security.ca();
-    Path cert = security.cert();
-    Path key = security.key();
     if (!security.tls()) return InsecureServerCredentials.create();
-    if (cert == null || key == null)
+    if (!(certificates.keyManager() instanceof KeyManager keys))
       throw new ConfigException(
           "security.tls_cert and security.tls_key are missing: a store needs a certificate to use TLS");
-    var tls = TlsServerCredentials.newBuilder();
-    try {
-      tls.keyManager(readable("security.tls_cert", cert), readable("security.tls_key", key));
-      if (ca != null) tls.trustManager(certificates.trustManager(readable("security.tls_ca", ca).toPath()));
-      if (security.clientCertificates()) tls.clientAuth(TlsServerCredentials.ClientAuth.REQUIRE);
-    } catch (IOException e) {
-      throw new ConfigException("security: cannot read a certificate: " + e.getMessage(), e);
-    }
+    var tls = TlsServerCredentials.newBuilder().keyManager(keys);
+    if (certificates.trustManager() instanceof TrustManager trust) tls.trustManager(trust);
+    if (security.clientCertificates()) tls.clientAuth(TlsServerCredentials.ClientAuth.REQUIRE);
     return tls.build();
-  }
-
-  private static File readable(String option, Path file) {
-    if (!Files.isReadable(file))
-      throw new ConfigException(option + " = " + file + " cannot be read; expected a PEM file");
-    return file.toFile();
   }
 
   /**

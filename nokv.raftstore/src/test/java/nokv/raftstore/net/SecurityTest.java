@@ -134,7 +134,7 @@ class SecurityTest {
         events.after(before).stream().map(event -> masked(event.text())).toList());
     try (var store = new GrpcTransport(environment.environment(), expired, 1)) {
       assertEquals("the certificate of this process, X X, has expired on X, so other processes refuse it; replace "
-          + "the file and restart", masked(store.certificateProblem(true)));
+          + "the file", masked(store.certificateProblem(true)));
     }
   }
 

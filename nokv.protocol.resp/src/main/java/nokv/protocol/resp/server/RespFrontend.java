@@ -78,6 +78,7 @@ import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontend;
+import nokv.spi.Timer;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -93,6 +94,7 @@ public final class RespFrontend implements ProtocolFrontend {
   private final PipelineExecutor executor;
   private final CommandTable commands;
   private final Acl acl;
+  private final Timer.Cancellable certificateRenewal;
   private final OrphanCollector reclaim;
   private final KeyEvictor evictor;
   private final IdleClientReaper idleClients;
@@ -220,6 +222,7 @@ public final class RespFrontend implements ProtocolFrontend {
     if (standby == null) startWriters(!config.readOnly());
     else followSource(standby, remote);
     if (local || listening != null) evictor.start();
+    certificateRenewal = options.tlsOptions().watch(environment);
     load.start();
     idleClients.start();
     expiries.scanStore();
@@ -330,6 +333,7 @@ public final class RespFrontend implements ProtocolFrontend {
     components.gateways().close();
     if (listening != null) listening.close().awaitUninterruptibly();
     acl.close();
+    certificateRenewal.cancel();
     components.pause().end();
     components.scripts().stop();
     components.blocked().close();

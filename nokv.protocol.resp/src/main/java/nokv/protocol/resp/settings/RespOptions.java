@@ -14,8 +14,7 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
     long maxArguments, long maxRequestBytes, long inFlightBytes,
     long outputLimitBytes, Duration idleTimeout, Duration closeTimeout, String password, List<String> users,
     String keyEvents, long maxMemoryBytes, String maxMemoryPolicy, ClusterMode cluster, String advertisedAddress,
-    String primaryUser, String primaryPassword, @Nullable SslContext tls, @Nullable SslContext linkTls,
-    boolean encryptsReplication, OutgoingTls primaryTls) {
+    String primaryUser, String primaryPassword, TlsOptions tlsOptions, boolean encryptsReplication) {
 
   public static final List<Option> DECLARED = Stream.concat(Stream.of(
       Option.of("listen_addr", Option.Type.ADDRESS, "127.0.0.1:6380",
@@ -68,13 +67,15 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       Option.of(
           "requirepass", Option.Type.TEXT, "",
           "Password of the user `default`, as in Redis. If set here, CONFIG SET and ACL SETUSER cannot change it. If "
-              + "unset, no password is needed, unless CONFIG SET has set one; that is kept in the store.").asSecret(),
+              + "unset, no password is needed, unless CONFIG SET has set one; that is kept in the store.")
+          .asSecret(),
       Option.of(
           "users", Option.Type.LIST, "",
           "Users that ACL SETUSER cannot change. Each is a text with name and rules, in the format of ACL LIST without "
               + "`user`: \"app on #<SHA-256 of the password> ~app:* +@all -@dangerous\". All other users are kept in "
               + "the "
-              + "store.").asSecret(),
+              + "store.")
+          .asSecret(),
       Option.of("notify_keyspace_events", Option.Type.TEXT, "",
           "Keyspace events that are published to subscribers, in Redis's letters, such as `KEA` or `Ex`; none "
               + "without `K` "
@@ -102,7 +103,8 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
           "User as which this server logs in to the Redis that it follows with REPLICAOF. Unset = `default`."),
       Option.of("masterauth", Option.Type.TEXT, "",
           "Password for the Redis that this server follows with REPLICAOF. CONFIG SET changes it until the server "
-              + "stops; set it here, so that the server can go on following after a restart.").asSecret()),
+              + "stops; set it here, so that the server can go on following after a restart.")
+          .asSecret()),
       TlsOptions.OPTIONS.stream()).toList();
 
   public static RespOptions of(Options options) {
@@ -125,8 +127,23 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
         ClusterMode.of(options.text("cluster")),
         options.has("advertise_addr") ? options.text("advertise_addr") : "",
         options.has("masteruser") ? options.text("masteruser") : "",
-        options.has("masterauth") ? options.text("masterauth") : "", TlsOptions.of(options),
-        TlsOptions.ofLinks(options), options.bool("tls_replication"), TlsOptions.ofPrimary(options));
+        options.has("masterauth") ? options.text("masterauth") : "", new TlsOptions(options),
+        options.bool("tls_replication"));
+  }
+
+  /** See {@link TlsOptions#forClients}. */
+  public @Nullable SslContext tls() {
+    return tlsOptions.forClients();
+  }
+
+  /** See {@link TlsOptions#forLinks}. */
+  public @Nullable SslContext linkTls() {
+    return tlsOptions.forLinks();
+  }
+
+  /** See {@link TlsOptions#forPrimary}. */
+  public OutgoingTls primaryTls() {
+    return tlsOptions.forPrimary();
   }
 
   private static String keyEvents(Options options) {

@@ -6,21 +6,22 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
-import java.io.File;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.Supplier;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
+import nokv.spi.Environment;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.Timer;
+import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
-/**
- * TLS 1.2 and 1.3 for client connections, with the JDK's implementation. The files are read when the frontend is
- * opened.
- */
-final class TlsOptions {
+/** TLS 1.2 and 1.3 for the connections of the Redis server, with the JDK's implementation. Thread-safe. */
+public final class TlsOptions {
   static final List<Option> OPTIONS = List.of(
       Option.of(
           "tls_cert", Option.Type.TEXT, "",
@@ -28,7 +29,7 @@ final class TlsOptions {
               + "then "
               + "accepts TLS connections only. Unset = no TLS."),
       Option.of(
-          "tls_key", Option.Type.TEXT, "", "PEM file with the private key of `tls_cert`: PKCS #8, not encrypted."),
+          "tls_key", Option.Type.TEXT, "", "PEM file with the private key of `tls_cert`, not encrypted."),
       Option.of(
           "tls_ca", Option.Type.TEXT, "",
           "PEM file with the certificate authorities for client certificates, required unless `client_auth` is `none`, "
@@ -44,29 +45,71 @@ final class TlsOptions {
               + "of a public one and for this host. `tls_cert` is shown to it. CONFIG SET tls-replication changes it "
               + "until the server stops."));
 
-  private TlsOptions() {}
+  private record ServerContext(SslContext context, long renewals) {}
+
+  private final TlsFiles files;
+  private final ClientAuth clientAuth;
+  private final @Nullable KeyManager keys;
+  private final @Nullable TrustManager authorities;
+  private final @Nullable SslContext links;
+  private final OutgoingTls primary;
+  private volatile @Nullable ServerContext server;
 
   /**
-   * Returns null if TLS is not configured.
+   * Reads the files.
    *
-   * @throws ConfigException if a file is missing, unreadable, or does not match the others
+   * @throws ConfigException if one is missing, unreadable, or does not match the others
    */
-  static @Nullable SslContext of(Options options) {
+  TlsOptions(Options options) {
     boolean cert = options.has("tls_cert");
-    var auth = ClientAuth.valueOf(options.text("client_auth").toUpperCase(Locale.ROOT));
+    clientAuth = ClientAuth.valueOf(options.text("client_auth").toUpperCase(Locale.ROOT));
     if (cert != options.has("tls_key")) {
       throw new ConfigException("resp.tls_cert and resp.tls_key belong together; set both or neither");
     }
-    if (auth != ClientAuth.NONE && (!cert || !options.has("tls_ca"))) {
+    if (clientAuth != ClientAuth.NONE && (!cert || !options.has("tls_ca"))) {
       throw new ConfigException("resp.client_auth = " + options.text("client_auth")
           + " needs resp.tls_cert, tls_key and tls_ca");
     }
-    if (!cert) return null;
-    return build(() -> {
-      var builder = SslContextBuilder.forServer(new File(options.text("tls_cert")), new File(options.text("tls_key")))
-          .clientAuth(auth);
-      return options.has("tls_ca") ? builder.trustManager(new File(options.text("tls_ca"))) : builder;
-    });
+    files = new TlsFiles("resp", path(options, "tls_cert"), path(options, "tls_key"), path(options, "tls_ca"));
+    keys = files.keyManager();
+    authorities = files.trustManager((refused, address) -> {});
+    links = keys == null
+        ? null
+        : build(SslContextBuilder.forClient().keyManager(keys).trustManager(InsecureTrustManagerFactory.INSTANCE)
+            .endpointIdentificationAlgorithm(null));
+    primary = outgoing(keys, authorities);
+  }
+
+  private static @Nullable Path path(Options options, String name) {
+    return options.has(name) ? Path.of(options.text(name)) : null;
+  }
+
+  private static OutgoingTls outgoing(@Nullable KeyManager keys, @Nullable TrustManager authorities) {
+    if (keys == null && authorities == null) return new OutgoingTls(null, true);
+    var builder = SslContextBuilder.forClient();
+    if (keys != null) builder.keyManager(keys);
+    if (authorities != null) builder.trustManager(authorities);
+    return new OutgoingTls(((JdkSslContext) build(builder)).context(), authorities == null);
+  }
+
+  /** Takes renewed files until it is cancelled. */
+  public Timer.Cancellable watch(Environment environment) {
+    return files.watch(environment);
+  }
+
+  /** Returns the context for a client that connects now, or null if TLS is not configured. */
+  @Nullable
+  SslContext forClients() {
+    if (keys == null) return null;
+    ServerContext current = server;
+    long renewals = files.renewals();
+    // A new context resumes no session, so the clients of an authority that was removed are refused.
+    if (current == null || current.renewals != renewals) {
+      var builder = SslContextBuilder.forServer(keys).clientAuth(clientAuth);
+      current = new ServerContext(build(authorities == null ? builder : builder.trustManager(authorities)), renewals);
+      server = current;
+    }
+    return current.context;
   }
 
   /**
@@ -74,34 +117,21 @@ final class TlsOptions {
    * because the ends of a link prove their identity and that of the certificate to each other by a secret, and shows
    * its own one in case clients need one.
    */
-  static @Nullable SslContext ofLinks(Options options) {
-    if (!options.has("tls_cert")) return null;
-    return build(() -> SslContextBuilder.forClient()
-        .keyManager(new File(options.text("tls_cert")), new File(options.text("tls_key")))
-        .trustManager(InsecureTrustManagerFactory.INSTANCE).endpointIdentificationAlgorithm(null));
+  @Nullable
+  SslContext forLinks() {
+    return links;
   }
 
   /** Returns the context for connections to another Redis, which are encrypted on request. */
-  static OutgoingTls ofPrimary(Options options) {
-    boolean ownAuthority = options.has("tls_ca");
-    if (!ownAuthority && !options.has("tls_cert")) return new OutgoingTls(null, true);
-    var context = (JdkSslContext) build(() -> {
-      var builder = SslContextBuilder.forClient();
-      if (options.has("tls_cert")) {
-        builder.keyManager(new File(options.text("tls_cert")), new File(options.text("tls_key")));
-      }
-      return ownAuthority ? builder.trustManager(new File(options.text("tls_ca"))) : builder;
-    });
-    return new OutgoingTls(context.context(), !ownAuthority);
+  OutgoingTls forPrimary() {
+    return primary;
   }
 
-  private static SslContext build(Supplier<SslContextBuilder> builder) {
+  private static SslContext build(SslContextBuilder builder) {
     try {
-      return builder.get().sslProvider(SslProvider.JDK).protocols("TLSv1.3", "TLSv1.2").build();
-    } catch (SSLException | IllegalArgumentException e) {
-      Throwable cause = e.getCause() == null ? e : e.getCause();
-      throw new ConfigException("resp: cannot load tls_cert, tls_key or tls_ca: " + cause.getMessage()
-          + "; expected PEM files and an unencrypted PKCS #8 key", e);
+      return builder.sslProvider(SslProvider.JDK).protocols("TLSv1.3", "TLSv1.2").build();
+    } catch (SSLException e) {
+      throw new ConfigException("resp: this Java runtime cannot use tls_cert, tls_key or tls_ca: " + e.getMessage(), e);
     }
   }
 }
