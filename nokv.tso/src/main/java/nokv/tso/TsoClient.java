@@ -24,6 +24,7 @@ import nokv.api.UnavailableException;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
+import nokv.spi.Timer;
 import nokv.spi.Timer.Cancellable;
 import nokv.spi.txn.OracleClock;
 import nokv.spi.txn.Stages;
@@ -77,6 +78,8 @@ final class TsoClient implements Oracle {
   private final long timeoutNanos;
   private final @Nullable CallCredentials callCredentials;
   private final ChannelCredentials credentials;
+  /** Also serves the server of this process, which has the same certificates. */
+  private final Timer.Cancellable renewal;
 
   // Guarded by this monitor.
   private final Map<String, ManagedChannel> channels = new LinkedHashMap<>();
@@ -123,6 +126,7 @@ final class TsoClient implements Oracle {
     gauges = new OwnMetrics(environment.metrics());
     gauges.gauge("oracle.clock_difference_millis", time::wallClockOffsetMillis);
     credentials = protection.channelCredentials();
+    renewal = protection.files().watch(environment);
   }
 
   /** Creates a channel without proxy support, regardless of {@code https.proxyHost}. */
@@ -363,6 +367,7 @@ final class TsoClient implements Oracle {
     synchronized (this) {
       if (closed) return;
       closed = true;
+      renewal.cancel();
       if (timeoutCheck != null) timeoutCheck.cancel();
       unanswered.addAll(inFlight);
       unanswered.addAll(waiting);

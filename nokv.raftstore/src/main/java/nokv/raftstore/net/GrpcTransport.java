@@ -145,6 +145,7 @@ public final class GrpcTransport implements Executor, AutoCloseable {
 
   @Override
   public void close() {
+    certificates.close();
     storeMetrics.close();
     // Channels that are shutting down still run tasks on their loops.
     try {
