@@ -1,8 +1,10 @@
 package nokv.spi;
 
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.KvStore;
+import org.jspecify.annotations.Nullable;
 
 /** Starts a {@link ProtocolFrontend}. */
 public interface ProtocolFrontendProvider extends Provider {
@@ -19,4 +21,19 @@ public interface ProtocolFrontendProvider extends Provider {
    */
   ProtocolFrontend open(Environment environment, Options options, NodeConfig config, KvStore store,
       Supplier<Map<String, Object>> nodeStats);
+
+  /**
+   * Returns a test for the passwords of the users who may do everything through this frontend. An admin endpoint
+   * without a password of its own requires one of them, so that it is no way around the frontend's login. It asks for
+   * each request, also in processes that do not open the frontend. May block. Preview.
+   *
+   * @param options the provider's validated options
+   * @param store may have further users; null = only those of the options count
+   * @param clock the node's clock
+   * @return null if clients may do everything without a login
+   * @throws nokv.api.NoKVException if the users cannot be read
+   */
+  default @Nullable Predicate<byte[]> operatorPasswords(Options options, @Nullable KvStore store, Clock clock) {
+    return null;
+  }
 }

@@ -2,12 +2,16 @@ package nokv.protocol.resp;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.KvStore;
+import nokv.protocol.resp.commands.acl.UserDefinitions;
+import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.server.ReplicationProvider;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.spi.Clock;
 import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
@@ -15,6 +19,7 @@ import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Provides {@code resp}: the Redis protocol, versions 2 and 3. {@code docs/reference/redis-commands.md} lists the
@@ -34,6 +39,14 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
   @Override
   public List<Command> commands() {
     return ReplicationProvider.installed().commands();
+  }
+
+  @Override
+  public @Nullable Predicate<byte[]> operatorPasswords(Options options, @Nullable KvStore store, Clock clock) {
+    return UserDefinitions.operatorPasswords(
+        options.has("users") ? options.list("users").stream().map(String::valueOf).toList() : List.of(),
+        options.has("requirepass") ? options.text("requirepass") : "",
+        store == null ? null : new Keyspace(store, clock));
   }
 
   @Override
