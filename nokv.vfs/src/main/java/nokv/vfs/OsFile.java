@@ -46,7 +46,8 @@ import org.jspecify.annotations.Nullable;
  * A log that updates the page cache at every record pays about a microsecond for each system call. Small writes into
  * space that `allocate` reserved therefore go through a memory mapping. They reach the same page cache, so they survive
  * a process crash, are visible to all reads and are covered by `sync`. The mapping is a window that moves along the
- * reserved space.
+ * reserved space. Only Linux does this: FileChannel.force does not promise to cover a mapping, and other systems need
+ * msync for it.
  *
  * If a page cannot be allocated (device error; full disk with holes or copy-on-write), the copy ends early, and the JVM
  * throws InternalError at some later point, perhaps after the copy has returned. So each mapped write is compared with
@@ -63,6 +64,7 @@ final class OsFile implements VfsFile {
   private static final int HEAP_CHUNK_BYTES = 128 << 10;
   /** Largest mapped write. System calls are cheaper for larger ones. */
   private static final int MAX_MAPPED_WRITE_BYTES = 16 << 10;
+  private static final boolean MAPS_WRITES = syncCoversMappings(System.getProperty("os.name", ""));
   private static final long PAGE_BYTES = 4096;
   /** Size of the mapping: a whole log segment. Without syncs, no thread would unmap earlier windows of a segment. */
   private static final long WINDOW_BYTES = 16 << 20;
@@ -99,6 +101,11 @@ final class OsFile implements VfsFile {
     this.interruptSafeChannel = steady;
     this.writable = writable;
     this.syncExecutor = syncs;
+  }
+
+  /** Returns true if the sync of a file is known to write the pages that a mapping has changed. */
+  static boolean syncCoversMappings(String system) {
+    return system.equals("Linux");
   }
 
   static OsFile open(String path, Vfs.Mode mode, Executor syncs) {
@@ -165,7 +172,7 @@ final class OsFile implements VfsFile {
   @Override
   public void write(long position, MemorySegment source) {
     checkWritable("write");
-    if (source.byteSize() <= MAX_MAPPED_WRITE_BYTES && position + source.byteSize() <= allocatedBytes
+    if (MAPS_WRITES && source.byteSize() <= MAX_MAPPED_WRITE_BYTES && position + source.byteSize() <= allocatedBytes
         && writeMapped(position, source))
       return;
     boolean interrupted = Thread.interrupted();

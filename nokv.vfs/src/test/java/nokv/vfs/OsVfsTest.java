@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
@@ -114,6 +115,12 @@ final class OsVfsTest {
       System.out.flush();
       Runtime.getRuntime().halt(0);
     }
+  }
+
+  @Test
+  void onlyLinuxWritesThroughAMapping() {
+    assertEquals(List.of("Linux"),
+        Stream.of("Linux", "Mac OS X", "FreeBSD", "Windows 11", "").filter(OsFile::syncCoversMappings).toList());
   }
 
   @Test
