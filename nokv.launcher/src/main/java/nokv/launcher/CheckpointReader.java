@@ -59,7 +59,7 @@ final class CheckpointReader {
     try {
       node.deleteCheckpoint(name);
     } catch (NoKVException e) {
-      LOG.info("the node did not delete the checkpoint {} at once, and will within two minutes: {}", directory,
+      LOG.info("the node did not delete the checkpoint {} at once, and will within three minutes: {}", directory,
           e.getMessage());
     }
   }

@@ -1,8 +1,10 @@
 package nokv.launcher;
 
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
@@ -18,9 +20,9 @@ import org.slf4j.LoggerFactory;
  * Makes and deletes a running node's checkpoints. Those that another process only reads, see {@link CheckpointReader},
  * are also deleted if that process has ended without asking for it: nothing else would free the disk space they keep.
  *
- * <p>A reader locks the checkpoint while it is open. A checkpoint without a lock is deleted before the next one is made
- * for a reader, and otherwise after one to two minutes. If a reader has not locked its new checkpoint by then, it asks
- * for another one. Thread-safe.
+ * <p>A reader locks the checkpoint while it is open. It has a minute to do so, in which its checkpoint is left alone.
+ * After that, a checkpoint without a lock is deleted before the next one is made for a reader, and otherwise within two
+ * minutes. A reader that finds its checkpoint deleted asks for another one. Thread-safe.
  */
 final class ReaderCheckpoints implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ReaderCheckpoints.class);
@@ -31,6 +33,8 @@ final class ReaderCheckpoints implements AutoCloseable {
   private final Node node;
   private final Vfs vfs;
   private final String parent;
+  /** When the checkpoints were made whose readers may not have locked them yet. */
+  private final Map<String, Long> madeNanos = new HashMap<>();
   private Set<String> unlockedBefore = Set.of();
   private Cancellable next = () -> {};
   private boolean closed;
@@ -54,12 +58,16 @@ final class ReaderCheckpoints implements AutoCloseable {
     if (forReader) unlocked().forEach(this::delete);
     String directory = CheckpointCommand.make(node, name);
     // Creates the lock file, for readers without the permission to do so.
-    if (forReader) isLocked(name);
+    if (forReader) {
+      isLocked(name);
+      madeNanos.put(name, node.environment().clock().nanos());
+    }
     return directory;
   }
 
   /** Deletes a checkpoint. That of a reader may be gone already. */
   synchronized void delete(String name) {
+    madeNanos.remove(name);
     if (NAME.matcher(name).matches() && !vfs.exists(parent + "/" + name)) return;
     CheckpointCommand.delete(node, name);
   }
@@ -87,11 +95,16 @@ final class ReaderCheckpoints implements AutoCloseable {
     scheduleCheck();
   }
 
-  /** Returns the readers' checkpoints that no process has open. */
+  /** Returns the readers' checkpoints that no process has open, or is about to open. */
   private Set<String> unlocked() {
     var names = new HashSet<String>();
     if (!vfs.exists(parent)) return names;
-    for (String name : vfs.list(parent)) if (NAME.matcher(name).matches() && !isLocked(name)) names.add(name);
+    long now = node.environment().clock().nanos();
+    madeNanos.values().removeIf(made -> now - made >= INTERVAL.toNanos());
+    for (String name : vfs.list(parent)) {
+      // Even the test of the lock would get in the way of the reader.
+      if (NAME.matcher(name).matches() && !madeNanos.containsKey(name) && !isLocked(name)) names.add(name);
+    }
     return names;
   }
 

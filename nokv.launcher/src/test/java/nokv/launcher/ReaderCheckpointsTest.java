@@ -43,29 +43,30 @@ final class ReaderCheckpointsTest {
         + node.address());
   }
 
-  @Test
-  void theCheckpointOfAKilledReaderIsDeletedBeforeTheNextOneIsMade() throws Exception {
+  /** Opens a node and leaves a checkpoint whose reader has had its time to lock it. */
+  private String leaveOldCheckpoint() throws Exception {
+    String name = ReaderCheckpoints.newName();
     try (var node = new RunningNode(directory.resolve("data"))) {
       node.store().put(KEY, KEY);
-      for (int i = 0; i < 2; i++) make(node, ReaderCheckpoints.newName());
-      assertEquals(1, checkpoints().size());
-      check(node);
-      assertEquals(Set.of(), checkpoints());
-      make(node, ReaderCheckpoints.newName());
+      make(node, name);
     }
-    // The node may have ended as well.
+    return name;
+  }
+
+  @Test
+  void readersThatStartTogetherKeepTheirCheckpoints() throws Exception {
+    var names = Set.of(ReaderCheckpoints.newName(), ReaderCheckpoints.newName());
     try (var node = new RunningNode(directory.resolve("data"))) {
+      for (String name : names) make(node, name);
       check(node);
-      assertEquals(Set.of(), checkpoints());
+      assertEquals(names, checkpoints());
     }
   }
 
   @Test
-  void aCheckpointThatIsBeingReadStays() throws Exception {
+  void aCheckpointStaysWhileItIsReadAndIsThenDeletedBeforeTheNextOneIsMade() throws Exception {
+    String name = leaveOldCheckpoint();
     try (var node = new RunningNode(directory.resolve("data"))) {
-      node.store().put(KEY, KEY);
-      String name = ReaderCheckpoints.newName();
-      make(node, name);
       try (KvStore reader = NoKV.options().directory(directory.resolve("data/checkpoints").resolve(name)).readOnly()
           .open()) {
         check(node);
