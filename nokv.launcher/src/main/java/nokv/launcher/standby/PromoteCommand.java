@@ -1,20 +1,26 @@
 package nokv.launcher.standby;
 
+import java.io.Console;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
+import nokv.api.NoKVException;
 import nokv.config.StandbyOptions;
 import nokv.launcher.admin.AdminClient;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ResultPrinter;
+import nokv.launcher.cli.StoreAccess.Used;
 import nokv.launcher.cli.StoreAccess;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -56,13 +62,36 @@ public final class PromoteCommand implements Callable<Integer> {
       throw new ConfigException(
           "--store-id does not apply to this command, which promotes the whole cluster; remove it");
     }
-    var used = access.config().topology().embedded()
-        ? access.run(true, this::promote, this::promoteRunning)
-        : access.runOnCluster(this::promote);
+    Console console = System.console();
+    Predicate<String> confirms = console == null || !console.isTerminal() || asIs
+        ? null
+        : question -> String.valueOf(console.readLine("%s [y/N] ", question)).strip().matches("(?i)y|yes");
+    var used = promote(ifCurrent -> access.config().topology().embedded()
+        ? access.run(true, config -> promote(config, ifCurrent), node -> promoteRunning(node, ifCurrent))
+        : access.runOnCluster(config -> promote(config, ifCurrent)), confirms);
     return ResultPrinter.print(spec.commandLine(), used, json);
   }
 
-  private Map<String, Object> promote(NodeConfig config) {
+  /**
+   * Promotes a current standby, and a stale one after a question.
+   *
+   * @param attempt promotes; given true, only if the state is current
+   * @param confirms asks the question; null = there is no terminal, and a failover must not wait
+   */
+  static Used<Map<String, Object>> promote(Function<Boolean, Used<Map<String, Object>>> attempt,
+      @Nullable Predicate<String> confirms) {
+    var used = attempt.apply(confirms != null);
+    Map<String, Object> answer = used.answer();
+    if (confirms == null || Boolean.TRUE.equals(answer.get("promoted"))) return used;
+    if (confirms.test("This standby has the state of " + answer.get("state_of") + ", " + answer.get("lag_seconds")
+        + " s ago, and gets no later writes: " + answer.get("warning")
+        + "\nA promotion is final. Promote this state?")) {
+      return attempt.apply(false);
+    }
+    throw new NoKVException("not promoted; repeat this when the source answers, or add --as-is");
+  }
+
+  private Map<String, Object> promote(NodeConfig config, boolean ifCurrent) {
     try (var threads = ProcessEnvironment.ofCommand(config, plugins);
         var node = Node.assemble(config, threads.environment(), plugins)) {
       boolean embedded = config.topology().embedded();
@@ -76,13 +105,21 @@ public final class PromoteCommand implements Callable<Integer> {
       if (store.record().phase() == StandbyRecord.Phase.PROMOTED) throw noStandby(Standby.describe(node));
       try (Standby standby = Standby.open(node, asIs ? "" : StandbyOptions.of(config).source())) {
         if (standby == null) throw noStandby(Standby.describe(node));
-        return standby.promote(asIs);
+        return standby.promote(asIs, ifCurrent);
       }
     }
   }
 
-  private Map<String, Object> promoteRunning(AdminClient node) {
-    Map<String, Object> result = node.runCommand(Standby.PROMOTE, Map.of(Standby.AS_IS, asIs));
+  private Map<String, Object> promoteRunning(AdminClient node, boolean ifCurrent) {
+    Map<String, Object> result;
+    try {
+      result = node.runCommand(Standby.PROMOTE,
+          Map.of(ifCurrent ? Standby.IF_CURRENT : Standby.AS_IS, ifCurrent || asIs));
+    } catch (InvalidArgumentException e) {
+      // A node of an earlier release lacks the option.
+      if (!ifCurrent || !String.valueOf(e.getMessage()).contains(Standby.IF_CURRENT)) throw e;
+      return promoteRunning(node, false);
+    }
     if (result == null) throw noStandby("the node on " + node.address());
     return result;
   }

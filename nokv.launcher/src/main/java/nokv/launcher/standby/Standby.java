@@ -44,6 +44,7 @@ public final class Standby implements AutoCloseable {
       + "First gets the last changes, if the source answers.";
   static final String AS_IS = "as-is";
   static final String AS_IS_DOC = "Gets no further changes from the source.";
+  static final String IF_CURRENT = "if-current";
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
   private static final Pattern ADDRESS = Pattern.compile("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):\\d{1,5}");
   /** A start waits this long to find out if the source is the right one. */
@@ -226,16 +227,26 @@ public final class Standby implements AutoCloseable {
   /** Returns the command that promotes this standby while it runs. */
   public Command command() {
     return new Command(PROMOTE, PROMOTE_DOC, false,
-        List.of(Option.of(AS_IS, Option.Type.BOOLEAN, "false", AS_IS_DOC)),
-        context -> promote(context.arguments().bool(AS_IS)));
+        List.of(Option.of(AS_IS, Option.Type.BOOLEAN, "false", AS_IS_DOC),
+            Option.of(IF_CURRENT, Option.Type.BOOLEAN, "false",
+                "Does not promote if the source does not deliver its last changes, and says so.")),
+        context -> promote(context.arguments().bool(AS_IS), context.arguments().bool(IF_CURRENT)));
   }
 
-  /** Promotes the standby, and describes what it has of the source. */
-  synchronized Map<String, Object> promote(boolean asIs) {
+  /**
+   * Promotes the standby, and describes what it has of the source.
+   *
+   * @param ifCurrent true = a state that is known to be stale is only described
+   */
+  synchronized Map<String, Object> promote(boolean asIs, boolean ifCurrent) {
     store.refresh();
     if (store.record().phase() == Phase.PROMOTED) throw promotedAlready();
     applier.checkPromotable();
     String missing = asIs ? "--as-is was given" : catchUp();
+    if (missing != null && ifCurrent) {
+      return Map.of("promoted", false, "state_of", timeOf(store.record()).toString(), "lag_seconds",
+          lagMillis() / 1000, "warning", missing);
+    }
     if (!applier.promote()) throw promotedAlready();
     if (follower != null) follower.stop();
     StandbyRecord record = store.record();

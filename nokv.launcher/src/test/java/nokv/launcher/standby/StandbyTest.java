@@ -9,8 +9,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.KeyRange;
@@ -22,6 +25,9 @@ import nokv.api.WriteBatch;
 import nokv.config.HoconTopologyReader;
 import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
+import nokv.launcher.admin.AdminClient;
+import nokv.launcher.cli.StoreAccess.Used;
+import nokv.launcher.cli.StoreSource;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.Await;
@@ -88,6 +94,28 @@ final class StandbyTest {
       try (var standby = new RunningNode(standbyOf(source))) {
         assertRefused(standbyOf(standby).withDirectory(path("second")), "it is a standby itself");
       }
+    }
+  }
+
+  @Test
+  void onATerminalAStaleStateIsPromotedOnlyAfterAYes() throws Exception {
+    NodeConfig config;
+    try (var source = new RunningNode(node("source"))) {
+      copy(source);
+      config = standbyOf(source);
+    }
+    try (var standby = new RunningNode(config)) {
+      var client = AdminClient.of(standby.address(), "", Duration.ofMinutes(1));
+      Function<Boolean, Used<Map<String, Object>>> attempt = ifCurrent -> new Used<>(
+          client.runCommand(Standby.PROMOTE, Map.of(Standby.IF_CURRENT, ifCurrent)),
+          new StoreSource(StoreSource.Kind.NODE, standby.address()));
+      var questions = new ArrayList<String>();
+      assertContains("not promoted",
+          assertThrows(NoKVException.class, () -> PromoteCommand.promote(attempt, text -> !questions.add(text))));
+      assertContains("has the state of 20", questions);
+      assertThrows(ReadOnlyException.class, () -> standby.store().delete(KEY));
+      assertEquals(false, PromoteCommand.promote(attempt, text -> true).answer().get("caught_up"));
+      standby.store().delete(KEY);
     }
   }
 
