@@ -3,7 +3,7 @@ package nokv.launcher.data;
 import java.util.Map;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Transaction;
-import nokv.launcher.admin.KeyValueText;
+import nokv.launcher.cli.Moment;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -60,9 +60,10 @@ final class ShellControls {
   // picocli finds the argument of a method only if the help options were declared before it
   @Command(name = "at", mixinStandardHelpOptions = true,
       description = "Reads the state at a version from now on, or the present one with \"at now\".")
-  int at(@Parameters(paramLabel = "VERSION|now", description = "The version, as --json shows it.") String version) {
+  int at(@Parameters(paramLabel = "VERSION|now",
+      description = "A version, as --json shows it, or a time.") String version) {
     if (session.transaction != null) throw new InvalidArgumentException("a transaction is open; end it first");
-    session.version = version.equals("now") ? 0 : KeyValueText.parseVersion(version);
+    session.version = version.equals("now") ? 0 : Moment.version("the moment", version);
     return 0;
   }
 

@@ -14,7 +14,7 @@ import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
-import nokv.launcher.admin.KeyValueText;
+import nokv.launcher.cli.Moment;
 import nokv.launcher.cli.StoreSource;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -32,7 +32,7 @@ final class WatchCommand extends AbstractDataCommand {
           + "follows it. A new feed begins with the stored entries.")
   private @Nullable String feed;
   @Option(names = "--from", paramLabel = "VERSION",
-      description = "Begins after this version, as --json shows it; 0 = with the stored entries, now = with the "
+      description = "Begins after this version, as --json shows it, or time; 0 = with the stored entries, now = with the "
           + "present, the default. A new feed begins from 0 or now.")
   private @Nullable String from;
   @Option(names = "--previous", description = "Adds the value before each change, which costs a read.")
@@ -60,7 +60,7 @@ final class WatchCommand extends AbstractDataCommand {
     if (previous) options.add(ChangeOption.PREVIOUS_VALUES);
     boolean onlyNew = from == null ? feed == null : from.equals("now");
     if (onlyNew) options.add(ChangeOption.ONLY_NEW);
-    long after = from == null || onlyNew ? 0 : KeyValueText.parseVersion(from);
+    long after = from == null || onlyNew ? 0 : Moment.version("--from", from);
     if (feed != null && after != 0) {
       throw new InvalidArgumentException("a feed continues where it ended; --from can only be 0 or now, for a new one");
     }
