@@ -100,9 +100,9 @@ final class BackupCommand implements Callable<Integer> {
 
   private int follow(NodeConfig config, KvStore store, Node node, BackupSeries.Copier copier) {
     var tables = plugins.get(StorageEngineProvider.class, config.plugins().engine());
-    StopSignals.exitWith(ExitCode.OK); // the only way in which it ends
-    new BackupSeries(store, node.vfs(), tables, to.toString(), copier, spec.commandLine().getOut())
-        .run(spec.commandLine().getErr());
+    StopSignals.exitWith(ExitCode.OK); // the only way in which it ends without an error
+    new BackupSeries(store, !config.topology().embedded(), node.vfs(), tables, to.toString(), copier,
+        spec.commandLine().getOut()).run(spec.commandLine().getErr());
     return 0;
   }
 

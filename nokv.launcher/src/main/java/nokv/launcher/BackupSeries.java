@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.PrintWriter;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -14,6 +13,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
 import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
 import nokv.api.Feed;
 import nokv.api.FeedEndedException;
 import nokv.api.FeedStatus;
@@ -23,9 +23,8 @@ import nokv.api.KvStore;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.SnapshotTooOldException;
-import nokv.api.Timestamp;
+import nokv.launcher.cli.Moment;
 import nokv.spi.Backup;
-import nokv.spi.BackupChain;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngineProvider;
@@ -44,7 +43,9 @@ import org.jspecify.annotations.Nullable;
  *
  * The directory has the name of the feed, with random digits. So a store without that feed is another one, and its
  * backups do not get in between. If the feed is there but has ended, because the process was away for too long or the
- * store was restored, the series continues with a full backup.
+ * store was restored, the series continues with a full backup. So it does if its own files are damaged, and if the store
+ * has gone back to an earlier state. An embedded store notices that itself, and refuses the incremental backup. That of
+ * a cluster shows in the feed's position, which goes back with the data.
  *
  * No backup is ever empty, because the feed's position is written in between. One that has nothing else is replaced by
  * a descriptor without tables. While the store stays idle, this descriptor is extended, and no directory is added.
@@ -63,14 +64,19 @@ final class BackupSeries {
   private static final long MAX_IDLE_BYTES = 1 << 20;
 
   private final KvStore store;
+  private final boolean cluster;
   private final Vfs vfs;
   private final StorageEngineProvider tables;
   private final String directory;
   private final Copier copier;
   private final PrintWriter out;
+  private final SeriesCheck check;
   private String name = "";
+  /** The backup that the next one continues; null = that is a full one. */
   private @Nullable String last;
   private int number;
+  /** The feed's position is at least this, unless the store has gone back. */
+  private long acknowledged;
   private @Nullable ChangeBatch reached;
   /** The other feeds that the backups have. A restore ends them, wherever they are. */
   private List<String> savedFeeds = List.of();
@@ -85,18 +91,21 @@ final class BackupSeries {
     Backup copy(String to, @Nullable String after);
   }
 
-  BackupSeries(KvStore store, Vfs vfs, StorageEngineProvider tables, String directory, Copier copier,
+  BackupSeries(KvStore store, boolean cluster, Vfs vfs, StorageEngineProvider tables, String directory, Copier copier,
       PrintWriter out) {
     this.tables = tables;
     this.store = store;
+    this.cluster = cluster;
     this.vfs = vfs;
     this.directory = directory;
     this.copier = copier;
     this.out = out;
+    this.check = new SeriesCheck(vfs, tables);
   }
 
   /**
-   * Adds backups until the thread is interrupted. Fails if the first one does; later ones are tried again.
+   * Adds backups until the thread is interrupted. Fails if the first one does. Later ones are tried again, unless
+   * only an operator can remove the cause.
    *
    * @param err receives the failures of later backups
    */
@@ -108,6 +117,8 @@ final class BackupSeries {
       while (pause()) {
         try {
           addBackup();
+        } catch (InvalidArgumentException | ConfigException e) {
+          throw e;
         } catch (NoKVException e) {
           err.println("nokv: no backup was added, trying again in a minute: " + e.getMessage());
           err.flush();
@@ -139,21 +150,19 @@ final class BackupSeries {
       file.read(0, MemorySegment.ofArray(bytes));
       name = new String(bytes, UTF_8);
     }
-    for (String backup : BackupChain.numbered(vfs, directory)) {
-      if (!vfs.exists(backup + "/" + Backup.DESCRIPTOR)) continue;
-      last = backup;
-      number = Integer.parseInt(backup.substring(backup.lastIndexOf('/') + 1));
-    }
-    var feed = store.feeds().stream().filter(each -> each.name().equals(name)).findFirst();
-    checkStore(feed.isPresent());
+    last = check.open(directory);
+    if (last != null) number = Integer.parseInt(last.substring(last.lastIndexOf('/') + 1));
     // After an interrupted first backup, another store may have a feed of this name.
-    if (feed.isEmpty()) chooseName(nameFile);
-    else if (feed.get().ended()) beginAnew();
+    if (ownFeed(store.feeds()) == null) chooseName(nameFile);
   }
 
   private void chooseName(String nameFile) {
     name = "backup " + directory.substring(directory.lastIndexOf('/') + 1) + " "
         + UUID.randomUUID().toString().substring(0, MAX_DIGITS);
+    writeName(nameFile);
+  }
+
+  private void writeName(String nameFile) {
     String next = vfs.exists(nameFile) ? nameFile + ".new" : nameFile;
     if (vfs.exists(next)) vfs.delete(next);
     try (VfsFile file = vfs.open(next, Vfs.Mode.CREATE)) {
@@ -164,17 +173,32 @@ final class BackupSeries {
     vfs.syncDirectory(directory);
   }
 
-  /** Called before each backup, because another store can take over the address. */
-  private void checkStore(boolean hasFeed) {
-    if (hasFeed || last == null) return;
-    throw new InvalidArgumentException(directory + " has the backups of another store, or the feed \"" + name
-        + "\" was dropped; give a new directory");
+  /**
+   * Returns the feed of this series; null before its first backup. Called before each backup, because another store can
+   * take over the address.
+   */
+  private @Nullable FeedStatus ownFeed(List<FeedStatus> feeds) {
+    FeedStatus own = feeds.stream().filter(each -> each.name().equals(name)).findFirst().orElse(null);
+    if (own != null || last == null) return own;
+    throw new InvalidArgumentException(
+        directory + " has the backups of another store, or the store has lost the feed \""
+            + name + "\": it was dropped, or the store has gone back to a state without it; give a new directory");
   }
 
-  private void beginAnew() {
+  /** Returns why the last backup cannot be continued, or null. */
+  private @Nullable String findBreak(FeedStatus feed, String previous) {
+    if (check.findDamage() instanceof String damage) return "it cannot be restored: " + damage;
+    // A cluster's backup ends after the position that was read before it, which is then acknowledged at once.
+    if (cluster && acknowledged == 0) acknowledged = Backup.read(vfs, previous).from() - 1;
+    return feed.acknowledged() < acknowledged ? "the store has gone back to an earlier state" : null;
+  }
+
+  private void beginAnew(String reason) {
+    out.printf("%s continues with a full backup, because %s%n", directory, reason);
+    out.flush();
     last = null;
     reached = null;
-    store.dropFeed(name);
+    acknowledged = 0;
   }
 
   /** Adds the changes since the last backup. */
@@ -182,29 +206,45 @@ final class BackupSeries {
     String next = String.format(Locale.ROOT, "%s/%06d", directory, number + 1);
     // What an interrupted backup has left.
     delete(next);
-    List<String> feeds = store.feeds().stream().map(FeedStatus::name).toList();
-    checkStore(feeds.contains(name));
+    List<FeedStatus> all = store.feeds();
+    List<String> feeds = all.stream().map(FeedStatus::name).toList();
+    FeedStatus own = ownFeed(all);
+    if (own != null && own.ended()) {
+      beginAnew("its feed has ended");
+      store.dropFeed(name);
+    } else if (own != null && last != null && findBreak(own, last) instanceof String reason) {
+      beginAnew(reason);
+    }
+    if (!vfs.exists(directory + "/" + NAME_FILE)) {
+      vfs.createDirectories(directory);
+      writeName(directory + "/" + NAME_FILE);
+    }
     Backup backup;
     try {
       if (reached == null) reached = present();
       backup = copier.copy(next, last);
-    } catch (FeedEndedException | SnapshotTooOldException e) {
-      if (last == null) throw e;
-      beginAnew();
+    } catch (FeedEndedException | SnapshotTooOldException | InvalidArgumentException e) {
+      if (last == null || ownFeed(store.feeds()) == null) throw e;
+      beginAnew("the store refuses an incremental one (" + e.getMessage() + ")");
+      if (e instanceof FeedEndedException) store.dropFeed(name);
+      delete(next);
       reached = present();
       backup = copier.copy(next, null);
     }
     String target = isIdle(backup, next) ? replaceByEmpty(backup, next) : next;
-    if (target.equals(next)) number++;
+    if (target.equals(next)) {
+      number++;
+      check.add(next, backup.from() == 0);
+    }
     last = target;
     savedFeeds = feeds;
     ChangeBatch before = reached;
     if (before != null && before.resolved() != 0 && before.resolved() < backup.to()) {
       release(before);
+      acknowledged = before.resolved();
       reached = null;
     }
-    out.printf("%s has every state up to %s%n", target,
-        Instant.ofEpochMilli(Timestamp.physicalMillis(backup.to() - 1)));
+    out.printf("%s has every state up to %s%n", target, Moment.timeOf(backup.to() - 1));
     out.flush();
   }
 

@@ -1,5 +1,6 @@
 package nokv.launcher;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -10,12 +11,15 @@ import java.io.PrintWriter;
 import java.io.Writer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Consumer;
 import nokv.api.ChangeOption;
 import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.SnapshotTooOldException;
+import nokv.api.Timestamp;
 import nokv.spi.Backup;
 import nokv.spi.BackupChain;
 import nokv.spi.Environment;
@@ -23,8 +27,12 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
+import nokv.testkit.Await;
+import nokv.testkit.StoredFiles;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a series grows only when the store changes, and has every state all the same. */
 final class BackupSeriesTest {
@@ -35,11 +43,17 @@ final class BackupSeriesTest {
   private Path directory;
 
   private BackupSeries open(Node node) {
+    return open(node, false);
+  }
+
+  /** @param cluster true = the store continues any backup, as a cluster does */
+  private BackupSeries open(Node node, boolean cluster) {
     BackupSeries.Copier copier = (to, after) -> {
       node.store().backup(Path.of(to), after == null ? 0 : Backup.read(node.vfs(), after).to(), bytes -> {});
       return Backup.read(node.vfs(), to);
     };
-    var series = new BackupSeries(node.store(), node.vfs(), plugins.get(StorageEngineProvider.class, "lsm"), series(),
+    var series = new BackupSeries(node.store(), cluster, node.vfs(), plugins.get(StorageEngineProvider.class, "lsm"),
+        series(),
         copier, new PrintWriter(Writer.nullWriter()));
     node.vfs().createDirectories(series());
     series.open();
@@ -67,6 +81,87 @@ final class BackupSeriesTest {
       open(second).addBackup();
       assertThrows(InvalidArgumentException.class, () -> open(first));
     }
+  }
+
+  private void with(String store, Consumer<Node> action) {
+    try (var threads = Environment.system(2, 64 << 20, new MetricRegistry());
+        var node = Node.assemble(NodeConfig.embedded(directory.resolve(store).toString())
+            .with("txn", "keep_versions", "1h").with("engine", "wal_segment_size", "64KiB"), threads.environment(),
+            plugins)) {
+      action.accept(node);
+    }
+  }
+
+  private List<Integer> restoredKeys() {
+    Path restored = directory.resolve("restored");
+    NoKV.restore(restored, List.of(Path.of(series())));
+    try (KvStore store = NoKV.open(restored)) {
+      return store.stream(ColumnFamily.DEFAULT, KeyRange.ALL).map(entry -> (int) entry.key()[0]).toList();
+    }
+  }
+
+  @Test
+  void aStoreThatHasGoneBackContinuesNoLaterBackup() {
+    long[] lost = new long[2];
+    with("data", node -> {
+      node.store().put(KEY, KEY);
+      BackupSeries series = open(node);
+      series.addBackup();
+      node.store().checkpoint(directory.resolve("back"));
+      node.store().put(new byte[] {2}, KEY);
+      for (int i = 0; i < 2; i++) series.addBackup();
+      lost[0] = BackupChain.read(node.vfs(), List.of(series())).backups().getLast().to();
+    });
+    // Before its first write, after it, and after one more start.
+    for (int i = 0; i < 3; i++) {
+      with("back", node -> {
+        Await.until("the store's time has passed the backup", () -> Timestamp.of(node.store().now() - 2, 0) > lost[0]);
+        assertThrows(SnapshotTooOldException.class,
+            () -> node.store().backup(directory.resolve("mixed"), lost[0], bytes -> {}));
+        lost[1] = node.store().put(new byte[] {3}, KEY);
+      });
+    }
+    with("back", node -> open(node).addBackup());
+    assertEquals(List.of(1, 3), restoredKeys());
+    String between = assertThrows(InvalidArgumentException.class,
+        () -> NoKV.restore(directory.resolve("between"), List.of(Path.of(series())), lost[1] - 1)).getMessage();
+    assertTrue(between.contains("lack the state"), between);
+  }
+
+  @Test
+  void aFeedThatHasGoneBackShowsThatAClusterHas() {
+    with("data", node -> {
+      BackupSeries series = open(node, true);
+      node.store().put(KEY, KEY);
+      series.addBackup();
+      byte[] feed = node.store().feeds().getFirst().name().getBytes(UTF_8);
+      byte[] early = node.store().get(ColumnFamily.FEED, feed);
+      for (byte key = 2; key <= 4; key++) {
+        node.store().put(new byte[] {key}, KEY);
+        series.addBackup();
+      }
+      node.store().transact(transaction -> transaction.put(ColumnFamily.FEED, feed, early));
+      open(node, true).addBackup();
+      assertEquals(0, BackupChain.read(node.vfs(), List.of(series())).backups().getLast().from());
+    });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"delete 000001/000001.sst", "flip 000002/000001.sst", "delete 000002/BACKUP",
+      "flip 000001/BACKUP"})
+  void aSeriesThatCannotBeRestoredContinuesWithAFullBackup(String damage) {
+    with("data", node -> {
+      BackupSeries series = open(node);
+      for (byte key = 1; key <= 3; key++) {
+        node.store().put(new byte[] {key}, KEY);
+        series.addBackup();
+      }
+      String file = series() + "/" + damage.substring(damage.indexOf(' ') + 1);
+      if (damage.startsWith("flip")) StoredFiles.flipBit(node.vfs(), file, 20);
+      else node.vfs().delete(file);
+      (damage.contains("000001/") ? open(node) : series).addBackup();
+    });
+    assertEquals(List.of(1, 2, 3), restoredKeys());
   }
 
   @Test

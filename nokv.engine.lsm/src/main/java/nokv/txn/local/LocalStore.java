@@ -10,14 +10,14 @@ import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
-import nokv.api.Feed;
-import nokv.api.FeedStatus;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.DiskFullException;
 import nokv.api.Entry;
+import nokv.api.Feed;
+import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -448,6 +448,12 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     if (fromVersion > present + 1) {
       throw new InvalidArgumentException("cannot back up from version " + fromVersion + ", which is after the present "
           + "one, " + present + "; expected 0 or the value that the previous backup returned");
+    }
+    // A backup ends at a commit, or at the state that was restored.
+    long end = fromVersion - 1;
+    if (end > lost.from() && (end > engine.maxVersion() || sequencer.pauses.contains(end))) {
+      throw new SnapshotTooOldException("the previous backup ends at version " + end + ", which this store lacks: it "
+          + "has gone back to an earlier state, or is another store; take a full backup");
     }
     try (StorageEngine.Pin pin = engine.pin()) {
       // Checked after pinning: the pin preserves all versions that existed when it was taken.

@@ -10,7 +10,9 @@ import nokv.spi.StorageEngine;
 /**
  * The latest long pauses between two commits. A backup ends at the last commit before it, however long ago that was.
  * Nothing is overwritten during a pause, so the next backup can begin there although older versions may be gone.
- * Thread-safe.
+ *
+ * <p>The pause in which the store was opened counts however short it is. A store that goes back, to a checkpoint, a copy
+ * or its last synced write, is opened then, and the commits that it has lost lie in that pause. Thread-safe.
  */
 final class WritePauses {
   /** Metadata name for both versions of each pause, 8 bytes each, big-endian; the oldest pause is first. */
@@ -25,6 +27,8 @@ final class WritePauses {
   private final StorageEngine engine;
   private final long minMillis;
   private final Deque<Pause> pauses = new ArrayDeque<>();
+  /** Used by {@link #onCommit} only. */
+  private boolean hasCommitted;
 
   WritePauses(StorageEngine engine, Duration keep) {
     this.engine = engine;
@@ -41,8 +45,12 @@ final class WritePauses {
    * @param last the greatest version before it; the commit's own is lower if the application has chosen it
    */
   void onCommit(long last, long version) {
-    if (version < last) forgetAround(version);
-    else if (last > 0 && Timestamp.physicalMillis(version - last) >= minMillis) add(new Pause(last, version));
+    if (version < last) {
+      forgetAround(version);
+    } else if (!hasCommitted || Timestamp.physicalMillis(version - last) >= minMillis) {
+      hasCommitted = true;
+      add(new Pause(last, version));
+    }
   }
 
   private synchronized void forgetAround(long version) {
@@ -60,6 +68,11 @@ final class WritePauses {
     var buffer = ByteBuffer.allocate(pauses.size() * 2 * Long.BYTES);
     for (Pause pause : pauses) buffer.putLong(pause.last).putLong(pause.next);
     engine.putMetadata(NAME, buffer.array());
+  }
+
+  /** Returns true if a version lies within a pause, so that no commit of this store has it. */
+  synchronized boolean contains(long version) {
+    return pauses.stream().anyMatch(pause -> pause.last < version && version < pause.next);
   }
 
   /**
