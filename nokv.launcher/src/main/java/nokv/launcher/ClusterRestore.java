@@ -16,6 +16,7 @@ import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Snapshot;
 import nokv.api.UnavailableException;
@@ -24,6 +25,7 @@ import nokv.spi.Backup;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.feed.FeedRecord;
 import nokv.spi.standby.StandbyRecord;
@@ -69,6 +71,7 @@ final class ClusterRestore {
 
   /** Fails if the cluster has data. Running gateways do not count. */
   void requireEmpty() {
+    if (UnfinishedMark.ofCluster(store) instanceof String reason) throw new NoKVException(reason);
     try (Snapshot snapshot = store.snapshot()) {
       var found = new ArrayList<CompletionStage<List<Entry>>>();
       for (int id = 0; id < 256; id++) {
@@ -84,6 +87,18 @@ final class ClusterRestore {
           throw new InvalidArgumentException("the cluster has data already; restore into a new cluster");
       }
     }
+  }
+
+  /** Marks the cluster as unfinished. Of two restores at once, one fails here. */
+  void mark() {
+    if (store.putIfAbsent(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]) != null) {
+      throw new InvalidArgumentException("another restore writes to the cluster; restore into a new cluster");
+    }
+  }
+
+  /** Removes the mark. Call it after the last backup. */
+  void unmark() {
+    Stages.await(write(new WriteBatch().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey()), ATTEMPTS));
   }
 
   /**
@@ -119,6 +134,9 @@ final class ClusterRestore {
     if (Limits.isInternal(version.family()) || version.kind() == Kind.LOCK_ONLY || version.kind() == Kind.ROLLBACK)
       return;
     if (isOfGateway(version)) return;
+    // The deletion of an earlier mark would remove that of this restore.
+    if (version.family() == ColumnFamily.STANDBY.id() && Arrays.equals(version.key(), UnfinishedMark.clusterKey()))
+      return;
     if (!first && version.family() == lastFamily && Arrays.equals(version.key(), lastKey)) return;
     first = false;
     lastFamily = version.family();

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import nokv.api.KvStore;
+import nokv.api.NoKVException;
 import nokv.launcher.admin.AdminEndpoint;
 import nokv.launcher.admin.AdminResponse;
 import nokv.launcher.admin.AdminRoute.Access;
@@ -31,6 +32,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -92,6 +94,7 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     var commands = new ArrayList<>(NodeCommands.of(node));
     for (ProtocolFrontend frontend : opened) commands.addAll(frontend.operatorCommands());
     if (standby != null) commands.add(standby.command());
+    if (config.topology().embedded()) commands.replaceAll(service.register(new RunningImports(node))::marking);
     CommandRoutes.add(base.admin, config, base.environment, plugins, commands);
     beforeReady.accept(store);
     if (!config.topology().embedded() && config.storeId() == null) {
@@ -112,8 +115,15 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     service.register(new SourceRoutes(store, base.environment).register(base.admin));
     KvStore data = store instanceof StandbyStore copy ? copy.unguarded() : store;
     base.admin.markOpen(standby == null ? node::stats : () -> standby.addTo(node.stats()),
-        () -> RequestDeadline.run(base.environment.clock(), PROBE_LIMIT, () -> data.get(new byte[0])));
+        () -> RequestDeadline.run(base.environment.clock(), PROBE_LIMIT, () -> probe(config, data)));
     listening.add("admin on http://" + base.admin.address());
     return String.join(", ", listening);
+  }
+
+  /** Fails if the store does not answer, or if a gateway's cluster has only a part of a restore. */
+  private static void probe(NodeConfig config, KvStore data) {
+    data.get(new byte[0]);
+    boolean isGateway = !config.topology().embedded() && config.storeId() == null;
+    if (isGateway && UnfinishedMark.ofCluster(data) instanceof String reason) throw new NoKVException(reason);
   }
 }

@@ -16,6 +16,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.NoKVException;
 import nokv.api.WriteBatch;
 import nokv.spi.Backup;
 import nokv.spi.BackupChain;
@@ -24,6 +25,7 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -120,6 +122,19 @@ class ClusterRestoreTest {
     assertNull(target.get(ColumnFamily.REDIS_SYSTEM, gateway));
     assertArrayEquals(new byte[] {2}, target.get(ColumnFamily.REDIS_SYSTEM, secret));
     assertArrayEquals(new byte[] {1}, target.get(ColumnFamily.REDIS_SYSTEM, user));
+  }
+
+  @Test
+  void aClusterIsMarkedUntilTheLastBackupIsWritten() {
+    // The source has been restored itself.
+    source.store().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey());
+    source.store().backup(Path.of("third"), Backup.read(source.vfs(), "later").to(), bytes -> {});
+    restore.mark();
+    assertThrows(InvalidArgumentException.class, restore::mark);
+    restore.write("third", 0, bytes -> {});
+    assertTrue(assertThrows(NoKVException.class, restore::requireEmpty).getMessage().contains("has not finished"));
+    restore.unmark();
+    assertNull(UnfinishedMark.ofCluster(target));
   }
 
   @Test

@@ -28,6 +28,7 @@ import nokv.spi.Keys;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.StorageEngine;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.Version;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -69,8 +70,22 @@ public final class ClusterRecovery {
       if (store == null) {
         throw new ConfigException("--store-id is missing, expected the id of the store in " + directory);
       }
-      return recover(context.environment(), node.engine(), config, store);
+      UnfinishedMark mark = node.openFor(UnfinishedMark.Operation.RECOVER);
+      check(node.engine(), config, store);
+      mark.set();
+      Map<String, Object> result = recover(context.environment(), node.engine(), config, store);
+      mark.clear();
+      return result;
     }
+  }
+
+  private static void check(StorageEngine engine, NodeConfig config, long store) {
+    if (RegionState.loadAll(engine).isEmpty()) {
+      throw new ConfigException(config.directory()
+          + " contains no region of a cluster, so there is nothing to recover; "
+          + "use the directory of another store");
+    }
+    Bootstrap.requireOwn(engine, config, store);
   }
 
   /**
@@ -80,12 +95,7 @@ public final class ClusterRecovery {
    */
   public static Map<String, Object> recover(Environment environment, StorageEngine engine, NodeConfig config,
       long store) {
-    if (RegionState.loadAll(engine).isEmpty()) {
-      throw new ConfigException(config.directory()
-          + " contains no region of a cluster, so there is nothing to recover; "
-          + "use the directory of another store");
-    }
-    Bootstrap.requireOwn(engine, config, store);
+    check(engine, config, store);
     var before = new LinkedHashMap<Long, RaftLogReplay.ApplyProgress>();
     var replay = new RaftLogReplay(environment, engine, config);
     for (RaftLogReplay.ApplyProgress each : replay.progress()) before.put(each.region().getId(), each);

@@ -19,6 +19,7 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
 
@@ -56,11 +57,19 @@ public final class EmbeddedStorePromotion {
       if (!node.vfs().exists(config.directory())) {
         throw new ConfigException("there is no directory " + config.directory() + "; set --workdir DIR");
       }
-      check(config);
+      long store = check(config);
+      UnfinishedMark mark = node.openFor(UnfinishedMark.Operation.PROMOTE);
+      StorageEngine engine = node.engine();
+      if (!mark.isInherited()) requireEmbedded(engine, config, store);
+      mark.set();
+      // One batch has all regions, and an interrupted run may have written it.
+      if (RegionState.loadAll(engine).isEmpty()) Stages.await(promote(engine, config));
+      else Stages.await(engine.flush());
+      mark.clear();
       var result = new LinkedHashMap<String, Object>();
       result.put("store", config.storeId());
-      result.put("regions", Stages.await(promote(node.engine(), config)));
-      result.put("newest_version", node.engine().maxVersion());
+      result.put("regions", RegionState.loadAll(engine).size());
+      result.put("newest_version", engine.maxVersion());
       return result;
     }
   }
@@ -83,6 +92,13 @@ public final class EmbeddedStorePromotion {
     return store;
   }
 
+  private static void requireEmbedded(StorageEngine engine, NodeConfig config, long store) {
+    if (!RegionState.loadAll(engine).isEmpty()) {
+      throw new ConfigException(config.directory()
+          + " already belongs to a store of a cluster; start it with nokv-launcher serve --store-id " + store);
+    }
+  }
+
   /**
    * Promotes the directory. Completes with the number of regions when everything is durable.
    *
@@ -91,10 +107,7 @@ public final class EmbeddedStorePromotion {
    */
   public static CompletionStage<Integer> promote(StorageEngine engine, NodeConfig config) {
     long store = check(config);
-    if (!RegionState.loadAll(engine).isEmpty()) {
-      throw new ConfigException(config.directory()
-          + " already belongs to a store of a cluster; start it with nokv-launcher serve --store-id " + store);
-    }
+    requireEmbedded(engine, config, store);
     long newest = engine.maxVersion();
     var states = Bootstrap.initialStates(config, store);
     return new SafePoint(engine).raise(oldestKept(engine)).thenCompose(raised -> {

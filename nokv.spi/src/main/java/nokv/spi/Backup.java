@@ -22,6 +22,7 @@ import nokv.api.Timestamp;
 import nokv.api.TooNewException;
 import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
+import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.feed.FeedRecord;
 import nokv.spi.standby.StandbyRecord;
 
@@ -103,7 +104,13 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     requireStart(from);
     Vfs vfs = engine.vfs();
     createDirectory(vfs, directory);
-    Exported exported = engine.export(directory, KeyRange.ALL, from, Long.MAX_VALUE, pin, progress);
+    Exported exported;
+    try {
+      exported = engine.export(directory, KeyRange.ALL, from, Long.MAX_VALUE, pin, progress);
+    } catch (RuntimeException e) {
+      unmarkIfEmpty(vfs, directory, e);
+      throw e;
+    }
     return complete(vfs, directory, from, exported.maxVersion() + 1, exported.files(), true);
   }
 
@@ -120,21 +127,38 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
   }
 
   /**
-   * Creates the directory of a new backup.
+   * Creates the directory of a new backup, with an {@link UnfinishedMark}.
    *
    * @param vfs the file system
    * @param directory the directory, which may exist
    * @throws InvalidArgumentException if the directory is not empty
    */
   public static void createDirectory(Vfs vfs, String directory) {
-    vfs.createDirectories(directory);
-    List<String> names = VfsFiles.listContent(vfs, directory);
-    if (names.isEmpty()) return;
+    List<String> names = contentWithoutMark(vfs, directory);
+    if (names.isEmpty()) {
+      new UnfinishedMark(vfs, directory, Operation.BACKUP).set();
+      return;
+    }
     boolean unfinished = names.stream().allMatch(name -> name.endsWith(".sst"));
     throw new InvalidArgumentException(directory + " is not empty; give a new directory for the backup"
         + (unfinished
             ? ", or delete this one if a backup to it was interrupted: it has tables, but no " + DESCRIPTOR
             : ""));
+  }
+
+  private static List<String> contentWithoutMark(Vfs vfs, String directory) {
+    return !vfs.exists(directory)
+        ? List.of()
+        : VfsFiles.listContent(vfs, directory).stream().filter(name -> !name.equals(Operation.BACKUP.fileName()))
+            .toList();
+  }
+
+  private static void unmarkIfEmpty(Vfs vfs, String directory, RuntimeException failure) {
+    try {
+      if (contentWithoutMark(vfs, directory).isEmpty()) new UnfinishedMark(vfs, directory, Operation.BACKUP).clear();
+    } catch (VfsException e) {
+      failure.addSuppressed(e);
+    }
   }
 
   /**
@@ -166,6 +190,8 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
       boolean everyVersion) {
     try {
       vfs.syncDirectory(directory);
+      // The tables are complete. Without the descriptor, they are still no backup.
+      new UnfinishedMark(vfs, directory, Operation.BACKUP).clear();
       var tables = new ArrayList<Table>();
       for (String name : files) {
         try (VfsFile file = vfs.open(directory + "/" + name, Vfs.Mode.READ)) {
@@ -175,7 +201,7 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
       var backup = new Backup(from, to, List.copyOf(tables), everyVersion);
       backup.writeTo(vfs, directory + "/" + DESCRIPTOR);
       vfs.syncDirectory(directory);
-      vfs.syncDirectory(parent(directory));
+      vfs.syncDirectory(UnfinishedMark.parent(directory));
       return backup;
     } catch (VfsException e) {
       delete(vfs, directory, files, e);
@@ -199,7 +225,7 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     new Backup(from, to, List.of(), true).writeTo(vfs, next);
     vfs.rename(next, directory + "/" + DESCRIPTOR);
     vfs.syncDirectory(directory);
-    vfs.syncDirectory(parent(directory));
+    vfs.syncDirectory(UnfinishedMark.parent(directory));
   }
 
   private void writeTo(Vfs vfs, String path) {
@@ -217,11 +243,6 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     } catch (VfsException e) {
       failure.addSuppressed(e);
     }
-  }
-
-  private static String parent(String path) {
-    int slash = path.lastIndexOf('/');
-    return slash < 0 ? "." : slash == 0 ? "/" : path.substring(0, slash);
   }
 
   byte[] encode() {

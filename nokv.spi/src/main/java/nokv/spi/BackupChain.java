@@ -7,6 +7,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
+import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Timestamp;
@@ -35,15 +36,30 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    */
   public static BackupChain read(Vfs vfs, List<String> directories) {
     var found = new ArrayList<String>();
+    var backups = new ArrayList<Backup>();
     for (String directory : directories) {
       List<String> numbered = vfs.exists(directory + "/" + Backup.DESCRIPTOR) ? List.of() : numbered(vfs, directory);
-      // The last one may be unfinished.
-      for (String each : numbered) if (vfs.exists(each + "/" + Backup.DESCRIPTOR)) found.add(each);
-      if (numbered.isEmpty()) found.add(directory);
+      // Of a series, it counts only if no full backup follows.
+      CorruptException damage = null;
+      for (String each : numbered.isEmpty() ? List.of(directory) : numbered) {
+        // The last one may be unfinished.
+        if (!numbered.isEmpty() && !vfs.exists(each + "/" + Backup.DESCRIPTOR)) continue;
+        try {
+          backups.add(Backup.read(vfs, each));
+          found.add(each);
+          if (backups.getLast().from() == 0) damage = null;
+        } catch (CorruptException e) {
+          damage = e;
+        }
+      }
+      if (damage != null) throw damage;
     }
-    if (found.isEmpty()) throw new InvalidArgumentException("no backup was given to restore");
-    return new BackupChain(vfs, found, found.stream().map(directory -> Backup.read(vfs, directory)).toList(),
-        directories.size() == 1 && !found.equals(directories));
+    if (found.isEmpty()) {
+      throw new InvalidArgumentException(directories.isEmpty()
+          ? "no backup was given to restore"
+          : String.join(", ", directories) + " holds no complete backup: the first one was interrupted");
+    }
+    return new BackupChain(vfs, found, List.copyOf(backups), directories.size() == 1 && !found.equals(directories));
   }
 
   /**
@@ -92,6 +108,11 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     int end = begin + 1;
     while (end < backups.size() && backups.get(end).from() > 0 && backups.get(end).from() <= at) end++;
     Backup partial = backups.get(end - 1);
+    if (partial.to() <= at && partial.to() > 0) {
+      throw new InvalidArgumentException("the backups lack the state at " + describe(at) + ": "
+          + directories.get(end - 1) + " ends at " + describe(partial.to() - 1) + ", and " + directories.get(end)
+          + " does not continue it; choose a moment up to that end, or from the end of a later full backup on");
+    }
     if (!partial.everyVersion() && partial.to() > at + 1) {
       throw new InvalidArgumentException(directories.get(end - 1) + " has only the state at its end, "
           + describe(partial.to() - 1) + ", because it is of an earlier release");
@@ -132,7 +153,13 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
         throw new InvalidArgumentException(directories.get(i) + " begins at version " + backup.from() + ", expected "
             + end + "; give the full backup and then each incremental one in order");
       }
-      for (String path : backup.paths(vfs, directories.get(i))) tables.readTable(vfs, path, version -> {});
+      readTables(tables, i);
+    }
+  }
+
+  private void readTables(StorageEngineProvider tables, int index) {
+    for (String path : backups.get(index).paths(vfs, directories.get(index))) {
+      tables.readTable(vfs, path, version -> {});
     }
   }
 
@@ -146,27 +173,58 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    * @param progress called now and then with the number of bytes restored so far
    */
   public void restore(StorageEngine engine, StorageEngineProvider tables, long at, LongConsumer progress) {
-    restoreAt(engine, tables, atEnd(at), progress);
+    BackupChain needed = until(at);
+    // The engine takes the first backup as a whole or not at all, so that one need not be read twice.
+    needed.verify(tables, 1);
+    needed.add(engine, tables, atEnd(at), progress);
+  }
+
+  /**
+   * Restores the state at a version into the directory of a node, which has an {@link UnfinishedMark} meanwhile. A store
+   * that was restored before stays as it is if a backup is damaged or missing. Blocks. Preview: this method may change
+   * in any release.
+   *
+   * @param node the target, whose engine is not open yet
+   * @param at the version; 0 = that of the last backup
+   * @param progress called now and then with the number of bytes restored so far
+   */
+  public void restore(Node node, long at, LongConsumer progress) {
+    var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
+    BackupChain needed = until(at);
+    UnfinishedMark mark = node.openFor(UnfinishedMark.Operation.RESTORE);
+    StorageEngine engine = node.engine();
+    Backup first = needed.backups.getFirst();
+    try {
+      Backup.requireSuccessor(engine, first, needed.directories.getFirst());
+    } catch (InvalidArgumentException e) {
+      if (!mark.isInherited() || engine.maxVersion() == 0) throw e;
+      throw new InvalidArgumentException(node.config().directory() + " has a part of a restore that has not finished; "
+          + "delete the directory and restore again", e);
+    }
+    if (first.from() > 0) needed.readTables(tables, 0);
+    needed.verify(tables, 1);
+    mark.set();
+    needed.add(engine, tables, atEnd(at), progress);
+    Stages.await(engine.flush());
+    mark.clear();
   }
 
   /** Returns the version at the end of a backup for the last one of its millisecond: people copy the printed time. */
   private long atEnd(long at) {
-    for (Backup backup : backups) {
+    for (int i = 0; i < backups.size(); i++) {
+      Backup backup = backups.get(i);
       long end = backup.to() - 1;
-      boolean last = backup.equals(backups.getLast()) || !backup.everyVersion();
+      boolean last = i == backups.size() - 1 || backups.get(i + 1).from() != backup.to() || !backup.everyVersion();
       if (last && end < at && at == Timestamp.endOf(Timestamp.physicalMillis(end))) return end;
     }
     return at;
   }
 
-  private void restoreAt(StorageEngine engine, StorageEngineProvider tables, long at, LongConsumer progress) {
-    BackupChain needed = until(at);
-    // The engine takes the first backup as a whole or not at all, so that one need not be read twice.
-    needed.verify(tables, 1);
+  private void add(StorageEngine engine, StorageEngineProvider tables, long at, LongConsumer progress) {
     long done = 0;
-    for (int i = 0; i < needed.backups.size(); i++) {
-      String directory = needed.directories.get(i);
-      Backup backup = needed.backups.get(i);
+    for (int i = 0; i < backups.size(); i++) {
+      String directory = directories.get(i);
+      Backup backup = backups.get(i);
       long before = done;
       LongConsumer restored = bytes -> progress.accept(before + bytes);
       try {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
@@ -35,6 +36,8 @@ public final class Node implements AutoCloseable {
   private @Nullable Replicator replicator;
   private @Nullable Oracle oracle;
   private @Nullable KvStore store;
+  /** True if the directory may have the mark of the operation that uses this node. */
+  private boolean filling;
 
   private Node(NodeConfig config, Environment environment, PluginRegistry plugins) {
     this.config = config;
@@ -81,6 +84,7 @@ public final class Node implements AutoCloseable {
    * @return the engine
    * @throws nokv.api.LockedException if another process has the directory open
    * @throws nokv.api.CorruptException if a file is damaged
+   * @throws NoKVException if the directory has an {@link UnfinishedMark}
    */
   public synchronized StorageEngine engine() {
     if (engine == null) {
@@ -88,6 +92,7 @@ public final class Node implements AutoCloseable {
       var engineProvider = plugins.get(StorageEngineProvider.class, config.plugins().engine());
       var engineOptions = config.options(engineProvider);
       Vfs files = vfs();
+      if (!filling) UnfinishedMark.requireNone(files, config.directory());
       gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> files.freeBytes(config.directory())));
       var valueStore = closeWithNode(
           valueProvider.open(environment, config.options(valueProvider), files, config.directory(), config.readOnly()));
@@ -96,6 +101,23 @@ public final class Node implements AutoCloseable {
           engineProvider.open(environment, engineOptions, files, valueStore, config.directory(), config.readOnly()));
     }
     return engine;
+  }
+
+  /**
+   * Opens the engine for an operation that fills the directory, also if an earlier run of it was interrupted. A new
+   * store is marked before it is created. An existing one is locked first, and the caller marks it before the first
+   * change. Preview: this method may change in any release.
+   *
+   * @param operation the operation
+   * @return its mark
+   * @throws NoKVException if the directory has the mark of another operation
+   */
+  public synchronized UnfinishedMark openFor(UnfinishedMark.Operation operation) {
+    var mark = new UnfinishedMark(vfs(), config.directory(), operation);
+    if (operation.createsStore()) mark.setIfEmpty();
+    filling = true;
+    engine();
+    return mark;
   }
 
   /**
@@ -149,11 +171,16 @@ public final class Node implements AutoCloseable {
     // The cluster may need this store in order to answer.
     if (config.storeId() != null) return client;
     var standby = StandbyStore.ofCluster(client, "");
+    var unfinished = new AtomicReference<@Nullable String>();
     try {
-      RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, standby::refresh);
+      RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, () -> {
+        standby.refresh();
+        unfinished.set(UnfinishedMark.ofCluster(client));
+      });
     } catch (NoKVException e) {
       return client; // A client opens without its cluster, and its first request reports the failure.
     }
+    if (unfinished.get() instanceof String reason) throw new NoKVException(config.source() + ": " + reason);
     boolean isStandby = !standby.record().source().isEmpty()
         && standby.record().phase() != StandbyRecord.Phase.PROMOTED;
     return isStandby ? standby : client;

@@ -34,4 +34,9 @@ public final class InlineProvider implements ValueStoreProvider {
       boolean readOnly) {
     return new ValueLog(environment, VlogOptions.of(options).inline(), vfs, directory, readOnly);
   }
+
+  @Override
+  public List<String> repair(Vfs vfs, String directory) {
+    return new VlogProvider().repair(vfs, directory);
+  }
 }

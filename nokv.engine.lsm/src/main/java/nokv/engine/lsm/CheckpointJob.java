@@ -9,6 +9,7 @@ import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.wal.Wal;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFiles;
@@ -23,7 +24,7 @@ import nokv.spi.VfsFiles;
  * other files are immutable and are linked afterwards, while edits continue. A flush beforehand keeps the copied log
  * short.
  *
- * CURRENT is written last, so an interrupted copy does not count as a store.
+ * The copy is marked as unfinished until CURRENT is durable, so an interrupted one is neither opened nor repaired.
  */
 
 /** Writes one checkpoint. */
@@ -36,7 +37,10 @@ record CheckpointJob(VersionSet versions, Manifest manifest, Wal wal, ValueSegme
       throw new InvalidArgumentException(target.path() + " exists; give a new directory for the checkpoint");
     }
     try {
+      var mark = new UnfinishedMark(vfs, target.path(), UnfinishedMark.Operation.CHECKPOINT);
+      mark.set();
       copy(vfs);
+      mark.clear();
     } catch (RuntimeException e) {
       // A part of a checkpoint would keep the space of deleted data, and the name. But it may be that of another call.
       if (!(e instanceof VfsException v) || v.kind() != VfsException.Cause.EXISTS) deleteTarget(vfs, e);

@@ -23,6 +23,7 @@ import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.Command;
 import nokv.spi.Node;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.ValueStoreProvider;
@@ -54,6 +55,8 @@ final class EngineCommands {
       Function<StoreDirectory, Map<String, Object>> action) {
     try (Node node = Node.assemble(context.node(), context.environment(), context.plugins())) {
       var directory = new StoreDirectory(node.vfs(), context.node().directory());
+      if (whole) UnfinishedMark.requireNone(directory.vfs(), directory.path());
+      else UnfinishedMark.requireNoOther(directory.vfs(), directory.path(), UnfinishedMark.Operation.REPAIR);
       if (!(whole ? directory.holdsStore() : directory.holdsStoreRemains())) {
         throw new ConfigException(directory.path() + " holds no NoKV store");
       }
@@ -139,13 +142,9 @@ final class EngineCommands {
   }
 
   private static Map<String, Object> repair(Command.Context context) {
-    return withStoppedNode(context, false, directory -> {
-      List<String> repaired = context.plugins().get(ValueStoreProvider.class, context.node().plugins().valueStore())
-          .repair(directory.vfs(), directory.path());
-      try (ValueStore values = valueSegments(context, directory)) {
-        return new StoreRepair(directory, values, repaired, context.progress()).run();
-      }
-    });
+    var provider = context.plugins().get(ValueStoreProvider.class, context.node().plugins().valueStore());
+    return withStoppedNode(context, false, directory -> StoreRepair.run(directory, provider,
+        files -> valueSegments(context, files), context.progress()));
   }
 
   private static ValueStore valueSegments(Command.Context context, StoreDirectory directory) {
@@ -156,6 +155,7 @@ final class EngineCommands {
 
   private static Map<String, Object> check(Command.Context context) {
     var result = withStoppedNode(context, directory -> {
+      directory.requireRecognized();
       try (ValueStore values = valueSegments(context, directory)) {
         return new IntegrityCheck(directory, values, context.progress()).run();
       }

@@ -111,7 +111,7 @@ final class EngineRecovery {
     owned.add(memory);
     owned.add(closeOnFailure(memtables));
 
-    Manifest manifest = closeOnFailure(Manifest.read(directory.vfs(), directory.path(), options.manifestBytes()));
+    Manifest manifest = closeOnFailure(readManifest());
     var engine = new LsmEngine[1];
     // No table becomes obsolete before the engine exists.
     var files = new TableFileManager(directory, manifest, memory.cache(), segmentRefCounts, options.verifyTables(),
@@ -140,6 +140,16 @@ final class EngineRecovery {
     logRecovery(wal, removed, environment.clock().nanos() - start, tables.size());
     engine[0].start();
     return engine[0];
+  }
+
+  private Manifest readManifest() {
+    try {
+      return Manifest.read(directory.vfs(), directory.path(), options.manifestBytes());
+    } catch (CorruptException e) {
+      // A missing plugin is no reason for a repair.
+      directory.requireRecognized();
+      throw e;
+    }
   }
 
   private <T extends AutoCloseable> T closeOnFailure(T part) {

@@ -9,6 +9,7 @@ import nokv.api.ConfigException;
 import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.spi.Command;
 import nokv.spi.Keys;
@@ -16,6 +17,8 @@ import nokv.spi.Node;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;
+import nokv.spi.UnfinishedMark.Operation;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
@@ -49,14 +52,19 @@ final class TableCommands {
     try (Node node = ReplicatorCatchUp.open(context, onlyLogged)) {
       Vfs vfs = node.vfs();
       vfs.createDirectories(directory);
-      if (!VfsFiles.listContent(vfs, directory).isEmpty()) {
+      // A failed export deletes its tables, and leaves its mark.
+      if (!VfsFiles.listContent(vfs, directory).stream().allMatch(UnfinishedMark::isMark)) {
         throw new InvalidArgumentException(directory + " is not empty; give a new directory for the tables");
       }
+      var mark = new UnfinishedMark(vfs, directory, Operation.EXPORT);
+      mark.set();
       StorageEngine engine = node.engine();
       long total = engine.approximateBytes(range);
       try (StorageEngine.Pin pin = engine.pin()) {
         var exported = engine.export(directory, range, 0, Long.MAX_VALUE, pin, bytes -> context.progress()
             .report(bytes, total));
+        vfs.syncDirectory(directory);
+        mark.clear();
         var result = result(directory, exported.files().size(), exported.bytes());
         result.putAll(onlyLogged);
         return result;
@@ -77,14 +85,23 @@ final class TableCommands {
     String directory = context.arguments().text("from");
     try (Node node = open(context)) {
       Vfs vfs = node.vfs();
+      UnfinishedMark.requireNone(vfs, directory);
       List<String> paths = vfs.list(directory).stream().filter(name -> name.endsWith(".sst"))
           .map(name -> directory + "/" + name).toList();
       if (paths.isEmpty()) {
         throw new InvalidArgumentException(directory + " has no tables; give a directory written by export");
       }
+      UnfinishedMark mark = node.openFor(Operation.INGEST);
       requireNoFeeds(node.engine());
       long bytes = paths.stream().mapToLong(path -> size(vfs, path)).sum();
-      Stages.await(node.engine().ingest(paths, taken -> context.progress().report(taken, bytes)));
+      mark.set();
+      try {
+        Stages.await(node.engine().ingest(paths, taken -> context.progress().report(taken, bytes)));
+      } catch (NoKVException e) {
+        mark.cancel(e); // The engine takes all tables or none.
+        throw e;
+      }
+      mark.clear();
       return result(directory, paths.size(), bytes);
     }
   }

@@ -138,11 +138,10 @@ class DamageSweepTest {
 
   private static Map<String, Object> repair(Vfs disk) {
     var vlog = new VlogProvider();
-    List<String> mended = vlog.repair(disk, "db");
-    try (SingleThreadedNode elsewhere = new SingleThreadedNode(MemVfs.plain(), 1, Map.of());
-        var values = vlog.open(elsewhere.environment,
-            Options.parse("vlog", vlog.options(), Map.of("segment_size", "64KiB")), disk, "db", true)) {
-      return new StoreRepair(new StoreDirectory(disk, "db"), values, mended, (bytes, total) -> {}).run();
+    var options = Options.parse("vlog", vlog.options(), Map.of("segment_size", "64KiB"));
+    try (SingleThreadedNode elsewhere = new SingleThreadedNode(MemVfs.plain(), 1, Map.of())) {
+      return StoreRepair.run(new StoreDirectory(disk, "db"), vlog,
+          files -> vlog.open(elsewhere.environment, options, files.vfs(), "db", true), (bytes, total) -> {});
     }
   }
 

@@ -26,6 +26,9 @@ import nokv.api.NoKV;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
+import nokv.launcher.InProcessLauncher;
+import nokv.spi.UnfinishedMark;
+import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
@@ -249,7 +252,13 @@ final class ClusterBackupIT {
       command.addAll(arguments);
       succeeds(command.toArray(String[]::new));
       try (KvStore restored = NoKV.fromConfig(file); Jedis redis = RedisClients.connect(cluster)) {
+        Await.until("the gateway serves", () -> redis.info("persistence").contains("loading:0"));
         check.accept(restored, redis);
+        // As an interrupted restore leaves it.
+        restored.put(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]);
+        Await.until("the gateway refuses clients", () -> redis.info("persistence").contains("loading:1"));
+        Await.until("a new client is refused", () -> InProcessLauncher.call("count", "--config", file.toString())
+            .errors().contains("`restore` has not finished"));
       }
       cluster.terminate();
     }

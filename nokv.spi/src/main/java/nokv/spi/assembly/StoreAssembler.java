@@ -154,9 +154,8 @@ public final class StoreAssembler {
     NodeConfig restored = buildConfig(plugins);
     try (var threads = startThreads(restored, plugins, null, memory);
         Node node = Node.assemble(restored, threads.environment(), plugins)) {
-      var tables = plugins.get(StorageEngineProvider.class, restored.plugins().engine());
       BackupChain.read(node.vfs(), backups.stream().map(StoreAssembler::toVfsPath).toList())
-          .restore(node.engine(), tables, at, bytes -> {});
+          .restore(node, at, bytes -> {});
     }
   }
 

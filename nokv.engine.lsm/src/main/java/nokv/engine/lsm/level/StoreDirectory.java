@@ -1,14 +1,21 @@
 package nokv.engine.lsm.level;
 
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Set;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.api.LockedException;
 import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.manifest.SyncWatermark;
+import nokv.spi.Backup;
+import nokv.spi.BackupChain;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
+import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
 
 /**
@@ -19,6 +26,7 @@ public record StoreDirectory(Vfs vfs, String path) {
   private static final String LOCK = "LOCK";
   private static final String LOST = "lost";
   private static final String RESERVE = "RESERVE";
+  private static final byte[] MAGIC = {'N', 'o', 'K', 'V'};
   private static final Set<String> KNOWN_NAMES = Set.of(LOCK, "wal", "sst", "vlog", "checkpoints", LOST, RESERVE,
       SyncWatermark.OF_LOG, SyncWatermark.OF_MANIFEST);
 
@@ -72,11 +80,54 @@ public record StoreDirectory(Vfs vfs, String path) {
   private void requireStoreFiles() {
     for (String name : VfsFiles.listContent(vfs, path)) {
       // An interrupted first opening leaves some of these names and no CURRENT.
-      if (!KNOWN_NAMES.contains(name) && !Manifest.isManifestFile(name)) {
+      if (!KNOWN_NAMES.contains(name) && !Manifest.isManifestFile(name) && !UnfinishedMark.isMark(name)) {
+        if (vfs.exists(path + "/" + Backup.DESCRIPTOR)
+            || !BackupChain.numbered(vfs, path).isEmpty() && vfs.exists(path + "/FEED")) {
+          throw new ConfigException(path + " is a backup, not a store; make one of it with `nokv-launcher restore "
+              + path + " --workdir DIR`");
+        }
         throw new ConfigException(path + " is not empty and not a NoKV store: it has \"" + name + "\" but no CURRENT. "
             + "Give an empty directory or that of a store");
       }
     }
+  }
+
+  /**
+   * Refuses a store of which no file begins as those of NoKV do. Damage does not hit all of them, but a file system
+   * plugin that encrypts or compresses does.
+   *
+   * @throws CorruptException no file is recognized
+   */
+  public void requireRecognized() {
+    if (paths().stream().anyMatch(file -> isDataFile(file) && hasMagic(file))) return;
+    throw new CorruptException("no file in " + path + " can be read as one of NoKV. Nothing was changed. If a plugin "
+        + "has written the store, such as one that encrypts, give the same plugins.vfs with its options and key "
+        + "(--config FILE); otherwise restore a backup");
+  }
+
+  /** Returns the paths of all entries in the directory and in those of the log, the tables and the value log. */
+  public List<String> paths() {
+    var directories = new ArrayList<>(List.of(path, path + "/wal", tablesPath()));
+    if (vfs.exists(path + "/vlog")) {
+      for (String name : vfs.list(path + "/vlog")) {
+        if (name.startsWith("bucket-")) directories.add(path + "/vlog/" + name);
+      }
+    }
+    return directories.stream().filter(vfs::exists)
+        .flatMap(directory -> vfs.list(directory).stream().map(name -> directory + "/" + name)).toList();
+  }
+
+  private boolean isDataFile(String file) {
+    return file.startsWith(path + "/MANIFEST-") || file.endsWith(".wal") || file.endsWith(".sst")
+        || file.endsWith(".vlog");
+  }
+
+  private boolean hasMagic(String file) {
+    byte[] start = new byte[MAGIC.length];
+    try (VfsFile opened = vfs.open(file, Vfs.Mode.READ)) {
+      opened.read(0, MemorySegment.ofArray(start));
+    }
+    return Arrays.equals(start, MAGIC);
   }
 
   private boolean hasTables() {

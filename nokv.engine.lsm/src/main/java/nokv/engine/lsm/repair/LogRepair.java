@@ -15,7 +15,7 @@ import nokv.spi.EngineLog;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
-import nokv.spi.VfsFiles;
+import nokv.spi.VfsFile;
 
 /**
  * Repairs a damaged log so that it replays. Restores names and headers of segments. Truncates the log at a damaged
@@ -110,12 +110,19 @@ final class LogRepair {
         ? "lost from its beginning"
         : "cut in segment " + end.segment() + " at offset " + end.offset()
             + "; later writes are lost";
-    for (long segment : WalSalvage.segments(vfs, directory.path())) {
+    for (long segment : WalSalvage.segments(vfs, directory.path()).reversed()) {
       // If nothing is left, segment numbers start again, so no file with an old number may remain.
       if (segment < end.segment() && !nothingLeft) continue;
       String path = WalSalvage.path(directory.path(), segment);
-      String moved = lostFiles.moveToLost(path);
-      if (segment == end.segment() && end.offset() > 0) VfsFiles.copy(vfs, moved, end.offset(), path);
+      if (segment != end.segment() || end.offset() == 0) {
+        lostFiles.moveToLost(path);
+        continue;
+      }
+      // In place, so that the intact records survive an interruption. The whole file is in lost/replaced.
+      try (VfsFile file = vfs.open(path, Vfs.Mode.READ_WRITE)) {
+        file.truncate(end.offset());
+        file.sync();
+      }
     }
     vfs.syncDirectory(directory.path() + "/wal");
     if (nothingLeft) firstSegment = 0;

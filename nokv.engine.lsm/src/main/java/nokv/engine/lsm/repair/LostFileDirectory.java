@@ -24,6 +24,19 @@ public record LostFileDirectory(StoreDirectory directory) {
     return target;
   }
 
+  /** Copies a file there durably. Existing files are not overwritten, and an interrupted copy has another name. */
+  void copy(String path, String preferred) {
+    Vfs vfs = directory.vfs();
+    String target = unusedPath(preferred);
+    String partial = target + ".partial";
+    if (vfs.exists(partial)) vfs.delete(partial);
+    try (VfsFile file = vfs.open(path, Vfs.Mode.READ)) {
+      VfsFiles.copy(vfs, path, file.size(), partial);
+    }
+    vfs.rename(partial, target);
+    vfs.syncDirectory(target.substring(0, target.lastIndexOf('/')));
+  }
+
   /** The first unused name for a file. Creates missing parent directories. */
   private String unusedPath(String preferred) {
     Vfs vfs = directory.vfs();

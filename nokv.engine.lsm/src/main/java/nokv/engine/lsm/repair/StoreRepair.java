@@ -6,7 +6,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import nokv.api.CorruptException;
+import nokv.api.TooNewException;
 import nokv.engine.lsm.level.StoreDirectory;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.Manifest;
@@ -16,7 +18,9 @@ import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.wal.Wal;
 import nokv.engine.lsm.wal.WalSalvage;
 import nokv.spi.Command;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.ValueStore;
+import nokv.spi.ValueStoreProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * How a damaged directory is repaired
  *
  * The result is a store that opens and has all data that are still intact. Each part is checked on its own. Files that
- * cannot be kept are moved to `lost/`, never deleted.
+ * cannot be kept are moved to `lost/`, never deleted, and a file that is changed or replaced is first copied to
+ * `lost/replaced/`. A directory in which no file is recognized is refused: it is not damaged, but read in the wrong way.
  *
  * - Manifest. A manifest that reads to its end is trusted. If it is missing, damaged or truncated, every table in sst/
  *   counts as live, except those known to be removed. Their levels are unknown: tables that overlap no other go to the
@@ -34,7 +39,8 @@ import org.jspecify.annotations.Nullable;
  *   back: versions that a compaction had dropped may reappear.
  * - Tables: see {@code TableRepair}. Log: see {@code LogRepair}.
  *
- * The new manifest is written last, so an interrupted repair can simply be run again.
+ * The directory is marked as unfinished meanwhile. The new manifest is written last, so an interrupted repair can be run
+ * again.
  */
 
 /** Repairs the directory of a stopped node. Used once. */
@@ -51,7 +57,7 @@ public final class StoreRepair {
   private long bytesRead;
 
   /** @param repaired repairs made to the value store before it was opened */
-  public StoreRepair(StoreDirectory directory, ValueStore values, List<String> repaired, Command.Progress progress) {
+  private StoreRepair(StoreDirectory directory, ValueStore values, List<String> repaired, Command.Progress progress) {
     this.directory = directory;
     this.vfs = directory.vfs();
     this.values = values;
@@ -61,11 +67,40 @@ public final class StoreRepair {
   }
 
   /**
-   * Repairs the store and returns a report.
+   * Repairs a store, whose directory the caller has locked, and returns a report.
    *
-   * @throws nokv.api.TooNewException a later release wrote a part of the store; nothing was changed
+   * @param openValues opens the value store for reading
+   * @throws CorruptException no file is recognized; nothing was changed
+   * @throws TooNewException a later release wrote a part of the store
    */
-  public Map<String, Object> run() {
+  public static Map<String, Object> run(StoreDirectory store, ValueStoreProvider provider,
+      Function<StoreDirectory, ValueStore> openValues, Command.Progress progress) {
+    var mark = new UnfinishedMark(store.vfs(), store.path(), UnfinishedMark.Operation.REPAIR);
+    store.requireRecognized();
+    var files = new PreservingVfs(store, mark);
+    var directory = new StoreDirectory(files, store.path());
+    if (mark.isInherited()) finishRenames(directory);
+    List<String> repaired = provider.repair(files, store.path());
+    Map<String, Object> result;
+    try (ValueStore values = openValues.apply(directory)) {
+      result = new StoreRepair(directory, values, repaired, progress).repair();
+    }
+    mark.clear();
+    result.put("replaced_files_kept_in", files.copiesPath());
+    return result;
+  }
+
+  /** Misnamed files get their names back through temporary ones, which an interrupted repair may have left. */
+  private static void finishRenames(StoreDirectory directory) {
+    for (String path : directory.paths()) {
+      String target = path.replaceFirst("\\.moved$", "");
+      if (directory.vfs().exists(target)) continue;
+      directory.vfs().rename(path, target);
+      directory.vfs().syncDirectory(path.substring(0, path.lastIndexOf('/')));
+    }
+  }
+
+  private Map<String, Object> repair() {
     String manifestState = readManifest();
     var tableRepair = new TableRepair(directory, values, report, greatestFileNumber() + 1);
     if (manifest != null) repairNamedTables(manifest, tableRepair);

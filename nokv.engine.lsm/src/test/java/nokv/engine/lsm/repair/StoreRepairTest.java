@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import nokv.api.CorruptException;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -21,6 +23,8 @@ import nokv.api.Timestamp;
 import nokv.engine.lsm.EngineOpeningTest;
 import nokv.engine.lsm.SingleThreadedNode;
 import nokv.engine.lsm.level.StoreDirectory;
+import nokv.engine.lsm.manifest.Manifest;
+import nokv.engine.lsm.wal.WalSalvage;
 import nokv.spi.EngineBatch;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
@@ -111,16 +115,16 @@ class StoreRepairTest {
 
   private static Map<String, Object> repair(Vfs disk) {
     var vlog = new VlogProvider();
-    List<String> mended = vlog.repair(disk, "db");
-    try (SingleThreadedNode elsewhere = new SingleThreadedNode(MemVfs.plain(), 1, Map.of());
-        var values = vlog.open(elsewhere.environment,
-            Options.parse("vlog", vlog.options(), Map.of("segment_size", "64KiB")), disk, "db", true)) {
+    try (SingleThreadedNode elsewhere = new SingleThreadedNode(MemVfs.plain(), 1, Map.of())) {
+      var options = Options.parse("vlog", vlog.options(), Map.of("segment_size", "64KiB"));
       long[] told = {0, 0};
-      var result = new StoreRepair(new StoreDirectory(disk, "db"), values, mended, (bytes, total) -> {
-        assertTrue(bytes > told[0] && (total == 0 || bytes <= total), bytes + " of " + total + " after " + told[0]);
-        told[0] = bytes;
-        told[1] = total;
-      }).run();
+      var result = StoreRepair.run(new StoreDirectory(disk, "db"), vlog,
+          files -> vlog.open(elsewhere.environment, options, files.vfs(), "db", true), (bytes, total) -> {
+            assertTrue(bytes >= told[0] && (total == 0 || bytes <= total),
+                bytes + " of " + total + " after " + told[0]);
+            told[0] = bytes;
+            told[1] = total;
+          });
       assertEquals(told[1], told[0], "of all that was to be read");
       return result;
     }
@@ -260,6 +264,73 @@ class StoreRepairTest {
       }
     }
     assertTrue(operations > 5);
+  }
+
+  @Test
+  void aRepeatedRepairKeepsAsMuchAsAnUninterruptedOne() {
+    Set<String> expected = null;
+    long operations = 0;
+    for (long at = 0; at <= operations; at++) {
+      MemVfs disk = filled(3);
+      disk.rename("db/sst/" + disk.list("db/sst").getFirst(), "db/sst/000900.sst");
+      disk.syncDirectory("db/sst");
+      long segment = Manifest.read(disk, "db", Long.MAX_VALUE).walSegment();
+      StoredFiles.flipBit(disk, WalSalvage.path("db", segment), 3000);
+      long before = disk.operations();
+      if (at > 0) disk.cutPowerAt(before + at);
+      try {
+        repair(disk);
+        if (at == 0) operations = disk.operations() - before;
+      } catch (NoKVException e) {
+        if (!disk.poweredOff()) throw e;
+      }
+      MemVfs after = disk.afterPowerLoss(1);
+      repair(after);
+      try (SingleThreadedNode node = open(after)) {
+        if (expected == null) expected = seen(node);
+        assertEquals(expected, seen(node), "power lost at operation " + at);
+      }
+    }
+    assertTrue(history.subList(FLUSHED + 1, WRITES).contains(expected), "the log is cut in its middle");
+  }
+
+  private static Map<String, ByteBuffer> files(Vfs disk, String directory) {
+    var files = new TreeMap<String, ByteBuffer>();
+    for (String name : disk.list(directory)) {
+      String path = directory + "/" + name;
+      if (name.matches("wal|sst|vlog|lost|replaced|bucket-.*")) files.putAll(files(disk, path));
+      else files.put(path, ByteBuffer.wrap(StoredFiles.read(disk, path)));
+    }
+    return files;
+  }
+
+  @Test
+  void aStoreThatAPluginHasEncryptedIsRefusedAndUnchanged() {
+    MemVfs disk = filled(1);
+    files(disk, "db").forEach((path, content) -> {
+      byte[] bytes = content.array();
+      for (int i = 0; i < bytes.length; i++) bytes[i] = (byte) (bytes[i] ^ (0x55 + i));
+      StoredFiles.replace(disk, path, bytes);
+    });
+    var before = files(disk, "db");
+    assertTrue(assertThrows(CorruptException.class, () -> open(disk)).getMessage().contains("plugins.vfs"));
+    assertTrue(assertThrows(CorruptException.class, () -> repair(disk)).getMessage().contains("plugins.vfs"));
+    assertEquals(before, files(disk, "db"));
+  }
+
+  @Test
+  void everyFileThatARepairChangesIsKeptAsItWas() {
+    for (String path : files(filled(1), "db").keySet()) {
+      MemVfs disk = filled(1);
+      int size = StoredFiles.read(disk, path).length;
+      if (size < 100) continue;
+      // The header, which is rewritten in place, and a record.
+      for (int at : new int[] {1, 90}) StoredFiles.flipBit(disk, path, at);
+      var before = files(disk, "db");
+      repair(disk);
+      var after = files(disk, "db").values();
+      before.forEach((file, content) -> assertTrue(after.contains(content), file + " after damage to " + path));
+    }
   }
 
   /** 4,000 entries in blocks of 4 KiB. */

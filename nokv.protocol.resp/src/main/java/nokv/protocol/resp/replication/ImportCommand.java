@@ -2,6 +2,7 @@ package nokv.protocol.resp.replication;
 
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ConfigException;
 import nokv.protocol.resp.replication.replica.ImportJob;
 import nokv.protocol.resp.replication.replica.PrimaryAddress;
@@ -13,6 +14,8 @@ import nokv.spi.Command;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.StorageEngine;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.txn.Stages;
 
 /**
@@ -31,14 +34,34 @@ final class ImportCommand {
       throw new ConfigException("--store-id does not apply to import, which writes to the whole cluster; remove it");
     }
     RespOptions options = RespOptions.of(config.options(context.plugins().get(ProtocolFrontendProvider.class, "resp")));
-    try (Node node = Node.assemble(config, context.environment(), context.plugins());
-        var server = new RespFrontend(context.environment(), options, config, node.store(), AllCommands::table,
-            node::stats, false)) {
-      var replication = RedisReplication.of(server);
-      Map<String, Object> result = replication.importJob().run(context.arguments(), context.progress());
-      if (follows) showProgress(context, replication.follower());
-      return result;
+    try (Node node = Node.assemble(config, context.environment(), context.plugins())) {
+      UnfinishedMark mark = config.topology().embedded() ? node.openFor(UnfinishedMark.Operation.IMPORT) : null;
+      try (var server = new RespFrontend(context.environment(), options, config, node.store(), AllCommands::table,
+          node::stats, false)) {
+        var replication = RedisReplication.of(server);
+        Map<String, Object> result = mark == null
+            ? replication.importJob().run(context.arguments(), context.progress())
+            : runMarked(replication.importJob(), context, mark, node.engine());
+        if (follows) showProgress(context, replication.follower());
+        return result;
+      }
     }
+  }
+
+  private static Map<String, Object> runMarked(ImportJob job, Command.Context context, UnfinishedMark mark,
+      StorageEngine engine) {
+    var written = new AtomicBoolean();
+    mark.set();
+    Map<String, Object> result;
+    try {
+      result = job.run(context.arguments(), context.progress(), () -> written.set(true));
+    } catch (RuntimeException e) {
+      if (!written.get()) mark.cancel(e);
+      throw e;
+    }
+    Stages.await(engine.flush());
+    mark.clear();
+    return result;
   }
 
   /** Shows how far the server has followed until the process is stopped. */

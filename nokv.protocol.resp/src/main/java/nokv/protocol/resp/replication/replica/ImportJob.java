@@ -19,8 +19,8 @@ import nokv.protocol.resp.replication.replica.KeySelection.Existing;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.wire.Glob;
 import nokv.spi.Command;
-import nokv.spi.Option;
 import nokv.spi.Option.Type;
+import nokv.spi.Option;
 import nokv.spi.Options;
 
 /** The operator command {@code import}, for a server that serves clients and for one that only imports. */
@@ -55,13 +55,24 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
    * @param arguments its options
    */
   public Map<String, Object> run(Options arguments, Command.Progress progress) {
+    return run(arguments, progress, () -> {});
+  }
+
+  /**
+   * Runs the command.
+   *
+   * @param imported runs before this call ends, also with a failure, if keys or commands were imported
+   */
+  public Map<String, Object> run(Options arguments, Command.Progress progress, Runnable imported) {
     boolean live = arguments.has("from");
     if (live == arguments.has("rdb")) {
       throw new InvalidArgumentException("expected either --rdb with a file, or --from with the address of a server");
     }
     if (arguments.bool("follow")) return follow(arguments);
     follower.requireIndependent();
-    return live ? copy(arguments, progress) : load(FileImport.files(path(arguments)), arguments, progress);
+    return live
+        ? copy(arguments, progress, imported)
+        : load(FileImport.files(path(arguments)), arguments, progress, imported);
   }
 
   private static Path path(Options arguments) {
@@ -82,7 +93,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
   }
 
   /** Copies a running server: receives a snapshot as its replica, and imports that. */
-  private Map<String, Object> copy(Options arguments, Command.Progress progress) {
+  private Map<String, Object> copy(Options arguments, Command.Progress progress, Runnable imported) {
     String from = arguments.text("from");
     PrimaryAddress address = PrimaryAddress.parse(from);
     int database = PrimaryAddress.database(from);
@@ -96,7 +107,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
         connection.sync(0, "", 0);
         connection.receiveSnapshot(out, bytes -> progress.report(bytes, 0));
       }
-      return load(List.of(file), arguments, progress);
+      return load(List.of(file), arguments, progress, imported);
     } catch (IOException e) {
       throw new UnavailableException("cannot copy the Redis at " + address + ": " + e.getMessage(), e);
     } finally {
@@ -104,7 +115,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     }
   }
 
-  private Map<String, Object> load(List<Path> files, Options arguments, Command.Progress progress) {
+  private Map<String, Object> load(List<Path> files, Options arguments, Command.Progress progress, Runnable imported) {
     KeySelection selection = selection(arguments);
     long total = files.stream().mapToLong(ImportJob::size).sum();
     LongConsumer read = bytes -> progress.report(bytes, total);
@@ -124,6 +135,8 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
       }
     } catch (NoKVException e) {
       throw withProgress(e, run.report());
+    } finally {
+      if (run.report().keys() + run.report().commands() > 0) imported.run();
     }
     return describe(run.report(), total, context.environment().clock().nanos() - start);
   }

@@ -25,6 +25,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.UnfinishedMark;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -268,7 +269,9 @@ public final class PrimaryFollower {
     ReplicaState followed = unlessEnded(now);
     context.primaryExpiry().setExists(now != null);
     settings.setReplica(followed != null);
-    settings.setLoading(followed != null && !followed.complete());
+    boolean restoring = context.sharedStore() && !settings.isStandby()
+        && UnfinishedMark.ofCluster(context.store()) != null;
+    settings.setLoading(restoring || followed != null && !followed.complete());
     state = now;
     if (before == null && followed != null) endBlockedWrites();
     if (before != null && followed == null) logEnd(before);

@@ -1,0 +1,56 @@
+package nokv.launcher;
+
+import nokv.api.ClosedException;
+import nokv.spi.Command;
+import nokv.spi.Node;
+import nokv.spi.UnfinishedMark;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Marks the directory of a running node while it imports, so that the node does not start again on a part of the keys.
+ * An import that fails while the node goes on has reported what it has imported, and leaves no mark: it would stop a
+ * start weeks later. Thread-safe.
+ */
+final class RunningImports implements AutoCloseable {
+  private final Node node;
+  private @Nullable UnfinishedMark mark;
+  private int running;
+  private volatile boolean closed;
+
+  RunningImports(Node node) {
+    this.node = node;
+  }
+
+  /** Returns the command {@code import} with the mark, and any other as it is. */
+  Command marking(Command command) {
+    if (!command.name().equals("import")) return command;
+    return new Command(command.name(), command.doc(), command.readOnly(), command.options(), context -> {
+      begin();
+      try {
+        return command.action().run(context);
+      } finally {
+        end();
+      }
+    });
+  }
+
+  private synchronized void begin() {
+    if (closed) throw new ClosedException("the node is stopping");
+    if (mark == null) mark = new UnfinishedMark(node.vfs(), node.config().directory(), UnfinishedMark.Operation.IMPORT);
+    mark.set();
+    running++;
+  }
+
+  private synchronized void end() {
+    if (--running > 0 || closed || mark == null) return;
+    Stages.await(node.engine().flush());
+    mark.clear();
+  }
+
+  /** Leaves the mark of imports that are still running. Call it before the frontends are closed. */
+  @Override
+  public void close() {
+    closed = true;
+  }
+}
