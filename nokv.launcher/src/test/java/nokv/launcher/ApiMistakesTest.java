@@ -3,17 +3,22 @@ package nokv.launcher;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
+import java.util.logging.Logger;
+import nokv.api.BusyException;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -44,21 +49,47 @@ class ApiMistakesTest {
     assertTrue(message.contains(reason), message);
   }
 
+  /** Method: the first attempt loses a conflict, which the work sees, hides, or does not wait for. */
   @Test
-  void aCommitInsideTransactWritesNothing() {
+  void aCommitInsideTransactTakesEffectOnce() {
     for (Consumer<Transaction> commit : List.<Consumer<Transaction>>of(Transaction::commit, Transaction::commitAsync,
-        transaction -> transaction.commitAt(transaction.startTimestamp() + 1))) {
-      assertRefused("Remove the commit", () -> store.transact(transaction -> {
-        transaction.put(KEY, ONE);
+        transaction -> {
+          try {
+            transaction.commit();
+          } catch (ConflictException e) {
+            // transact must notice it nevertheless
+          }
+        })) {
+      store.delete(KEY);
+      var attempts = new AtomicInteger();
+      long result = store.compute(transaction -> {
+        long counter = transaction.increment(FAMILY, KEY, 10);
+        if (attempts.incrementAndGet() == 1) CompletableFuture.runAsync(() -> store.put(KEY, ONE)).join();
         commit.accept(transaction);
+        return counter;
+      });
+      assertEquals(11, result);
+      assertEquals(11, Codec.LONG.decode(store.get(KEY)));
+    }
+  }
+
+  @Test
+  void workThatFailsAfterItsCommitKeepsItsWritesAndIsNotRepeated() {
+    for (RuntimeException failure : List.of(new IllegalStateException("denied"), new BusyException("busy"))) {
+      store.delete(KEY);
+      var thrown = assertThrows(RuntimeException.class, () -> store.transact(transaction -> {
+        transaction.increment(FAMILY, KEY, 1);
+        transaction.commit();
+        throw failure;
       }));
-      assertNull(store.get(KEY));
+      assertSame(failure, failure instanceof BusyException ? thrown.getCause() : thrown);
+      assertArrayEquals(ONE, store.get(KEY));
     }
   }
 
   /** Method: every kind of write through the store, before and after every kind through the transaction. */
   @Test
-  void workThatConflictsWithItselfWritesThroughTheStoreOnce() {
+  void workThatConflictsWithItselfFailsInItsSecondAttempt() {
     List<Runnable> outside = List.of(() -> store.put(KEY, ONE), () -> store.put(FAMILY, KEY, ONE, Duration.ofDays(1)),
         () -> store.delete(KEY), () -> store.deleteRange(FAMILY, KeyRange.ALL), () -> store.increment(FAMILY, KEY, 1),
         () -> Stages.await(store.writeAsync(new WriteBatch().put(OTHER, ONE).put(KEY, ONE))), () -> {
@@ -77,6 +108,7 @@ class ApiMistakesTest {
           writes.incrementAndGet();
         };
         assertRefused("conflicts with itself", () -> store.transact(own.andThen(other)));
+        assertEquals(1, writes.getAndSet(0));
         assertRefused("conflicts with itself", () -> store.transact(other.andThen(own)));
         assertEquals(2, writes.get());
       }
@@ -95,6 +127,28 @@ class ApiMistakesTest {
   }
 
   @Test
+  void aLaterAttemptMayWriteTheKeyThroughTheStoreAlone() {
+    store.transact(transaction -> {
+      if (transaction.get(KEY) == null) transaction.put(KEY, OTHER);
+      store.put(KEY, ONE);
+    });
+    assertArrayEquals(ONE, store.get(KEY));
+  }
+
+  @Test
+  void aTransactionThatIsRolledBackIsNoWriteThroughTheStore() {
+    var attempts = new AtomicInteger();
+    store.transact(transaction -> {
+      transaction.put(KEY, OTHER);
+      try (Transaction trial = store.begin()) {
+        trial.put(KEY, ONE);
+      }
+      if (attempts.incrementAndGet() < 3) CompletableFuture.runAsync(() -> store.put(KEY, ONE)).join();
+    });
+    assertArrayEquals(OTHER, store.get(KEY));
+  }
+
+  @Test
   void workThatConflictsWithOtherThreadsMayWriteOtherKeysThroughTheStore() {
     store.transact(transaction -> {
       transaction.put(KEY, OTHER);
@@ -104,20 +158,34 @@ class ApiMistakesTest {
     assertArrayEquals(OTHER, store.get(KEY));
   }
 
-  /** The times are a lifetime in milliseconds, a time in seconds, and a wrong year. */
+  /** The times are the earliest one, a lifetime in milliseconds, a time in seconds, and yesterday. */
   @Test
-  void anExpiryTimeYearsAgoIsRefused() {
-    for (long expiry : new long[] {60_000, store.now() / 1000 + 60, store.now() - Duration.ofDays(700).toMillis()}) {
-      var batch = new WriteBatch().put(OTHER, ONE).put(FAMILY, KEY, ONE, expiry);
-      assertRefused("pass a Duration", () -> store.put(FAMILY, KEY, ONE, expiry));
-      assertRefused("pass a Duration", () -> store.write(batch));
-      assertRefused("pass a Duration", () -> Stages.await(store.writeAsync(batch)));
-      assertRefused("pass a Duration", () -> store.transact(t -> t.put(FAMILY, KEY, ONE, expiry)));
+  void anExpiryTimeInThePastRemovesTheKeyWithOneWarning() {
+    List<ObjLongConsumer<KvStore>> writes = List.of((to, expiry) -> to.put(FAMILY, KEY, ONE, expiry),
+        (to, expiry) -> to.write(new WriteBatch().put(FAMILY, KEY, ONE, expiry)),
+        (to, expiry) -> Stages.await(to.writeAsync(new WriteBatch().put(FAMILY, KEY, ONE, expiry))),
+        (to, expiry) -> to.transact(transaction -> transaction.put(FAMILY, KEY, ONE, expiry)));
+    var warnings = new ArrayList<String>();
+    Logger log = Logger.getLogger("nokv.spi.assembly.WriteChecks");
+    log.setFilter(line -> !warnings.add(line.getLevel() + " " + line.getMessage()));
+    try {
+      for (ObjLongConsumer<KvStore> write : writes) {
+        warnings.clear();
+        try (KvStore fresh = NoKV.options().vfs("mem").open()) {
+          write.accept(fresh, fresh.now() + 60_000);
+          assertEquals(List.of(), warnings);
+          for (long expiry : new long[] {1, 60_000, fresh.now() / 1000 + 60, fresh.now() - 86_400_000}) {
+            fresh.put(KEY, ONE);
+            write.accept(fresh, expiry);
+            assertFalse(fresh.contains(FAMILY, KEY));
+          }
+        }
+        assertEquals(1, warnings.size(), warnings::toString);
+        assertTrue(warnings.getFirst().matches("WARNING .*pass a Duration.*"), warnings::toString);
+      }
+    } finally {
+      log.setFilter(null);
     }
-    assertEquals(0, store.count(FAMILY, KeyRange.ALL));
-    store.put(KEY, ONE);
-    store.put(FAMILY, KEY, ONE, store.now() - Duration.ofDays(30).toMillis());
-    assertFalse(store.contains(FAMILY, KEY), "a time that has just passed is no mistake");
   }
 
   @Test

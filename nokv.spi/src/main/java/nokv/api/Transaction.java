@@ -27,9 +27,10 @@ public interface Transaction extends Reader, AutoCloseable {
    * @param family the column family
    * @param key the key; copied
    * @param value the value; copied
-   * @param expiryMillis expiry time in milliseconds of the store's time, see {@link KvStore#now}; 0 = never
-   * @throws InvalidArgumentException if the key or value exceeds its limit, the expiry time is more than a year ago, or
-   *     the transaction is read-only
+   * @param expiryMillis expiry time in milliseconds of the store's time, see {@link KvStore#now}; 0 = never. With a
+   *     time in the past the key is absent at once
+   * @throws InvalidArgumentException if the key or value exceeds its limit, the expiry time is negative, or the
+   *     transaction is read-only
    * @throws TransactionTooLargeException if the transaction exceeds the store's limit
    */
   void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis);

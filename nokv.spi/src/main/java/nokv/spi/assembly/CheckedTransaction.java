@@ -8,38 +8,40 @@ import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.NoKVException;
 import nokv.api.Transaction;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** The transaction of an application: its writes pass the {@link WriteChecks}. */
 final class CheckedTransaction implements Transaction {
   private final Transaction transaction;
   private final WriteChecks checks;
-  private boolean inTransact;
+  private boolean inWork;
+  /** The outcome of the first commit by the work of {@code transact}; null = the work has not committed. */
+  private @Nullable CompletionStage<Long> commitOfWork;
 
   CheckedTransaction(Transaction transaction, WriteChecks checks) {
     this.transaction = transaction;
     this.checks = checks;
   }
 
-  /** Runs one attempt of {@code transact}, which commits afterwards. */
+  /** Runs one attempt of {@code transact}, which calls {@link #commit} afterwards. */
   <T extends @Nullable Object> T attempt(WriteChecks.Work attempts, Function<? super Transaction, ? extends T> work) {
     attempts.beginAttempt(this);
-    inTransact = true;
+    inWork = true;
     try {
       return work.apply(this);
+    } catch (NoKVException e) {
+      if (commitOfWork == null || !e.retryable()) throw e;
+      // Throws if that commit has failed. Otherwise another attempt would apply the writes twice.
+      Stages.await(commitOfWork);
+      throw new NoKVException("the work of transact has committed its transaction and failed afterwards, so it is not "
+          + "repeated: " + e.getMessage(), e);
     } finally {
-      inTransact = false;
+      inWork = false;
       attempts.endAttempt();
-    }
-  }
-
-  private void checkCommit() {
-    if (inTransact) {
-      throw new InvalidArgumentException("transact and compute commit the transaction when their work returns, so the "
-          + "work must not; nothing was written. Remove the commit, or use begin");
     }
   }
 
@@ -63,19 +65,23 @@ final class CheckedTransaction implements Transaction {
 
   @Override
   public long commit() {
-    checkCommit();
+    if (inWork) return Stages.await(commitAsync());
+    if (commitOfWork != null) return Stages.await(commitOfWork);
+    checks.checkCommit(this);
     return transaction.commit();
   }
 
   @Override
   public CompletionStage<Long> commitAsync() {
-    checkCommit();
-    return transaction.commitAsync();
+    checks.checkCommit(this);
+    CompletionStage<Long> outcome = transaction.commitAsync();
+    if (inWork && commitOfWork == null) commitOfWork = outcome;
+    return outcome;
   }
 
   @Override
   public CompletionStage<Long> commitAt(long commitVersion) {
-    checkCommit();
+    checks.checkCommit(this);
     return transaction.commitAt(commitVersion);
   }
 
