@@ -75,6 +75,29 @@ final class StoreAccessTest {
     assertEquals("v\n", InProcessLauncher.run("get", "k", "--workdir", path("data"), NOWHERE));
   }
 
+  /** A script runs with the variables of the server. A system property ranks like a variable. */
+  @Test
+  void theDirectoryOfTheFileIsUsedBesideTheAddressOfItsStoppedNode() throws IOException {
+    InProcessLauncher.run("put", "k", "v", "--workdir", path("data"));
+    System.setProperty("nokv.metrics.listen_addr", "127.0.0.1:1");
+    try {
+      InProcessLauncher.run("check", "--config", fileFor("data"));
+      InProcessLauncher.run("backup", "--to", path("backup"), "--config", fileFor("data"));
+      InProcessLauncher.run("restore", path("backup"), "--config", fileFor("one"));
+      InProcessLauncher.fail(1, "put", "k", "v", "--config", fileFor("missing"));
+    } finally {
+      System.clearProperty("nokv.metrics.listen_addr");
+    }
+    InProcessLauncher.run("restore", path("backup"), "--config", fileFor("two"), NOWHERE);
+    for (String name : List.of("one", "two")) {
+      assertEquals("v\n", InProcessLauncher.run("get", "k", "--workdir", path(name)));
+    }
+  }
+
+  private String fileFor(String name) throws IOException {
+    return Files.writeString(directory.resolve(name + ".conf"), "workdir = \"" + path(name) + "\"").toString();
+  }
+
   /** The address is wrong in two ways: the directory is in use by another node, or by none. */
   @Test
   void aNodeDoesNotAnswerForTheDirectoryOfAnother() {

@@ -21,7 +21,9 @@ import nokv.spi.PluginRegistry;
  * explicit one counts: an option before a variable, a variable before the config file.
  *
  * - The node: it answers. No directory is opened, even if the node does not respond. An address in the config file
- *   names the node only if the node responds and there is no directory: the node then runs in another folder.
+ *   names the node only if the node responds and there is no directory: the node then runs in another folder. A
+ *   variable is often set for the server, so it yields to an existing directory of the config file while the node does
+ *   not respond.
  * - The directory: the command opens it. If a running node has it open, or this user has no permission for it, the node
  *   at metrics.listen_addr answers.
  * - Both alike: the node if it responds, otherwise the directory.
@@ -71,10 +73,19 @@ public final class StoreAccess {
     return config;
   }
 
-  /** Returns true if the options name a running node, and not a directory. */
+  /**
+   * Returns true if the options name a running node and no directory. For a command that only works on directories, a
+   * variable names no node.
+   */
   public boolean isNode() {
+    return directory == Origin.DEFAULT && address != Origin.VARIABLE && prefersNode();
+  }
+
+  private boolean prefersNode() {
     if (address.compareTo(directory) <= 0) return false;
-    return address != Origin.FILE || !Files.exists(path()) && new AdminClient(config).isListening();
+    if (address == Origin.FILE) return !Files.exists(path()) && new AdminClient(config).isListening();
+    boolean mayBeStopped = address == Origin.VARIABLE && directory == Origin.FILE && Files.exists(path());
+    return !mayBeStopped || new AdminClient(config).isListening();
   }
 
   private Path path() {
@@ -89,7 +100,7 @@ public final class StoreAccess {
    * @param onNode the command, for a running node
    */
   public <T> Used<T> run(boolean writes, Function<NodeConfig, T> onDirectory, Function<AdminClient, T> onNode) {
-    if (isNode()) return ask(new AdminClient(config), onNode);
+    if (prefersNode()) return ask(new AdminClient(config), onNode);
     boolean namedAlike = address == directory && address.compareTo(Origin.FILE) > 0;
     if (namedAlike && new AdminClient(config).isListening())
       return askOwner("is named beside an admin address", onNode);
