@@ -42,8 +42,7 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
           + "Above it, tables are flushed and the entries of idle regions are rewritten."),
       Option.of("mailbox_size", Option.Type.SIZE, "8MiB",
           "Maximum size of pending messages and commands. Above it, messages are dropped, which raft tolerates, and "
-              + "commands are refused as busy. Those above 256 KiB are counted apart.")
-          .within("64KiB", ""),
+              + "commands are refused as busy. Those above 256 KiB are counted apart."),
       Option.of("feed_history_size", Option.Type.SIZE, "10GiB",
           "How much may be written to this store after the position of a feed. Beyond that on any store, the feed "
               + "ends.")
