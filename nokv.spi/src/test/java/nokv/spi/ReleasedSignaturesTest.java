@@ -30,7 +30,8 @@ import org.junit.jupiter.api.Test;
  */
 final class ReleasedSignaturesTest {
   private static final Path RELEASED = Path.of("src/test/resources/released");
-  private static final List<String> EXPORTED = List.of("nokv.api", "nokv.spi", "nokv.spi.txn");
+  private static final List<String> EXPORTED = List.of("nokv.api", "nokv.spi", "nokv.spi.feed", "nokv.spi.metrics",
+      "nokv.spi.standby", "nokv.spi.txn");
   private static final String ABSTRACT = ": abstract ";
 
   @Test
@@ -87,7 +88,10 @@ final class ReleasedSignaturesTest {
   private static List<Path> classFiles(String exportedPackage) throws IOException {
     Path classes = Path
         .of(java.net.URI.create(KvStore.class.getProtectionDomain().getCodeSource().getLocation().toString()));
-    try (Stream<Path> files = Files.list(classes.resolve(exportedPackage.replace('.', '/')))) {
+    Path directory = classes.resolve(exportedPackage.replace('.', '/'));
+    // The release that is being recorded may not have the package yet.
+    if (!Files.exists(directory)) return List.of();
+    try (Stream<Path> files = Files.list(directory)) {
       return files.filter(file -> file.toString().endsWith(".class")).sorted().toList();
     }
   }

@@ -2,11 +2,12 @@ package nokv.launcher.it;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,18 +15,26 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
-import java.util.zip.ZipOutputStream;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.Server;
+import nokv.config.HoconTopologyReader;
 import nokv.launcher.InProcessLauncher;
+import nokv.launcher.RunningNode;
+import nokv.spi.Environment;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.PluginRegistry;
+import nokv.testkit.Archives;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.exceptions.JedisException;
@@ -33,16 +42,19 @@ import redis.clients.jedis.params.XReadGroupParams;
 import redis.clients.jedis.resps.StreamEntry;
 
 /**
- * Goal: data stored by a released build are complete in this one. Method: open, back up and cluster the directories
- * that such a build left (one archive each in {@code src/test/resources/released}), and read everything in them.
+ * Goal: data stored by a released build are complete in this one. Method: open, repair and restore the directories that
+ * each release left (archives in {@code src/test/resources/released}), and read everything in them.
  *
- * <p>To record the archives of another release, run this class with {@code -Dnokv.record=DISTRIBUTION}.
+ * <p>To record the archives of another release, see {@code docs/internals/testing.md}.
  */
 final class ReleasedDataIT {
-  private static final String RELEASE = "382fee0";
-  private static final Path ARCHIVES = Path.of(System.getProperty("nokv.root", ".."))
+  static final Path ARCHIVES = Path.of(System.getProperty("nokv.root", ".."))
       .resolve("nokv.launcher/src/test/resources/released");
-  private static final String RECORD = "nokv.record";
+  private static final List<String> RELEASES = List.of("382fee0", "8e8f226", "c290f6b");
+  /** The property with the name of the release to record; {@link #RELEASE} has the path of its distribution. */
+  static final String RECORD = "nokv.record";
+  static final String RELEASE = "nokv.release";
+  private static final int TIMEOUT_MILLIS = 60_000;
   private static final long YEAR_2100 = 4_102_444_800L;
   /** Enough for a rank index with several partitions, in any build. */
   private static final int MEMBERS = 3000;
@@ -51,59 +63,87 @@ final class ReleasedDataIT {
   @TempDir
   Path directory;
 
-  @Test
-  void anEmbeddedDirectoryIsComplete() throws Exception {
-    Path data = unpack("embedded");
+  @ParameterizedTest
+  @FieldSource("RELEASES")
+  void anEmbeddedDirectoryIsComplete(String release) throws Exception {
+    Path data = unpack(release, "embedded");
     InProcessLauncher.run("check", "--workdir", data.toString());
     for (int start = 0; start < 2; start++) {
-      try (var server = ServerProcess.start(data); Jedis client = RedisClients.connect(server)) {
-        readAll(client);
-        assertEquals(0, server.terminate());
-      }
+      readAll(release, data);
       readApplication(data);
     }
     InProcessLauncher.run("check", "--workdir", data.toString());
   }
 
-  @Test
-  void aDamagedEmbeddedDirectoryIsRepairedWithoutLoss() throws Exception {
-    Path data = unpack("embedded");
+  @ParameterizedTest
+  @FieldSource("RELEASES")
+  void aDamagedEmbeddedDirectoryIsRepairedWithoutLoss(String release) throws Exception {
+    Path data = unpack(release, "embedded");
     try (var files = Files.list(data)) {
       for (Path file : files.filter(each -> each.getFileName().toString().startsWith("MANIFEST-")).toList()) {
         Files.delete(file);
       }
     }
     InProcessLauncher.call("repair", "--workdir", data.toString());
-    try (var server = ServerProcess.start(data); Jedis client = RedisClients.connect(server)) {
-      readAll(client);
-    }
+    readAll(release, data);
   }
 
-  @Test
-  void aBackupIsRestoredCompletely() throws Exception {
-    Path backup = unpack("backup");
+  @ParameterizedTest
+  @FieldSource("RELEASES")
+  void aBackupIsRestoredCompletely(String release) throws Exception {
     Path data = directory.resolve("restored");
-    InProcessLauncher.run("restore", backup.toString(), "--workdir", data.toString());
-    try (var server = ServerProcess.start(data); Jedis client = RedisClients.connect(server)) {
-      readAll(client);
+    InProcessLauncher.run("restore", unpack(release, "backup").toString(), "--workdir", data.toString());
+    readAll(release, data);
+  }
+
+  /** The stores run in this process and issue the timestamps, which takes a fraction of the time of {@code cluster}. */
+  @ParameterizedTest
+  @FieldSource("RELEASES")
+  void theStoresOfAClusterHaveAllItsData(String release) throws Exception {
+    Path data = unpack(release, "cluster");
+    Path file = clusterFile(ServerProcess.DISTRIBUTION);
+    Files.writeString(file, Files.readString(file).replaceFirst("\"tso\": \\{[^}]*},", ""));
+    PluginRegistry plugins = PluginRegistry.installed();
+    NodeConfig config = new HoconTopologyReader().read(file,
+        Map.of("metrics.listen_addr", "127.0.0.1:0", "resp.listen_addr", "127.0.0.1:0", "engine.memory_budget",
+            "96MiB"),
+        plugins);
+    try (var _ = store(config, data, 1);
+        var _ = store(config, data, 2);
+        var _ = store(config, data, 3);
+        var threads = Environment.system(2, 96 << 20, new MetricRegistry());
+        var gateway = Node.assemble(config, threads.environment(), plugins)) {
+      readAndWriteCluster(release, ((InetSocketAddress) gateway.frontend("resp").address()).getPort());
     }
   }
 
-  @Test
-  void aClusterStartsWithAllItsData() throws Exception {
-    Path data = unpack("cluster");
-    try (var cluster = cluster(ServerProcess.DISTRIBUTION, data); Jedis client = RedisClients.connect(cluster)) {
-      readAll(client);
+  private static RunningNode store(NodeConfig config, Path data, long id) {
+    return new RunningNode(config.withStoreId(id).withDirectory(data.resolve("store-" + id).toString()));
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @FieldSource("RELEASES")
+  void theCommandClusterStartsWithAllItsData(String release) throws Exception {
+    try (var cluster = cluster(ServerProcess.DISTRIBUTION, unpack(release, "cluster"))) {
+      readAndWriteCluster(release, cluster.port("resp"));
+      cluster.terminate();
+    }
+  }
+
+  private static void readAndWriteCluster(String release, int port) {
+    awaitWrites(port);
+    try (Jedis client = RedisClients.connect(port, TIMEOUT_MILLIS)) {
+      readAll(release, client);
       client.set("written", "later");
       assertEquals("later", client.get("written"));
-      cluster.terminate();
     }
   }
 
   @Test
   @EnabledIfSystemProperty(named = RECORD, matches = ".+")
   void recordsTheArchivesOfARelease() throws Exception {
-    Path release = Path.of(System.getProperty(RECORD));
+    Path release = Path.of(System.getProperty(RELEASE));
     Path data = directory.resolve("embedded");
     try (var server = ServerProcess.start(release, Map.of(), data); Jedis client = RedisClients.connect(server)) {
       writeTables(client);
@@ -122,28 +162,34 @@ final class ReleasedDataIT {
       writeLog(client);
       cluster.terminate();
     }
-    for (String name : List.of("embedded", "backup", "cluster")) pack(name);
+    for (String name : List.of("embedded", "backup", "cluster")) {
+      Archives.pack(directory.resolve(name), ARCHIVES.resolve(System.getProperty(RECORD) + "-" + name + ".zip"));
+    }
   }
 
-  private ServerProcess cluster(Path distribution, Path data) throws IOException {
+  private Path clusterFile(Path distribution) throws IOException {
     String text = Files.readString(distribution.resolve("raft_config.example.json"));
     for (String port : List.of("20160", "20171", "20172", "20173")) {
       text = text.replace("127.0.0.1:" + port, "127.0.0.1:" + FreePorts.free());
     }
-    Path file = Files.writeString(directory.resolve("raft_config.json"), text);
+    return Files.writeString(directory.resolve("raft_config.json"), text);
+  }
+
+  private ServerProcess cluster(Path distribution, Path data) throws IOException {
+    Path file = clusterFile(distribution);
     var cluster = ServerProcess.launch(distribution, Map.of(),
         List.of("cluster", "--config", file.toString(), "--workdir", data.toString(),
             "-Dresp.listen_addr=127.0.0.1:"
                 + FreePorts.free(),
             "-Dmetrics.listen_addr=127.0.0.1:0", "-Dengine.wal_segment_size=256KiB"));
-    awaitWrites(cluster);
+    awaitWrites(cluster.port("resp"));
     return cluster;
   }
 
   /** Waits for the first successful write, because the gateway listens before the regions have leaders. */
-  private static void awaitWrites(ServerProcess cluster) {
+  private static void awaitWrites(int port) {
     Await.result("writes succeed", () -> {
-      try (Jedis client = RedisClients.connect(cluster)) {
+      try (Jedis client = RedisClients.connect(port, TIMEOUT_MILLIS)) {
         return String.valueOf(client.del("none"));
       } catch (JedisException e) {
         return e.getMessage();
@@ -189,10 +235,21 @@ final class ReleasedDataIT {
             + "end,flags={'no-writes'}}");
     client.select(3);
     client.set("elsewhere", "3");
+    client.hset("small hash", Map.of("a", "1", "b", "2"));
+    client.hset("expiring fields", Map.of("a", "1", "b", "2"));
+    client.hexpireAt("expiring fields", YEAR_2100, "a");
+    client.aclSetUser("ада", "on", ">пароль", "~東京:*", "+get");
     client.select(0);
   }
 
-  private static void readAll(Jedis client) {
+  private static void readAll(String release, Path data) {
+    try (Server server = NoKV.options().directory(data).serve("resp", 0);
+        Jedis client = RedisClients.connect(server.port(), TIMEOUT_MILLIS)) {
+      readAll(release, client);
+    }
+  }
+
+  private static void readAll(String release, Jedis client) {
     assertEquals("after", client.get("small"));
     assertEquals(null, client.get("dropped"));
     for (int i = 0; i < LARGE.length; i++) assertEquals(LARGE[i], client.get("large" + i));
@@ -222,6 +279,18 @@ final class ReleasedDataIT {
     assertEquals("3", client.get("elsewhere"));
     client.select(0);
     assertEquals(11, client.dbSize());
+    // The archives of the first release have no more.
+    if (release.equals(RELEASES.getFirst())) return;
+    client.select(3);
+    for (String key : List.of("small hash", "expiring fields")) {
+      assertEquals(Map.of("a", "1", "b", "2"), client.hgetAll(key));
+    }
+    assertEquals(YEAR_2100, client.hexpireTime("expiring fields", "a").getFirst(), 1.0);
+    client.select(0);
+    client.auth("ада", "пароль");
+    assertEquals(null, client.get("東京:1"));
+    assertThrows(JedisException.class, () -> client.get("small"));
+    client.auth("default", "");
   }
 
   /** Writes an application's own data to the same directory the first time, and reads them back the second time. */
@@ -234,35 +303,7 @@ final class ReleasedDataIT {
     }
   }
 
-  // --- archives ---
-
-  private Path unpack(String name) throws IOException {
-    Path target = directory.resolve(name);
-    try (InputStream file = Files.newInputStream(ARCHIVES.resolve(RELEASE + "-" + name + ".zip"));
-        var zip = new ZipInputStream(file)) {
-      for (ZipEntry entry; (entry = zip.getNextEntry()) != null;) {
-        Path path = target.resolve(entry.getName());
-        Files.createDirectories(entry.isDirectory() ? path : path.getParent());
-        if (!entry.isDirectory()) Files.copy(zip, path);
-      }
-    }
-    return target;
-  }
-
-  private void pack(String name) throws IOException {
-    Files.createDirectories(ARCHIVES);
-    Path root = directory.resolve(name);
-    try (OutputStream file = Files.newOutputStream(ARCHIVES.resolve(RELEASE + "-" + name + ".zip"));
-        var zip = new ZipOutputStream(file)) {
-      try (var paths = Files.walk(root)) {
-        for (Path path : paths.sorted().toList()) {
-          if (path.equals(root)) continue;
-          boolean folder = Files.isDirectory(path);
-          zip.putNextEntry(new ZipEntry(root.relativize(path) + (folder ? "/" : "")));
-          if (!folder) Files.copy(path, zip);
-          zip.closeEntry();
-        }
-      }
-    }
+  private Path unpack(String release, String name) throws IOException {
+    return Archives.unpack(ARCHIVES.resolve(release + "-" + name + ".zip"), directory.resolve(name));
   }
 }

@@ -113,7 +113,8 @@ public final class ServerProcess implements AutoCloseable {
     return Program.run(process(distribution, Map.of(), arguments));
   }
 
-  private static ProcessBuilder process(Path distribution, Map<String, String> environment, List<String> arguments) {
+  /** Prepares a command of a distribution that neither exits nor prints a "ready" line. */
+  public static ProcessBuilder process(Path distribution, Map<String, String> environment, List<String> arguments) {
     var command = new ArrayList<>(List.of(distribution.resolve("bin/nokv-launcher").toString()));
     command.addAll(arguments);
     var builder = new ProcessBuilder(command);
