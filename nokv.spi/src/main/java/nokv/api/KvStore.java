@@ -38,8 +38,8 @@ public interface KvStore extends Reader, AutoCloseable {
    * @param family the column family
    * @param key the key, at most {@value #MAX_KEY_BYTES} bytes
    * @param value the value, at most {@value #MAX_VALUE_BYTES} bytes
-   * @param expiryMillis expiry time in milliseconds of the store's time, see {@link #now}; 0 = never. With a time in the
-   *     past the key is absent at once; the store logs a warning the first time that it is more than a minute ago
+   * @param expiryMillis expiry time in milliseconds of the store's time, see {@link #now}; 0 = never. With a time in
+   *     the past the key is absent at once; the store logs a warning the first time that it is more than a minute ago
    * @return the version of the entry
    * @throws InvalidArgumentException if the key or value exceeds its limit, or the expiry time is negative
    * @throws DiskFullException if the disk is full; nothing was written, and writes resume when space is available
@@ -186,8 +186,9 @@ public interface KvStore extends Reader, AutoCloseable {
    * @param work reads and writes through the transaction it receives. It may run several times, so it should have no
    *     other effects. An exception that it throws rolls the transaction back. It need not commit; if it does and the
    *     commit succeeds, its writes stay and it is not run again
-   * @throws InvalidArgumentException if {@code work} conflicts with itself in two attempts in a row, by writing a key both
-   *     through the transaction and through the store. The write through the store has then taken effect once or twice
+   * @throws InvalidArgumentException if {@code work} conflicts with itself in two attempts in a row, by writing a key
+   *     both through the transaction and through the store. The write through the store has then taken effect once or
+   *     twice
    * @throws ConflictException if the last attempt failed with it; nothing was written
    * @throws OutcomeUnknownException if a connection or the log failed during commit; never repeated
    */

@@ -43,6 +43,8 @@ final class ReleasedSignaturesTest {
       String missing = Files.readAllLines(file).stream()
           // An abstract method may get a default implementation.
           .filter(line -> !current.contains(line) && !current.contains(line.replace(ABSTRACT, ": default ")))
+          // A record may replace a generated method, which is final.
+          .filter(line -> !current.contains(line.replace(": final ", ": ")))
           .collect(joining("\n"));
       assertEquals(
           "", missing, "missing or changed since " + file + "; restore them, beside the new ones if necessary");

@@ -28,8 +28,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Goal: an upgrade keeps the state stores, so that Kafka need not rebuild them. Method: opens the directory of a task that
- * a release has left, with a store of each kind and a write after the last commit.
+ * Goal: an upgrade keeps the state stores, so that Kafka need not rebuild them. Method: opens the directory of a task
+ * that a release has left, with a store of each kind and a write after the last commit.
  */
 class ReleasedStoresTest {
   private static final Path ARCHIVES = Path.of("src/test/resources/released");

@@ -42,8 +42,8 @@ import redis.clients.jedis.resps.StreamEntry;
 
 /**
  * Goal: whatever followed a store under a release continues in this build, without a gap and without beginning anew.
- * Method: the release's archive has a source with a feed and a consumer group of key changes, its standby, and its series
- * of backups. The source was killed after a write that none of them has seen.
+ * Method: the release's archive has a source with a feed and a consumer group of key changes, its standby, and its
+ * series of backups. The source was killed after a write that none of them has seen.
  */
 final class ReleasedFollowersIT {
   static final List<String> RELEASES = List.of("c290f6b");

@@ -29,8 +29,8 @@ import nokv.api.WriteBatch;
 import nokv.spi.MemoryBudget;
 
 /**
- * A program for release 8e8f226 that uses what it adds to the API of {@link Program382fee0}. Do not adapt it: if it fails,
- * so do those of users.
+ * A program for release 8e8f226 that uses what it adds to the API of {@link Program382fee0}. Do not adapt it: if it
+ * fails, so do those of users.
  */
 final class Program8e8f226 {
   private static final ColumnFamily OWN = ColumnFamily.of(20, "own");

@@ -32,8 +32,8 @@ import nokv.api.TypedMap;
 import nokv.api.WriteBatch;
 
 /**
- * A program for release c290f6b that uses what it adds to the API of {@link Program8e8f226}. Do not adapt it: if it fails,
- * so do those of users.
+ * A program for release c290f6b that uses what it adds to the API of {@link Program8e8f226}. Do not adapt it: if it
+ * fails, so do those of users.
  */
 final class ProgramC290f6b {
   private static final ColumnFamily OWN = ColumnFamily.of(20, "own");

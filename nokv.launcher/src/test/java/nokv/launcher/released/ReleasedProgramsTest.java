@@ -26,7 +26,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal: programs written for a release give the same results with this build. Method: runs the unchanged source of one
- * program for each release, which checks its results, and compares what the programs call with the release's signatures.
+ * program for each release, which checks its results, and compares what the programs call with the release's
+ * signatures.
  */
 final class ReleasedProgramsTest {
   private static final Path SIGNATURES = Path.of(System.getProperty("nokv.root", ".."))

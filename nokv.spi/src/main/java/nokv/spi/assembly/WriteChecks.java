@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
  *
  * The work of `transact` that writes a key through its transaction and also through the store cannot commit, and every
  * retry would repeat the write through the store. So the writes of the thread are recorded while the work runs: those
- * of its transaction, and the others. A key in both sets makes the attempt fail. One such attempt is no mistake: the work
- * may create a missing entry and find it the next time. But if the next attempt writes that key in both ways again, the
- * second of these writes is refused. Writes of another transaction count when it commits.
+ * of its transaction, and the others. A key in both sets makes the attempt fail. One such attempt is no mistake: the
+ * work may create a missing entry and find it the next time. But if the next attempt writes that key in both ways
+ * again, the second of these writes is refused. Writes of another transaction count when it commits.
  */
 
 /** Refuses writes of an application that cannot succeed or damage the store, and warns of suspect ones. Thread-safe. */

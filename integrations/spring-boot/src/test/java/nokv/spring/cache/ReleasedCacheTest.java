@@ -25,8 +25,8 @@ import org.springframework.cache.Cache;
 import org.springframework.cache.interceptor.SimpleKey;
 
 /**
- * Goal: an upgrade keeps the cached values. Method: reads the store that a release has left, with a key and a value of each
- * form. The names of this class and its records are part of these data.
+ * Goal: an upgrade keeps the cached values. Method: reads the store that a release has left, with a key and a value of
+ * each form. The names of this class and its records are part of these data.
  */
 final class ReleasedCacheTest {
   private static final Path ARCHIVES = Path.of("src/test/resources/released");
