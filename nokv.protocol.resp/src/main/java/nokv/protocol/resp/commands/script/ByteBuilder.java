@@ -6,7 +6,7 @@ import java.util.Arrays;
 /** Builds a string of bytes for Lua. */
 final class ByteBuilder {
   /** Larger strings would endanger the server's own memory. */
-  private static final int MAX_BYTES = 128 << 20;
+  private static final int MAX_BYTES = Math.min(128 << 20, LuaStack.MAX_COPY_BYTES);
   /** A larger buffer is released after use. */
   private static final int KEPT_BYTES = 64 << 10;
 
@@ -25,7 +25,7 @@ final class ByteBuilder {
   private void ensureRoom(int more) {
     if (more <= bytes.length - size) return;
     if (more > MAX_BYTES - size) throw new LuaError("resulting string too large");
-    bytes = Arrays.copyOf(bytes, Math.max(size + more, 2 * bytes.length));
+    bytes = Arrays.copyOf(bytes, Math.clamp(2L * bytes.length, size + more, MAX_BYTES));
   }
 
   ByteBuilder add(int value) {
@@ -54,6 +54,10 @@ final class ByteBuilder {
 
   ByteBuilder add(String ascii) {
     return add(ascii.getBytes(StandardCharsets.ISO_8859_1));
+  }
+
+  byte[] toBytes() {
+    return Arrays.copyOf(bytes, size);
   }
 
   /** Pushes the string, and clears the builder. */

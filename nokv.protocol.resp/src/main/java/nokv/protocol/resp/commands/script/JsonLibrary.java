@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.script;
 
 import static nokv.protocol.resp.commands.script.LuaError.badArgument;
 
+import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.ToIntFunction;
@@ -61,6 +62,28 @@ final class JsonLibrary {
       return push(at, decodeInvalid);
     });
     return functions;
+  }
+
+  byte[] settings() {
+    int[] all = {convertSparse ? 1 : 0, sparseRatio, sparseSafe, encodeDepth, precision, encodeInvalid.ordinal(),
+        decodeDepth, decodeInvalid ? 1 : 0, keepBuffer ? 1 : 0};
+    ByteBuffer bytes = ByteBuffer.allocate(all.length * Integer.BYTES);
+    bytes.asIntBuffer().put(all);
+    return bytes.array();
+  }
+
+  /** Takes over a result of {@link #settings()}. */
+  void settings(byte[] settings) {
+    ByteBuffer all = ByteBuffer.wrap(settings);
+    convertSparse = all.getInt() == 1;
+    sparseRatio = all.getInt();
+    sparseSafe = all.getInt();
+    encodeDepth = all.getInt();
+    precision = all.getInt();
+    encodeInvalid = InvalidNumbers.values()[all.getInt()];
+    decodeDepth = all.getInt();
+    decodeInvalid = all.getInt() == 1;
+    keepBuffer = all.getInt() == 1;
   }
 
   private int encode(LuaStack at) {

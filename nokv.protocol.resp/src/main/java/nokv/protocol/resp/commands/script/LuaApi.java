@@ -45,6 +45,9 @@ final class LuaApi {
   private static final MethodHandle PUSH_NIL = critical("lua_pushnil", CRITICAL);
   private static final MethodHandle PUSH_BOOLEAN = critical("lua_pushboolean", CRITICAL);
   private static final MethodHandle PUSH_NUMBER = critical("lua_pushnumber", CRITICAL_DOUBLE);
+  private static final MethodHandle PUSH_COPY = critical("lua_pushvalue", CRITICAL);
+  private static final MethodHandle PUSH_POINTER = critical("lua_pushlightuserdata", CRITICAL);
+  private static final MethodHandle INSERT = critical("lua_insert", CRITICAL);
   private static final MethodHandle RAW_GET = critical("lua_rawget", CRITICAL);
   private static final MethodHandle RAW_GET_ITEM = critical("lua_rawgeti", CRITICAL);
   private static final MethodHandle NEXT = critical("lua_next", CRITICAL);
@@ -57,6 +60,16 @@ final class LuaApi {
   private static final MethodHandle PUSH_FUNCTION = find("lua_pushcclosure", NORMAL);
   private static final MethodHandle GET_HOOK = find("lua_gethook", NORMAL);
   private static final MethodHandle SET_HOOK = find("lua_sethook", NORMAL);
+  private static final MethodHandle PROTECTED_CALL = find("lua_pcall", NORMAL);
+  private static final MethodHandle SET_ALLOCATOR = find("lua_setallocf", NORMAL);
+  private static final MethodHandle COLLECTOR = find("lua_gc", NORMAL);
+
+  /** The allocator that Lua begins with. Its blocks must not go to another malloc, such as a preloaded one. */
+  static final long DEFAULT_ALLOCATOR = AVAILABLE ? defaultAllocator() : 0;
+  @SuppressWarnings("restricted")
+  private static final MethodHandle REALLOCATE = AVAILABLE
+      ? Linker.nativeLinker().downcallHandle(MemorySegment.ofAddress(DEFAULT_ALLOCATOR), NORMAL)
+      : MethodHandles.empty(NORMAL.toMethodType());
 
   private LuaApi() {}
 
@@ -74,6 +87,56 @@ final class LuaApi {
     return SymbolLookup.loaderLookup().find(name)
         .map(address -> Linker.nativeLinker().downcallHandle(address, type, options))
         .orElseGet(() -> MethodHandles.empty(type.toMethodType()));
+  }
+
+  private static long defaultAllocator() {
+    long state = call(find("luaL_newstate", NORMAL), 0, 0, 0, 0);
+    long address = call(find("lua_getallocf", NORMAL), state, 0, 0, 0);
+    call(find("lua_close", NORMAL), state, 0, 0, 0);
+    return address;
+  }
+
+  static long reallocate(long context, long block, long oldBytes, long bytes) {
+    return call(REALLOCATE, context, block, oldBytes, bytes);
+  }
+
+  /**
+   * Returns the address at which Lua can call the allocator.
+   *
+   * @param arena open until the state is closed
+   */
+  @SuppressWarnings("restricted")
+  static long allocatorAddress(LuaAllocator allocator, Arena arena) {
+    try {
+      MethodHandle call = MethodHandles.lookup().findVirtual(LuaAllocator.class, "reallocate", NORMAL.toMethodType());
+      return Linker.nativeLinker().upcallStub(call.bindTo(allocator), NORMAL, arena).address();
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  static void setAllocator(long state, long address) {
+    call(SET_ALLOCATOR, state, address, 0, 0);
+  }
+
+  static int collector(long state, int command) {
+    return (int) call(COLLECTOR, state, command, 0, 0);
+  }
+
+  static int protectedCall(long state, int arguments, int results) {
+    return (int) call(PROTECTED_CALL, state, arguments, results, 0);
+  }
+
+  static void pushCopy(long state, int i) {
+    call(PUSH_COPY, state, i, 0);
+  }
+
+  static void pushNull(long state) {
+    call(PUSH_POINTER, state, 0, 0);
+  }
+
+  static void moveTopTo(long state, int i) {
+    call(INSERT, state, i, 0);
   }
 
   static int size(long state) {
@@ -102,7 +165,7 @@ final class LuaApi {
 
   /** Returns the bytes of a string. The value must not be a number, because Lua would convert it in place. */
   static byte[] bytes(long state, int i) {
-    var bytes = new byte[(int) call(LENGTH, state, i, 0)];
+    var bytes = new byte[LuaStack.checkCopy(call(LENGTH, state, i, 0))];
     long address = call(ADDRESS, state, i, 0);
     MemorySegment.copy(MEMORY, ValueLayout.JAVA_BYTE, address, bytes, 0, bytes.length);
     return bytes;
@@ -170,23 +233,26 @@ final class LuaApi {
   }
 
   /**
-   * Pushes a Java function.
+   * Returns the address at which Lua can call a Java function.
    *
    * @param body takes the Lua state of the caller and returns the number of results on its stack; an exception would
    *     end the process
    * @param arena open for as long as Lua may call the function
    */
   @SuppressWarnings("restricted")
-  static void pushFunction(long state, LongToIntFunction body, Arena arena) {
+  static long functionAddress(LongToIntFunction body, Arena arena) {
     try {
       MethodHandle call = MethodHandles.lookup().findVirtual(LongToIntFunction.class, "applyAsInt",
           MethodType.methodType(int.class, long.class)).bindTo(body);
-      MemorySegment pointer = Linker.nativeLinker().upcallStub(call, FunctionDescriptor.of(ValueLayout.JAVA_INT, LONG),
-          arena);
-      call(PUSH_FUNCTION, state, pointer.address(), 0, 0);
-    } catch (Throwable e) {
+      return Linker.nativeLinker().upcallStub(call, FunctionDescriptor.of(ValueLayout.JAVA_INT, LONG), arena).address();
+    } catch (ReflectiveOperationException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /** Pops the upvalues of a function, and pushes the function. */
+  static void pushFunction(long state, long address, int upvalues) {
+    call(PUSH_FUNCTION, state, address, upvalues, 0);
   }
 
   /**

@@ -107,6 +107,7 @@ final class LuaReplyConverter {
       return switch (text) {
         case "inf" -> Double.POSITIVE_INFINITY;
         case "-inf" -> Double.NEGATIVE_INFINITY;
+        case "nan", "-nan" -> Double.NaN;
         default -> Double.parseDouble(text);
       };
     }

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +34,11 @@ import party.iroiro.luajava.LuaNatives;
  *
  * Time limit: a Lua hook calls `tick` every 100,000 instructions, in every coroutine. If `tick` returns a reason, the
  * hook raises an error that pcall cannot catch. Lua does not call the hook in functions that run while an error is
- * raised, so scripts have no such functions: their xpcall is one of sandbox.lua.
+ * raised, so scripts have no such functions: their xpcall is one of sandbox.lua. Nor does it call the hook inside its
+ * libraries: `PatternTrial` ends long searches, and `LuaAllocator` whatever builds large strings.
+ *
+ * Lua's known defects are guarded in sandbox.lua and by `VarargRewriter`. docs/internals/decisions/0004-lua.md lists
+ * them, and says why no other Lua is used.
  *
  * Failures of the store or the server end the transaction, so a script must not catch them. The first one is stored in
  * `failure`, every later call and tick is rejected, and `run` throws it after the script has ended.
@@ -48,6 +53,9 @@ public final class LuaSandbox implements AutoCloseable {
   private static final int RAISE_ERROR = -1;
   /** Memory limit of a state, checked at each tick; the running script is ended when it is exceeded. */
   private static final int MAX_KILOBYTES = 512 << 10;
+  /** Limit between two ticks. Lua needs up to four times the size of a string to build it. */
+  private static final long MAX_PEAK_BYTES = 4L * MAX_KILOBYTES << 10;
+  private static final String TOO_LARGE = "the script uses more than " + MAX_KILOBYTES / 1024 + " MiB";
   /** Interval of the hook. */
   private static final int HOOK_INSTRUCTIONS = 100_000;
   /** Number of values that the libraries convert between checks for a reason to stop. */
@@ -60,10 +68,8 @@ public final class LuaSandbox implements AutoCloseable {
   private static final int MAX_CODE_BYTES = 64 << 20;
   /** First byte of compiled code. Lua does not verify it. */
   private static final byte BINARY_CODE = 27;
-  /** Commands for Lua's garbage collector. */
-  private static final int COLLECT_GARBAGE = 2;
-  private static final int COUNT_KILOBYTES = 3;
   private static final int REGISTRY_INDEX = -10000;
+  private static final int UPVALUE_INDEX = -10003;
   private static final int ALL_RESULTS = -1;
   private static final Pattern INTEGER = Pattern.compile("-?\\d+");
 
@@ -75,13 +81,17 @@ public final class LuaSandbox implements AutoCloseable {
   public record RegisteredFunction(String name, @Nullable String description, List<String> flags, int callback) {}
 
   private final ScriptExecutor scripts;
-  private final Arena arena = Arena.ofAuto();
+  /** Not an automatic one: its functions refer to this object, so that it would never be freed. */
+  private final Arena arena = Arena.ofShared();
   private final Lua lua;
   private final LuaNatives natives;
   private final LuaStack stack;
+  private final LuaAllocator allocator;
   private final int runScript;
   private final int runCallback;
   private final int runLibrary;
+  /** The functions of all libraries that cjson.new has made, by name. */
+  private final Map<String, Long> newJsonFunctions = new HashMap<>();
   private long random;
   private int values;
   private volatile long usedBytes;
@@ -92,10 +102,11 @@ public final class LuaSandbox implements AutoCloseable {
     lua = LuaNativeLoader.createState();
     natives = lua.getLuaNatives();
     stack = new LuaStack(natives, lua.getPointer(), arena.allocate(BUFFER_BYTES));
+    allocator = new LuaAllocator(stack, arena, MAX_PEAK_BYTES, this::mustStop);
     random = seed & RANDOM_MASK;
     lua.openLibraries();
     int functions = createHostFunctions();
-    pushJson(stack, this::pushFunction);
+    pushJson(stack, (name, body) -> pushFunction(stack, body));
     int json = lua.ref();
     pushMsgpack();
     int msgpack = lua.ref();
@@ -104,7 +115,7 @@ public final class LuaSandbox implements AutoCloseable {
     runScript = field(entry, "script");
     runCallback = field(entry, "call");
     runLibrary = field(entry, "library");
-    usedBytes = usedKilobytes() * 1024L;
+    usedBytes = stack.usedKilobytes() * 1024L;
   }
 
   /** Returns the size of the Lua state after the last script. Thread-safe. */
@@ -121,14 +132,14 @@ public final class LuaSandbox implements AutoCloseable {
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }
-    if (!load(code, 0, "=" + file)) throw new IllegalStateException(stack.text(-1));
-    for (int argument : arguments) lua.refGet(argument);
-    if (natives.lua_pcall(stack.state(), arguments.length, 1, 0) != 0) throw new IllegalStateException(stack.text(-1));
+    if (!stack.load(code, 0, "=" + file)) throw new IllegalStateException(stack.text(-1));
+    for (int argument : arguments) stack.pushReference(argument);
+    if (!stack.protectedCall(arguments.length, 1)) throw new IllegalStateException(stack.text(-1));
     return lua.ref();
   }
 
   private int field(int table, String name) {
-    lua.refGet(table);
+    stack.pushReference(table);
     stack.pushRawField(name);
     int field = lua.ref();
     stack.size(0);
@@ -145,6 +156,10 @@ public final class LuaSandbox implements AutoCloseable {
       return 1;
     });
     defineFunction("tick", this::tick);
+    defineFunction("watchMemory", at -> {
+      allocator.watch();
+      return 0;
+    });
     defineFunction("allowed", this::checkAllowed);
     defineFunction("sha1", at -> {
       at.pushString(sha1(toBytes(at, 1, at.type(1))));
@@ -167,6 +182,21 @@ public final class LuaSandbox implements AutoCloseable {
       return 0;
     });
     defineFunction("wrap", this::wrap);
+    defineFunction("rewrite", at -> {
+      byte[] code = VarargRewriter.rewrite(at.bytes(1), 0);
+      if (code == null) at.pushNil();
+      else at.pushString(code);
+      return 1;
+    });
+    defineFunction("safeLength", at -> {
+      at.pushNumber(PatternTrial.safeLength(at.bytes(1)));
+      return 1;
+    });
+    defineFunction("try", at -> {
+      var trial = new PatternTrial(at.bytes(2), at.view(1), this::countValue);
+      at.pushNumber(trial.search(Math.max(0, (int) at.number(3)), (int) at.number(4)));
+      return 1;
+    });
     defineFunction("packReal", at -> {
       ByteBuffer packed = ByteBuffer.allocate((int) at.number(2));
       if (packed.capacity() == Float.BYTES) packed.putFloat((float) at.number(1));
@@ -185,6 +215,8 @@ public final class LuaSandbox implements AutoCloseable {
     });
     stack.pushNumber(HOOK_INSTRUCTIONS);
     stack.setField(-2, "hookInstructions");
+    stack.pushNumber(LuaAllocator.LARGE_BYTES);
+    stack.setField(-2, "largeBytes");
     stack.pushNumber(MAX_CODE_BYTES);
     stack.setField(-2, "maxCodeBytes");
     stack.pushString(CommandTable.REDIS_VERSION);
@@ -196,30 +228,66 @@ public final class LuaSandbox implements AutoCloseable {
     return lua.ref();
   }
 
-  /** Pushes the cjson library with settings of its own. */
-  private void pushJson(LuaStack at, BiConsumer<LuaStack, ToIntFunction<LuaStack>> function) {
+  /**
+   * Pushes the cjson library with settings of its own.
+   *
+   * @param push pushes a function, given its name and body
+   */
+  private void pushJson(LuaStack at, BiConsumer<String, ToIntFunction<LuaStack>> push) {
     var functions = new JsonLibrary(this::countValue).functions();
-    // scripts can call it any number of times
-    functions.put("new", caller -> {
-      pushJson(caller, this::pushCollectableFunction);
-      return 1;
-    });
-    pushLibrary(at, functions, function, Map.of("_NAME", "cjson", "_VERSION", "2.1.0"));
+    functions.put("new", this::newJson);
+    pushLibrary(at, functions, push, Map.of("_NAME", "cjson", "_VERSION", "2.1.0"));
     at.pushNull();
     at.setField(-2, "null");
   }
 
+  /**
+   * cjson.new, which scripts can call any number of times. The settings stay in Lua. An object in Java would need a
+   * finalizer, which Lua calls when Java code allocates, and which fails if the stack is full.
+   */
+  private int newJson(LuaStack at) {
+    if (!LuaApi.AVAILABLE) {
+      pushJson(at, (name, body) -> pushCollectableFunction(at, body));
+      return 1;
+    }
+    at.size(0);
+    at.pushTable(1, 0);
+    at.pushString(new JsonLibrary(this::countValue).settings());
+    at.setItem(1, 1);
+    pushJson(at, (name, body) -> {
+      at.pushCopy(1);
+      LuaApi.pushFunction(at.state(),
+          newJsonFunctions.computeIfAbsent(name, _ -> addressOf(name.equals("new") ? body : withSettings(name))), 1);
+    });
+    return 1;
+  }
+
+  /** Returns a function of cjson whose settings are the first item of its upvalue. */
+  private ToIntFunction<LuaStack> withSettings(String name) {
+    var library = new JsonLibrary(this::countValue);
+    ToIntFunction<LuaStack> body = java.util.Objects.requireNonNull(library.functions().get(name));
+    return at -> {
+      LuaApi.pushRawItem(at.state(), UPVALUE_INDEX, 1);
+      library.settings(at.bytes(-1));
+      at.pop();
+      int results = body.applyAsInt(at);
+      at.pushString(library.settings());
+      at.setItem(UPVALUE_INDEX, 1);
+      return results;
+    };
+  }
+
   private void pushMsgpack() {
-    pushLibrary(stack, new MsgpackLibrary(this::countValue).functions(), this::pushFunction,
+    pushLibrary(stack, new MsgpackLibrary(this::countValue).functions(), (name, body) -> pushFunction(stack, body),
         Map.of("_NAME", "cmsgpack", "_VERSION", "lua-cmsgpack 0.4.0", "_COPYRIGHT", "", "_DESCRIPTION",
             "MessagePack C implementation for Lua"));
   }
 
   private static void pushLibrary(LuaStack at, Map<String, ToIntFunction<LuaStack>> functions,
-      BiConsumer<LuaStack, ToIntFunction<LuaStack>> function, Map<String, String> constants) {
+      BiConsumer<String, ToIntFunction<LuaStack>> push, Map<String, String> constants) {
     at.pushTable(0, 16);
     functions.forEach((name, body) -> {
-      function.accept(at, body);
+      push.accept(name, body);
       at.setField(-2, name);
     });
     constants.forEach((name, text) -> {
@@ -245,7 +313,7 @@ public final class LuaSandbox implements AutoCloseable {
       if (!isNumber(at, 1)) throw numberExpected(at, 1, "tohex");
       int digits = isNumber(at, 2) ? toBits(at.number(2)) : 8;
       String hex = HexFormat.of().toHexDigits(toBits(at.number(1)));
-      hex = hex.substring(8 - Math.min(8, Math.abs(digits)));
+      hex = hex.substring(8 - Math.abs(Math.clamp(digits, -8, 8)));
       at.pushString(digits < 0 ? hex.toUpperCase(java.util.Locale.ROOT) : hex);
       return 1;
     });
@@ -300,11 +368,9 @@ public final class LuaSandbox implements AutoCloseable {
     int body = lua.ref();
     pushFunction(at, caller -> {
       int arguments = caller.size();
-      natives.luaJ_rawgeti(caller.state(), REGISTRY_INDEX, body);
-      natives.lua_insert(caller.state(), 1);
-      return natives.lua_pcall(caller.state(), arguments, ALL_RESULTS, 0) == 0
-          ? caller.size()
-          : raiseAtCaller(caller);
+      caller.pushReference(body);
+      caller.moveTopTo(1);
+      return runProtected(caller, arguments, ALL_RESULTS) ? caller.size() : raiseAtCaller(caller);
     });
     return 1;
   }
@@ -317,13 +383,15 @@ public final class LuaSandbox implements AutoCloseable {
 
   /** Pushes a function that exists for as long as the sandbox. */
   private void pushFunction(LuaStack at, ToIntFunction<LuaStack> body) {
-    if (LuaApi.AVAILABLE)
-      LuaApi.pushFunction(at.state(), state -> raiseOnReturn(callGuarded(body, stackOf(state)), state), arena);
-    else
-      pushCollectableFunction(at, body);
+    if (LuaApi.AVAILABLE) LuaApi.pushFunction(at.state(), addressOf(body), 0);
+    else pushCollectableFunction(at, body);
   }
 
-  /** Pushes a function that Lua's garbage collector can free; a call takes longer. */
+  private long addressOf(ToIntFunction<LuaStack> body) {
+    return LuaApi.functionAddress(state -> raiseOnReturn(callGuarded(body, stackOf(state)), state), arena);
+  }
+
+  /** Pushes a function through the JNI binding. Lua's garbage collector can free it; a call takes longer. */
   private void pushCollectableFunction(LuaStack at, ToIntFunction<LuaStack> body) {
     JFunction function = caller -> callGuarded(body, stackOf(caller.getPointer()));
     lua.push(function);
@@ -334,7 +402,18 @@ public final class LuaSandbox implements AutoCloseable {
     return state == stack.state() ? stack : new LuaStack(natives, state, stack.buffer());
   }
 
+  /** Calls Lua code that the allocator may end. Returns false, with the error on the top, if it fails. */
+  private boolean runProtected(LuaStack at, int arguments, int results) {
+    allocator.mayRefuse(true);
+    try {
+      return at.protectedCall(arguments, results);
+    } finally {
+      allocator.mayRefuse(false);
+    }
+  }
+
   private int callGuarded(ToIntFunction<LuaStack> body, LuaStack at) {
+    boolean mayRefuse = allocator.mayRefuse(false);
     try {
       return body.applyAsInt(at);
     } catch (LuaError e) {
@@ -342,8 +421,12 @@ public final class LuaSandbox implements AutoCloseable {
       at.pushString(e.text().getBytes(StandardCharsets.UTF_8));
       return raiseAtCaller(at);
     } catch (RuntimeException | Error e) {
-      pushFailure(at, e);
+      keepFailure(e);
+      at.size(0);
+      LuaReplyConverter.pushError(at, "ERR the server failed");
       return RAISE_ERROR;
+    } finally {
+      allocator.mayRefuse(mayRefuse);
     }
   }
 
@@ -358,15 +441,10 @@ public final class LuaSandbox implements AutoCloseable {
     return 0;
   }
 
-  /** Keeps an exception, which must not reach the script, and pushes a Lua error instead. */
-  private void pushFailure(LuaStack at, Throwable thrown) {
-    if (failure == null) {
-      failure = thrown instanceof RuntimeException known
-          ? known
-          : new NoKVException("internal error: " + thrown, thrown);
-    }
-    at.size(0);
-    LuaReplyConverter.pushError(at, "ERR the server failed");
+  /** Keeps an exception, which must not reach the script. */
+  private void keepFailure(Throwable thrown) {
+    if (failure != null) return;
+    failure = thrown instanceof RuntimeException known ? known : new NoKVException("internal error: " + thrown, thrown);
   }
 
   private static byte[] toBytes(LuaStack at, int i, int type) {
@@ -391,10 +469,12 @@ public final class LuaSandbox implements AutoCloseable {
   /** Returns the arguments of a command, or null if one is neither a string nor a number. */
   private static byte @Nullable [][] commandArguments(LuaStack at) {
     var arguments = new byte[at.size()][];
+    long bytes = 0;
     for (int i = 0; i < arguments.length; i++) {
       int type = at.type(i + 1);
       if (type != LuaStack.NUMBER && type != LuaStack.STRING) return null;
       arguments[i] = toBytes(at, i + 1, type);
+      bytes = LuaStack.checkCopy(bytes + arguments[i].length);
     }
     return arguments;
   }
@@ -409,6 +489,7 @@ public final class LuaSandbox implements AutoCloseable {
       if (given == 0) throw new RedisError("ERR Please specify at least one argument for this redis lib call");
       if (arguments == null) throw new RedisError("ERR Lua redis lib command arguments must be strings or integers");
       byte[] reply = scripts.call(arguments);
+      if (reply.length >= LuaAllocator.LARGE_BYTES) allocator.watch();
       LuaReplyConverter.push(at, reply);
       return reply[0] == '-';
     } catch (RedisError e) {
@@ -428,11 +509,21 @@ public final class LuaSandbox implements AutoCloseable {
   }
 
   private @Nullable String stopReason() {
-    return failure != null
-        ? "the server failed"
-        : usedKilobytes() > MAX_KILOBYTES
-            ? "the script uses more than " + MAX_KILOBYTES / 1024 + " MiB"
-            : scripts.stopReason();
+    if (failure != null) return "the server failed";
+    int kilobytes = stack.usedKilobytes();
+    if (kilobytes > MAX_KILOBYTES) return TOO_LARGE;
+    if (kilobytes > MAX_KILOBYTES / 4) allocator.watch();
+    String reason = scripts.stopReason();
+    return reason == null && allocator.hasRefused() ? TOO_LARGE : reason;
+  }
+
+  private boolean mustStop() {
+    try {
+      return failure != null || scripts.stopReason() != null;
+    } catch (RuntimeException e) {
+      keepFailure(e);
+      return true;
+    }
   }
 
   /** Ends a long call of a library, in which the hook is not called, if the script must stop. */
@@ -450,17 +541,16 @@ public final class LuaSandbox implements AutoCloseable {
     return 1;
   }
 
-  private int usedKilobytes() {
-    return stack.collector(COUNT_KILOBYTES);
-  }
-
   /** Frees the memory of a large script, because it would count against the limit of the next ones. */
   private void reset() {
     stack.size(0);
-    int kilobytes = usedKilobytes();
-    if (kilobytes > MAX_KILOBYTES / 2) {
-      stack.collector(COLLECT_GARBAGE);
-      kilobytes = usedKilobytes();
+    allocator.end();
+    int kilobytes = stack.usedKilobytes();
+    // Each collection only halves the buffer in which Lua joins strings.
+    for (int before = Integer.MAX_VALUE; kilobytes > MAX_KILOBYTES / 2 && kilobytes < before;) {
+      before = kilobytes;
+      stack.collectGarbage();
+      kilobytes = stack.usedKilobytes();
     }
     usedBytes = kilobytes * 1024L;
   }
@@ -476,9 +566,22 @@ public final class LuaSandbox implements AutoCloseable {
     String refusal = code.length - from > MAX_CODE_BYTES
         ? "the code is longer than " + (MAX_CODE_BYTES >> 20) + " MiB"
         : from < code.length && code[from] == BINARY_CODE ? "binary code is not loaded" : null;
-    if (refusal == null) return stack.load(code, from, name);
+    if (refusal == null) return stack.load(code, from, name) && rewrite(code, from, name);
     stack.pushString(refusal);
     return false;
+  }
+
+  /** Replaces the compiled code on the top of the stack if {@link VarargRewriter} changes it. */
+  private boolean rewrite(byte[] code, int from, String name) {
+    try {
+      byte[] rewritten = VarargRewriter.rewrite(code, from);
+      if (rewritten == null) return true;
+      stack.pop();
+      return stack.load(rewritten, 0, name);
+    } catch (LuaError e) {
+      stack.pushString(e.text());
+      return false;
+    }
   }
 
   /**
@@ -496,6 +599,7 @@ public final class LuaSandbox implements AutoCloseable {
   }
 
   public void releaseReference(int number) {
+    allocator.forget(number);
     lua.unref(number);
   }
 
@@ -508,19 +612,24 @@ public final class LuaSandbox implements AutoCloseable {
   public void run(int number, boolean callback, String name, byte[][] args, int firstKey, int firstArgument,
       ReplyWriter reply, java.util.function.BooleanSupplier scriptResp3) {
     failure = null;
+    allocator.begin(number);
     try {
-      lua.refGet(callback ? runCallback : runScript);
-      lua.refGet(number);
+      stack.pushReference(callback ? runCallback : runScript);
+      stack.pushReference(number);
       array(args, firstKey, firstArgument);
       array(args, firstArgument, args.length);
-      int code = natives.lua_pcall(stack.state(), 3, 2, 0);
+      boolean returned = runProtected(stack, 3, 2);
       if (failure != null) throw failure;
-      if (code != 0) throw new RedisError("ERR Error running script " + name + ", " + problem());
+      if (allocator.hasRefused()) throw new RedisError("ERR " + stopReason() + " script: " + name);
+      if (!returned) throw new RedisError("ERR Error running script " + name + ", " + problem());
       if (!stack.bool(1)) throw locatedError(name);
       RedisError error = LuaReplyConverter.error(stack);
       if (error != null) throw error;
       LuaReplyConverter.write(stack, reply, scriptResp3.getAsBoolean());
+    } catch (LuaError e) {
+      throw new RedisError("ERR " + e.text());
     } finally {
+      allocator.count(number);
       reset();
     }
   }
@@ -528,6 +637,7 @@ public final class LuaSandbox implements AutoCloseable {
   private void array(byte[][] args, int from, int to) {
     stack.pushTable(to - from, 0);
     for (int i = from; i < to; i++) {
+      if (args[i].length >= LuaAllocator.LARGE_BYTES) allocator.watch();
       stack.pushString(args[i]);
       stack.setItem(-2, i - from + 1);
     }
@@ -567,14 +677,16 @@ public final class LuaSandbox implements AutoCloseable {
    */
   public List<RegisteredFunction> loadLibrary(byte[] code, int from) {
     failure = null;
+    allocator.watch();
     try {
-      lua.refGet(runLibrary);
+      stack.pushReference(runLibrary);
       if (!load(code, from, "@user_function")) {
         throw new RedisError("ERR Error compiling function: " + stack.text(-1));
       }
-      int status = natives.lua_pcall(stack.state(), 1, 2, 0);
+      boolean returned = runProtected(stack, 1, 2);
       if (failure != null) throw failure;
-      if (status != 0 || !stack.bool(1)) throw new RedisError("ERR Error registering functions: " + problem());
+      if (allocator.hasRefused()) throw new RedisError("ERR Error registering functions: ERR " + stopReason());
+      if (!returned || !stack.bool(1)) throw new RedisError("ERR Error registering functions: " + problem());
       var registered = new ArrayList<RegisteredFunction>();
       while (true) {
         stack.pushRawItem(registered.size() + 1);
@@ -582,6 +694,8 @@ public final class LuaSandbox implements AutoCloseable {
         registered.add(readRegistered());
         stack.pop();
       }
+    } catch (LuaError e) {
+      throw new RedisError("ERR Error registering functions: " + e.text());
     } finally {
       reset();
     }
@@ -607,5 +721,6 @@ public final class LuaSandbox implements AutoCloseable {
   @Override
   public void close() {
     lua.close();
+    arena.close();
   }
 }

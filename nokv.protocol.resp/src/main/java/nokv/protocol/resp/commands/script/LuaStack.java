@@ -24,13 +24,29 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
   static final int NUMBER = 3;
   static final int STRING = 4;
   static final int TABLE = 5;
+  /** Maximum size of what is copied from Lua at once. A full heap would end the server. */
+  static final int MAX_COPY_BYTES = (int) Math.min(Runtime.getRuntime().maxMemory() / 4, 1 << 30);
   /** Significant digits of numbers that Lua converts to strings. */
   private static final int NUMBER_DIGITS = 14;
   private static final int ROOM = 8;
+  private static final int REGISTRY_INDEX = -10000;
   /** Commands for Lua's garbage collector. */
   private static final int STOP_COLLECTOR = 0;
   private static final int RESTART_COLLECTOR = 1;
+  private static final int COLLECT_GARBAGE = 2;
+  private static final int COUNT_KILOBYTES = 3;
   private static final byte[] LITERAL = "return \"".getBytes(StandardCharsets.ISO_8859_1);
+
+  /**
+   * Returns the size of a copy.
+   *
+   * @throws LuaError if it is too large
+   */
+  static int checkCopy(long bytes) {
+    if (bytes <= MAX_COPY_BYTES) return (int) bytes;
+    throw new LuaError("the script passes more than " + (MAX_COPY_BYTES >> 20) + " MiB to the server at once; "
+        + "use smaller pieces");
+  }
 
   /** Returns true if a few more values fit. */
   boolean hasRoom() {
@@ -51,11 +67,26 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
   }
 
   void pushCopy(int i) {
-    natives.lua_pushvalue(state, i);
+    if (LuaApi.AVAILABLE) LuaApi.pushCopy(state, i);
+    else natives.lua_pushvalue(state, i);
   }
 
   void moveTopTo(int i) {
-    natives.lua_insert(state, i);
+    if (LuaApi.AVAILABLE) LuaApi.moveTopTo(state, i);
+    else natives.lua_insert(state, i);
+  }
+
+  /** Pushes a value of the registry. */
+  void pushReference(int reference) {
+    if (LuaApi.AVAILABLE) LuaApi.pushRawItem(state, REGISTRY_INDEX, reference);
+    else natives.luaJ_rawgeti(state, REGISTRY_INDEX, reference);
+  }
+
+  /** Calls the function below its arguments. Returns false, with the error on the top, if it fails. */
+  boolean protectedCall(int arguments, int results) {
+    return (LuaApi.AVAILABLE
+        ? LuaApi.protectedCall(state, arguments, results)
+        : natives.lua_pcall(state, arguments, results, 0)) == 0;
   }
 
   int type(int i) {
@@ -73,11 +104,15 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
   /** Returns the bytes of a string. The value must not be a number, because the conversion would change it in place. */
   byte[] bytes(int i) {
     if (LuaApi.AVAILABLE) return LuaApi.bytes(state, i);
-    var view = (ByteBuffer) natives.luaJ_todirectbuffer(state, i);
-    if (view == null) return new byte[0];
-    var bytes = new byte[view.remaining()];
+    ByteBuffer view = view(i);
+    var bytes = new byte[checkCopy(view.remaining())];
     view.get(bytes);
     return bytes;
+  }
+
+  /** Returns a string without copying it. The buffer is valid while the string is on the stack. */
+  ByteBuffer view(int i) {
+    return natives.luaJ_todirectbuffer(state, i) instanceof ByteBuffer view ? view : ByteBuffer.allocate(0);
   }
 
   /** Returns the bytes of a string, or of a number as Lua writes it; null for other values. */
@@ -106,7 +141,8 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
 
   /** Pushes cjson.null. */
   void pushNull() {
-    natives.lua_pushlightuserdata(state, 0);
+    if (LuaApi.AVAILABLE) LuaApi.pushNull(state);
+    else natives.lua_pushlightuserdata(state, 0);
   }
 
   void pushBoolean(boolean value) {
@@ -146,7 +182,7 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
       }
     }
     source.put((byte) '"').flip();
-    if (!load(source, "=bytes") || natives.lua_pcall(state, 0, 1, 0) != 0) {
+    if (!load(source, "=bytes") || !protectedCall(0, 1)) {
       throw new nokv.api.NoKVException("Lua ran out of memory for a string of " + length + " bytes");
     }
   }
@@ -162,7 +198,9 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
 
   /** Sets {@code table[key] = top} without metamethods, and pops the top. */
   void setField(int table, String key) {
-    natives.lua_setfield(state, table, key);
+    pushString(key);
+    moveTopTo(-2);
+    setEntry(table < 0 ? table - 1 : table);
   }
 
   /** Sets {@code table[i] = top}, and pops the top. */
@@ -195,8 +233,18 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
     else natives.luaJ_rawgeti(state, -1, i);
   }
 
+  /** Returns the size of the whole state, garbage included. */
+  int usedKilobytes() {
+    return collector(COUNT_KILOBYTES);
+  }
+
+  void collectGarbage() {
+    collector(COLLECT_GARBAGE);
+  }
+
   /** Calls Lua's garbage collector with one of the commands of {@code lua_gc}. */
-  int collector(int command) {
+  private int collector(int command) {
+    if (LuaApi.AVAILABLE) return LuaApi.collector(state, command);
     return natives instanceof Lua51Natives lua51 ? lua51.lua_gc(state, command, 0) : 0;
   }
 

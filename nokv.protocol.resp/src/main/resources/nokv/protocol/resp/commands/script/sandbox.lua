@@ -8,7 +8,7 @@ local host, json, msgpack, struct = ...
 
 local assert, error, getmetatable, ipairs, loadstring, next, pairs, pcall, rawset, select, setfenv, getfenv, setmetatable, tostring, type, unpack, xpcall =
   assert, error, getmetatable, ipairs, loadstring, next, pairs, pcall, rawset, select, setfenv, getfenv, setmetatable, tostring, type, unpack, xpcall
-local find, gsub, lower, sub = string.find, string.gsub, string.lower, string.sub
+local byte, find, gsub, lower, sub = string.byte, string.find, string.gsub, string.lower, string.sub
 local concat, insert, remove, sort = table.concat, table.insert, table.remove, table.sort
 local getinfo, registry, sethook = debug.getinfo, debug.getregistry(), debug.sethook
 local create, resume, running, status, wrap, yield = coroutine.create, coroutine.resume, coroutine.running, coroutine.status, coroutine.wrap, coroutine.yield
@@ -57,7 +57,9 @@ local function failure(text)
     local blank = find(text, " ", 1, true)
     if blank then code, message = sub(text, 2, blank - 1), sub(text, blank + 1) else message = sub(text, 2) end
   end
-  return {err = code .. " " .. gsub(gsub(message, "^[\r\n]+", ""), "[\r\n]+$", "")}
+  local last = #message
+  while byte(message, last) == 10 or byte(message, last) == 13 do last = last - 1 end
+  return {err = code .. " " .. gsub(sub(message, 1, last), "^[\r\n]+", "")}
 end
 
 -- Adds the position in the script to an error.
@@ -71,9 +73,11 @@ local function locate(problem)
       if type(problem.err) == "string" then
         problem.err = gsub(problem.err, "^ERR sandbox%.lua:%d+:", "ERR " .. sub(place.source, 2) .. ":" .. place.currentline .. ":")
       end
-      break
+      return problem
     end
   end
+  -- The script has ended with a tail call.
+  if type(rawget(problem, "err")) == "string" then problem.err = gsub(problem.err, "^ERR sandbox%.lua:%d+:", "ERR") end
   return problem
 end
 
@@ -81,14 +85,12 @@ end
 
 -- The hook, called every HOOK_INSTRUCTIONS. Once `tick` returns a reason to stop, it raises an error on every line of
 -- the script, so that no pcall can catch it. It also raises the errors of the server's functions, when they return.
+-- Functions of this file call it, without an event, where much time can pass in few instructions.
 local function watch(event)
-  if event == "line" then
-    local source = getinfo(2, "S").source
-    if source ~= "@user_script" and source ~= "@user_function" then return end
-  end
+  if event == "line" and getinfo(2, "S").source == "=sandbox.lua" then return end
   local reason = host.tick()
   if reason then
-    sethook(watch, "l")
+    sethook(watch, "l", HOOK_INSTRUCTIONS)
     error(failure(reason), 0)
   end
   if event == "return" then
@@ -102,6 +104,7 @@ local function watched(body, caller)
   if type(body) ~= "function" or getinfo(body, "S").what == "C" then
     error("bad argument #1 to '" .. caller .. "' (Lua function expected)", 3)
   end
+  watch()
   return function(...)
     sethook(watch, "", HOOK_INSTRUCTIONS)
     return body(...)
@@ -178,16 +181,30 @@ end
 local tables = {}
 for name, f in pairs(LIBRARIES.table) do tables[name] = f end
 function tables.insert(t, ...)
-  -- Lua moves all items from the position on, also those that do not exist.
+  -- Lua moves all items from the position on, also those that do not exist. It takes the lower 32 bits of the position.
   local position = select("#", ...) > 1 and tonumber((...))
-  if position and position < -MAX_RESULTS then error("bad argument #2 to 'insert' (position out of bounds)", 2) end
+  if position and (position < -MAX_RESULTS or (position + 2^31) % 2^32 - 2^31 < -MAX_RESULTS) then
+    error("bad argument #2 to 'insert' (position out of bounds)", 2)
+  end
   return insert(checkUnguarded(t), ...)
 end
 function tables.remove(t, ...) return remove(checkUnguarded(t), ...) end
-function tables.sort(t, ...) return sort(checkUnguarded(t), ...) end
+
+-- Lua sorts without calling the hook, unless a Lua function compares the items.
+local MAX_UNWATCHED_ITEMS = 50000
+local function less(a, b) return a < b end
+function tables.sort(t, ...)
+  if type(t) == "table" and #t > 1000 then
+    watch()
+    if #t > MAX_UNWATCHED_ITEMS and (...) == nil then return sort(t, less) end
+  end
+  return sort(checkUnguarded(t), ...)
+end
 
 local texts = {}
 for name, f in pairs(LIBRARIES.string) do texts[name] = f end
+-- For the code of VarargRewriter.
+texts[false] = select
 local rep, MAX_STRING = LIBRARIES.string.rep, 512 * 1024 * 1024
 function texts.rep(text, count)
   if type(text) == "number" then text = tostring(text) end
@@ -195,24 +212,137 @@ function texts.rep(text, count)
   if type(text) == "string" and times then
     if text == "" then return text end
     if #text * times > MAX_STRING then error("resulting string too large", 2) end
+    -- Lua takes the lower 32 bits of a negative count.
+    if not (#text * times < host.largeBytes and times > -2^31) then host.watchMemory() end
   end
   return rep(text, count)
 end
 
+-- Patterns --------------------------------------------------------------------
+
 -- Lua's matcher calls itself for every repetition in a pattern. Later versions of Lua have the same limit.
 local MAX_REPETITIONS = 200
-local match, gmatch = LIBRARIES.string.match, LIBRARIES.string.gmatch
+-- Each gsub that waits for its replacement takes 9 KiB of the thread's stack, and Lua would allow 200.
+local MAX_OPEN_GSUBS = 64
+local MAX_KNOWN_PATTERNS = 1000
+local match, gmatch, gfind = LIBRARIES.string.match, LIBRARIES.string.gmatch, LIBRARIES.string.gfind
+-- Of short patterns, the length of text that needs no trial; see PatternTrial.
+local safeLengths, knownPatterns = {}, 0
+-- Sum of the searches since the last tick, each as a part of its safe length.
+local unwatched = 0
+-- An error leaves it too high, so that each function that catches errors restores it.
+local openGsubs = 0
 
-local function checkPattern(_, pattern, _, plain)
-  if type(pattern) ~= "string" or #pattern <= MAX_REPETITIONS or plain == true then return end
-  local _, repetitions = gsub(pattern, "[?*+-]", "")
-  if repetitions > MAX_REPETITIONS then error("pattern too complex", 3) end
+local function safeLength(pattern)
+  if #pattern > MAX_REPETITIONS then
+    watch()
+    local _, repetitions = gsub(pattern, "[?*+-]", "")
+    if repetitions > MAX_REPETITIONS then error("pattern too complex", 4) end
+    return host.safeLength(pattern)
+  end
+  if knownPatterns == MAX_KNOWN_PATTERNS then safeLengths, knownPatterns = {}, 0 end
+  local length = host.safeLength(pattern)
+  safeLengths[pattern], knownPatterns = length, knownPatterns + 1
+  return length
 end
 
-function texts.find(...) checkPattern(...) return find(...) end
-function texts.match(...) checkPattern(...) return match(...) end
-function texts.gmatch(...) checkPattern(...) return gmatch(...) end
-function texts.gsub(...) checkPattern(...) return gsub(...) end
+-- Returns true if a search may take too long to be left to Lua.
+local function needsTrial(text, pattern)
+  local safe = safeLengths[pattern] or type(pattern) == "string" and safeLength(pattern)
+  local kind = type(text)
+  local length = kind == "string" and #text or kind == "number" and #tostring(text)
+  if not safe or not length then return false end
+  if length >= safe then return true end
+  unwatched = unwatched + length / safe
+  if unwatched > 1 then
+    unwatched = 0
+    watch()
+  end
+  return false
+end
+
+local function try(text, pattern, from, count)
+  local rest = host.try(tostring(text), pattern, from, count)
+  watch()
+  return rest
+end
+
+local function tryFrom(text, pattern, from)
+  local length = #tostring(text)
+  from = tonumber(from) or 1
+  from = from < 0 and length - floor(-from) or floor(from) - 1
+  try(text, pattern, from < length and from or from < 2^62 and length or 0, 1)
+end
+
+local function checkPlain(text, sought, from)
+  local steps = type(sought) == "string" and #sought > 8 and type(text) == "string" and #text * #sought or 0
+  if steps > 2^32 then tryFrom(text, gsub(gsub(sought, "[^%w%z]", "%%%0"), "%z", "%%z"), from)
+  elseif steps > 2^24 then watch() end
+end
+
+-- Tries the matches in growing batches, because the loop may end early.
+local function iterate(step, text, pattern)
+  local from, batch, left = 0, 1, 0
+  return function()
+    if left == 0 then
+      from, left, batch = try(text, pattern, from, batch), batch, 2 * batch
+    end
+    left = left - 1
+    return step()
+  end
+end
+
+local function withoutAnchor(pattern) return byte(pattern) == 94 and "%" .. pattern or pattern end
+
+function texts.find(...)
+  local text, pattern, from, plain = ...
+  if plain then checkPlain(text, pattern, from) elseif needsTrial(text, pattern) then tryFrom(text, pattern, from) end
+  return find(...)
+end
+
+function texts.match(...)
+  local text, pattern, from = ...
+  if needsTrial(text, pattern) then tryFrom(text, pattern, from) end
+  return match(...)
+end
+
+function texts.gmatch(...)
+  local step, text, pattern = gmatch(...), ...
+  pattern = withoutAnchor(pattern)
+  return needsTrial(text, pattern) and iterate(step, text, pattern) or step
+end
+
+function texts.gfind(...)
+  local step, text, pattern = gfind(...), ...
+  pattern = withoutAnchor(pattern)
+  return needsTrial(text, pattern) and iterate(step, text, pattern) or step
+end
+
+function texts.gsub(...)
+  local text, pattern, replacement, limit = ...
+  if needsTrial(text, pattern) then
+    limit = tonumber(limit)
+    try(text, pattern, 0, limit and limit >= 0 and limit < 2^31 and limit or 2^31)
+  end
+  if type(replacement) == "string" then return gsub(...) end
+  if openGsubs == MAX_OPEN_GSUBS then error("C stack overflow", 2) end
+  openGsubs = openGsubs + 1
+  local result, count = gsub(...)
+  openGsubs = openGsubs - 1
+  return result, count
+end
+
+-- Environment -----------------------------------------------------------------
+
+-- Passes on the results of a function that catches errors. The hook cannot be called on a full stack, and the error
+-- that results must not hide the reason to stop.
+local function recovered(gsubs, fine, ...)
+  if not fine then
+    openGsubs = gsubs
+    watch()
+  end
+  return fine, ...
+end
 
 local maths = {}
 for name, f in pairs(LIBRARIES.math) do maths[name] = f end
@@ -243,7 +373,8 @@ local globals = {
   redis = guard(redis), server = guard(redis), string = guard(texts), table = guard(tables), math = guard(maths), bit = guard(host.bit), cjson = guard(json), cmsgpack = guard(msgpack),
   struct = guard(wrapped(struct)), os = guard {clock = host.clock},
   coroutine = guard {
-    resume = resume, status = status, running = running, yield = yield,
+    status = status, running = running, yield = yield,
+    resume = function(...) return recovered(openGsubs, resume(...)) end,
     create = function(body)
       local thread = create(watched(body, "create"))
       return thread
@@ -277,14 +408,23 @@ function globals.unpack(list, first, last)
   return unpack(list, first, last)
 end
 
--- See LuaStack.load. With a name that is no text, Lua's function would fail before the collector runs again.
+-- See LuaStack.load.
+local function compile(text, name)
+  collectgarbage("stop")
+  local fine, code, problem = pcall(loadstring, text, name)
+  collectgarbage("restart")
+  if not fine then error(code, 0) end
+  return code, problem
+end
+
 function globals.loadstring(text, name)
   if not isCode(text) then return nil, "binary code is not loaded" end
   if #text > host.maxCodeBytes then return nil, "the code is longer than " .. host.maxCodeBytes / 1024 / 1024 .. " MiB" end
   if type(name) ~= "string" then name = text end
-  collectgarbage("stop")
-  local code, problem = loadstring(text, name)
-  collectgarbage("restart")
+  watch()
+  local code, problem = compile(text, name)
+  local rewritten = code and find(text, "...", 1, true) and host.rewrite(text)
+  if rewritten then return compile(rewritten, name) end
   return code, problem
 end
 
@@ -300,25 +440,26 @@ function globals.load(reader, name)
 end
 
 -- Errors of commands are passed as text.
-local function caught(fine, ...)
-  local problem = ...
-  if not fine and type(problem) == "table" and type(problem.err) == "string" then return false, problem.err end
-  if not fine and type(problem) == "string" then return false, (gsub(problem, "^sandbox%.lua:%d+: ", "")) end
+local function caught(gsubs, fine, ...)
+  if fine then return true, ... end
+  local _, problem = recovered(gsubs, fine, ...)
+  if type(problem) == "table" and type(problem.err) == "string" then return false, problem.err end
+  if type(problem) == "string" then return false, (gsub(problem, "^sandbox%.lua:%d+: ", "")) end
   return fine, ...
 end
 
-function globals.pcall(...) return caught(pcall(...)) end
+function globals.pcall(...) return caught(openGsubs, pcall(...)) end
 
 -- Calls the handler after the failed function has ended. Lua's own xpcall calls it before, and an error that a hook has
 -- raised then turns off the hook, and with it the time limit.
 local function handled(handler, fine, ...)
   if fine then return true, ... end
-  local done, value = pcall(handler, ...)
+  local done, value = recovered(openGsubs, pcall(handler, ...))
   if not done then value = "error in error handling" end
   return false, value
 end
 
-function globals.xpcall(f, handler) return handled(handler, pcall(f)) end
+function globals.xpcall(f, handler) return handled(handler, recovered(openGsubs, pcall(f))) end
 
 function globals.rawset(t, key, value)
   if guarded[t] then error(READONLY, 0) end
@@ -331,8 +472,14 @@ function globals.setmetatable(t, meta)
 end
 
 function globals.setfenv(target, environment)
-  if target == 0 then error(READONLY, 0) end
-  if type(target) == "number" then target = target + 1 end
+  local level = tonumber(target)
+  if level then
+    -- Level 0 is the environment of all later scripts. Lua takes the lower 32 bits, and a text as well.
+    if level == 0 then error(READONLY, 0) end
+    if level < 0 then error("bad argument #1 to 'setfenv' (level must be non-negative)", 2) end
+    if not (level < 2^30) then error("bad argument #1 to 'setfenv' (invalid level)", 2) end
+    target = level + 1
+  end
   return setfenv(target, environment)
 end
 
@@ -417,7 +564,7 @@ local entry = {}
 
 -- Runs a script with its keys and arguments as globals. Returns true and its result, or false and an error.
 function entry.script(script, keys, arguments)
-  globals.KEYS, globals.ARGV = keys, arguments
+  globals.KEYS, globals.ARGV, openGsubs = keys, arguments, 0
   sethook(watch, "", HOOK_INSTRUCTIONS)
   local fine, result = xpcall(script, locate)
   sethook()
@@ -426,6 +573,7 @@ end
 
 -- Does the same for a function of a library.
 function entry.call(callback, keys, arguments)
+  openGsubs = 0
   sethook(watch, "", HOOK_INSTRUCTIONS)
   local fine, result = xpcall(function() return callback(keys, arguments) end, locate)
   sethook()
@@ -434,7 +582,7 @@ end
 
 -- Runs a library's code. Returns true and the list of registered functions, or false and an error.
 function entry.library(code)
-  registered, shown.__index = {}, loading
+  registered, shown.__index, openGsubs = {}, loading, 0
   sethook(watch, "", HOOK_INSTRUCTIONS)
   local fine, problem = pcall(code)
   sethook()

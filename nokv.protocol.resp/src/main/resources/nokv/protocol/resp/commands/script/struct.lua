@@ -110,7 +110,7 @@ function struct.unpack(format, data, from)
   if type(data) ~= "string" then error("bad argument #2 to 'unpack' (string expected, got " .. (data == nil and "no value" or type(data)) .. ")", 2) end
   local at, found, count = from == nil and 1 or tonumber(from), {}, 0
   if not at then error("bad argument #3 to 'unpack' (number expected, got " .. type(from) .. ")", 2) end
-  if at < 1 then error("bad argument #3 to 'unpack' (offset must be 1 or greater)", 2) end
+  if not (at >= 1) then error("bad argument #3 to 'unpack' (offset must be 1 or greater)", 2) end
   local function give(value)
     count = count + 1
     found[count] = value
@@ -122,7 +122,7 @@ function struct.unpack(format, data, from)
       if count == 0 or type(size) ~= "number" then error("format 'c0' needs a previous size", 0) end
       count = count - 1
     end
-    if at + size - 1 > #data then error("bad argument #2 to 'unpack' (data string too short)", 0) end
+    if not (size >= 0 and at + size - 1 <= #data) then error("bad argument #2 to 'unpack' (data string too short)", 0) end
     local piece = sub(data, at, at + size - 1)
     if letter == "s" then
       local stop = find(data, "\0", at, true) or find(data, "%z", at)
