@@ -9,6 +9,7 @@ import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ConfigException;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Memory limit that all caches, buffers and memtables of a store share, and all stores that are opened with the same
@@ -22,8 +23,6 @@ import org.jspecify.annotations.Nullable;
  * <p>A part claims its memory when it opens and releases it when it closes. Thread-safe.
  */
 public final class MemoryBudget {
-  private static final long MIN_DEFAULT_BYTES = 512L << 20;
-
   private final Ledger ledger;
   private volatile @Nullable LongConsumer readLimiter;
 
@@ -116,15 +115,27 @@ public final class MemoryBudget {
 
   /**
    * Returns the memory budget of a node: the engine option {@code memory_budget}, or by default a quarter of the JVM's
-   * maximum heap size, but at least 512 MiB.
+   * maximum heap size, but at least 512 MiB or, if that is less, the heap size. A budget that does not fit into the
+   * memory of the process is lowered; if the option is set, with a warning.
    *
    * @param engine the engine's options
    * @return bytes
    */
   public static long bytes(Options engine) {
-    return engine.has("memory_budget")
-        ? engine.size("memory_budget")
-        : Math.max(MIN_DEFAULT_BYTES, Runtime.getRuntime().maxMemory() / 4);
+    return bytes(engine, ProcessMemory.CURRENT);
+  }
+
+  static long bytes(Options engine, ProcessMemory process) {
+    boolean sized = engine.hasIfDeclared("memtable_size") || engine.hasIfDeclared("block_cache_size");
+    long fitting = process.maxBudget(sized);
+    if (!engine.has("memory_budget")) return Math.min(process.defaultBudget(sized), fitting);
+    long wanted = engine.size("memory_budget");
+    if (wanted <= fitting) return wanted;
+    LoggerFactory.getLogger("nokv.memory").warn("engine.memory_budget of {} MiB is lowered to {} MiB, because the "
+        + "process has a heap of {} MiB{}; lower the option, or give it more memory (-Xmx, the container's limit)",
+        wanted >> 20, fitting >> 20, process.heapBytes() >> 20,
+        process.limitBytes() == Long.MAX_VALUE ? "" : " and " + (process.limitBytes() >> 20) + " MiB in all");
+    return fitting;
   }
 
   /**

@@ -86,7 +86,8 @@ public final class Options {
             ? duration.isNegative() ? null : duration
             : parseAmount(text, DURATION_UNITS) instanceof Long nanos ? Duration.ofNanos(nanos) : null;
         case TEXT -> value instanceof Map || value instanceof Collection ? null : text;
-        case ADDRESS -> text.matches("(\\[[0-9a-fA-F:.]+(%[\\w.-]+)?\\]|[^:\\s]+):\\d{1,5}") && port(text) <= 65535 ? text : null;
+        case ADDRESS ->
+          text.matches("(\\[[0-9a-fA-F:.]+(%[\\w.-]+)?\\]|[^:\\s]+):\\d{1,5}") && port(text) <= 65535 ? text : null;
         case ENUM -> option.values().contains(text) ? text : null;
         case LIST -> value instanceof Collection<?> elements
             ? List.copyOf(elements)
@@ -152,6 +153,10 @@ public final class Options {
    */
   public boolean has(String name) {
     return values.containsKey(requireDeclared(name).name());
+  }
+
+  boolean hasIfDeclared(String name) {
+    return values.containsKey(name);
   }
 
   /**

@@ -14,6 +14,8 @@ import nokv.engine.lsm.wal.SyncPolicy;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import static nokv.spi.Option.Type.BOOLEAN;
 import static nokv.spi.Option.Type.DURATION;
 import static nokv.spi.Option.Type.INTEGER;
@@ -36,13 +38,18 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
     long walSegmentBytes, long manifestBytes, long queueBytes, long reserveBytes, long compactionRate,
     long keyWriteLimit, boolean verifyTables, List<Compression> compressions) {
 
+  private static final Logger LOG = LoggerFactory.getLogger("nokv.engine");
+  private static final long USUAL_BUDGET_BYTES = 512L << 20;
+  /** Heap that the block cache leaves to requests, compactions and the collector. */
+  private static final long MIN_FREE_HEAP_BYTES = 80L << 20;
   private static final long MAX_QUEUE_BYTES = 64L << 20;
   private static final long MIN_MEMTABLE_BYTES = 64 << 10;
 
   static final List<Option> DECLARED = List.of(
       Option.of("memory_budget", SIZE, "", "Bytes that all caches, buffers and memtables of a node may use together. "
-          + "Default: a quarter of the JVM's maximum heap, at least 512MiB; that heap is by default a quarter of the "
-          + "machine's memory. A quarter of the budget or more is the block cache: raise the budget if frequently read "
+          + "Default: a quarter of the JVM's maximum heap, at least 512MiB or all of a smaller heap; that "
+          + "heap is by default a quarter of the memory of the machine or container. A budget that does not fit there "
+          + "is lowered, with a warning. A quarter of the budget or more is the block cache: raise the budget if frequently read "
           + "data does not fit. Several embedded stores can share one budget (`OpenOptions.memory`). Commands on a "
           + "stopped node take 48MiB unless a size is set."),
       Option.of("background_threads", INTEGER, "2", "Threads for flushes, compactions and value collection. Raise "
@@ -96,16 +103,35 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
           + "originals still exist. Costs about a twentieth of the processor time of a bulk load."),
       Option.of("manifest_size", SIZE, "4MiB", "Size at which the manifest is rewritten."));
 
-  /** @param budget memory budget of the whole node */
+  /** @param budget memory budget of the whole node; 0 = no memory is claimed */
   static EngineOptions of(Options options, long budget) {
-    long memtable = options.has("memtable_size")
-        ? options.size("memtable_size")
-        : Math.max(MIN_MEMTABLE_BYTES, Math.min(64L << 20, budget / 8));
+    return of(options, budget, Runtime.getRuntime().maxMemory());
+  }
+
+  static EngineOptions of(Options options, long budget, long heapBytes) {
+    long memtable = options.has("memtable_size") ? options.size("memtable_size") : defaultMemtableBytes(budget);
     int memtables = (int) options.integer("memtables");
-    // The memtables' share grows with the budget up to a limit. Half of what they leave beyond it goes to the cache.
     long cache = options.has("block_cache_size")
         ? options.size("block_cache_size")
-        : Math.max(budget / 4, (budget - memtableBudget(memtable, memtables)) / 2);
+        : defaultCacheBytes(budget, memtableBudget(memtable, memtables));
+    // Sizes that were chosen for a greater budget than the process can have give way to the defaults.
+    long wanted = options.has("memory_budget") ? options.size("memory_budget") : USUAL_BUDGET_BYTES;
+    boolean lowered = budget > 0 && budget < wanted && memtableBudget(memtable, memtables) + cache > budget / 8 * 7
+        && (options.has("memtable_size") || options.has("block_cache_size"));
+    if (lowered) {
+      memtable = Math.min(memtable, defaultMemtableBytes(budget));
+      cache = Math.min(cache, budget / 4);
+      LOG.warn("engine.memtable_size is lowered to {} KiB and engine.block_cache_size to {} KiB, to fit a memory "
+          + "budget of {} MiB; lower the options, or give the process more memory", memtable >> 10, cache >> 10,
+          budget >> 20);
+    }
+    long maxCache = Math.clamp(heapBytes - MIN_FREE_HEAP_BYTES, heapBytes / 4, heapBytes / 8 * 7);
+    if (budget > 0 && cache > maxCache) {
+      LOG.warn("the block cache of {} MiB is lowered to {} MiB, to fit a heap of {} MiB; lower engine.{}, or raise "
+          + "-Xmx", cache >> 20, maxCache >> 20, heapBytes >> 20,
+          options.has("block_cache_size") ? "block_cache_size" : "memory_budget");
+      cache = maxCache;
+    }
     var levels = new LevelSizes((int) options.integer("level0_compaction_trigger"), options.size("level_size"),
         options.size("table_size"));
     long slowdown = options.integer("level0_slowdown_trigger");
@@ -116,10 +142,25 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
     return new EngineOptions((int) options.integer("background_threads"),
         SyncPolicy.valueOf(options.text("sync").toUpperCase(Locale.ROOT)), options.duration("sync_interval"),
         Memtable.Structure.valueOf(options.text("memtable").toUpperCase(Locale.ROOT)), memtable, memtables,
-        options.has("memtable_size"), cache, options.has("block_cache_size"), levels, (int) slowdown,
+        options.has("memtable_size") && !lowered, cache, options.has("block_cache_size") && !lowered, levels,
+        (int) slowdown,
         options.size("wal_segment_size"), options.size("manifest_size"),
         Math.min(MAX_QUEUE_BYTES, budget / 16), options.size("reserve_size"), options.size("compaction_rate"),
         options.integer("key_write_limit"), options.bool("verify_tables"), compressions(options));
+  }
+
+  private static long defaultMemtableBytes(long budget) {
+    return Math.clamp(budget / 8, MIN_MEMTABLE_BYTES, 64L << 20);
+  }
+
+  /** The memtables' share grows with the budget up to a limit. Half of what they leave beyond it goes to the cache. */
+  private static long defaultCacheBytes(long budget, long memtableBudget) {
+    return Math.max(budget / 4, (budget - memtableBudget) / 2);
+  }
+
+  /** Memory that the engine claims even if other parts need it. */
+  long minMemoryBytes() {
+    return memtableBudget() / (fixedMemtables ? 1 : 2) + cacheBytes / (fixedCache ? 1 : 2) + queueBytes;
   }
 
   /** Number of parallel compactions and collections. With two threads or more, one is reserved for flushes. */

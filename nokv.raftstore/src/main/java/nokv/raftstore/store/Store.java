@@ -130,14 +130,11 @@ public final class Store implements AutoCloseable {
     if (storeId == null) {
       throw new ConfigException(config.source() + ": a store of a cluster needs an id; start it with --store-id");
     }
-    Object sync = config.blocks().getOrDefault("engine", Map.of()).get("sync");
-    if (sync != null && !sync.equals("always")) {
-      throw new ConfigException(config.source() + ": engine.sync is \"" + sync
-          + "\", but other stores rely on every write of a store; expected always");
-    }
-    var memory = environment.memory().claim("raft", options.cacheBytes() + options.mailboxBytes());
+    requireSync(config);
+    long cacheBytes = cacheBytes(options, environment.memory());
+    var memory = environment.memory().claim("raft", cacheBytes + options.mailboxBytes());
     try {
-      var logs = RaftLogs.open(engine.log(), options.cacheBytes());
+      var logs = RaftLogs.open(engine.log(), cacheBytes);
       var states = RegionState.loadAll(engine);
       var known = IdentityRecord.loadAll(engine);
       var own = Bootstrap.loadIdentity(engine, config, storeId, states, known, environment.random().getAsLong() | 1);
@@ -266,5 +263,20 @@ public final class Store implements AutoCloseable {
   public Map<String, Object> stats() {
     String problem = disk.problem();
     return problem == null ? Map.of() : Map.of("unwritable", problem);
+  }
+
+  /** Throws {@link ConfigException} if the engine would acknowledge writes before they are durable. */
+  public static void requireSync(NodeConfig config) {
+    Object sync = config.blocks().getOrDefault("engine", Map.of()).get("sync");
+    if (sync != null && !sync.equals("always")) {
+      throw new ConfigException(config.source() + ": engine.sync is \"" + sync
+          + "\", but other stores rely on every write of a store; expected always");
+    }
+  }
+
+  /** Returns the size of the cache of entries: in a budget below 128 MiB, at most a sixteenth of it. */
+  public static long cacheBytes(StoreOptions options, MemoryBudget memory) {
+    long budget = memory.limitBytes();
+    return budget < 128L << 20 ? Math.min(options.cacheBytes(), budget / 16) : options.cacheBytes();
   }
 }

@@ -1,0 +1,58 @@
+package nokv.spi;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class ProcessMemoryTest {
+  private static final long MIB = 1 << 20;
+
+  @TempDir
+  Path root;
+
+  private static long budget(long heapMib, long limitMib, Map<String, String> given) {
+    var options = Options.parse("engine", List.of(Option.of("memory_budget", Option.Type.SIZE, "", "")), given);
+    return MemoryBudget.bytes(options, new ProcessMemory(heapMib * MIB, limitMib * MIB)) / MIB;
+  }
+
+  @Test
+  void heapMemtablesAndTheJvmFitEveryLimitFrom256MiB() {
+    for (long limit = 256; limit <= 8192; limit += 256) {
+      for (var given : List.of(Map.<String, String>of(), Map.of("memory_budget", "1TiB"))) {
+        long memtables = Math.min(320, budget(limit / 4, limit, given) * 5 / 8);
+        assertTrue(limit / 4 + memtables + 160 <= limit, limit + " MiB, " + given);
+      }
+    }
+  }
+
+  @Test
+  void aBudgetThatFitsStays() {
+    assertEquals(512, budget(512, 16_384, Map.of()));
+    assertEquals(3840, budget(15_360, 16_384, Map.of()));
+    assertEquals(1024, budget(1024, 2048, Map.of("memory_budget", "1GiB")));
+    assertEquals(1, budget(64, 256, Map.of("memory_budget", "1MiB")));
+  }
+
+  private long limitAfter(String path, String text) throws IOException {
+    Files.createDirectories(root.resolve(path).getParent());
+    Files.writeString(root.resolve(path), text);
+    return ProcessMemory.limitBytes(root.toString());
+  }
+
+  @Test
+  void theLeastLimitOfMachineControlGroupsAndCommandLineCounts() throws IOException {
+    assertEquals(Long.MAX_VALUE, limitAfter("proc/self/cgroup", "4:memory:/docker/1\n0::/system.slice/nokv.service\n"));
+    assertEquals(4096 * MIB, limitAfter("proc/meminfo", "MemTotal:        4194304 kB\nMemFree: 1 kB\n"));
+    assertEquals(4096 * MIB, limitAfter("sys/fs/cgroup/system.slice/nokv.service/memory.max", "max\n"));
+    assertEquals(1024 * MIB, limitAfter("sys/fs/cgroup/system.slice/memory.max", "1073741824\n"));
+    assertEquals(512 * MIB, limitAfter("sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n"));
+    assertEquals(256 * MIB, limitAfter("proc/self/cmdline", "java\0-XX:MaxRAM=256M\0-XX:MaxRAMPercentage=5\0"));
+  }
+}
