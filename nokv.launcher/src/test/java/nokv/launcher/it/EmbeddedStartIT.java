@@ -64,12 +64,13 @@ final class EmbeddedStartIT {
   @Test
   void anAotCacheHalvesTheProcessorTimeOfTheStart(@TempDir Path directory) throws Exception {
     String jars = jars(directory);
-    run(directory, jars, "-XX:AOTCacheOutput=app.aot");
+    run(directory, jars, "-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:AOTCacheOutput=app.aot");
     long without = Long.MAX_VALUE;
     long with = Long.MAX_VALUE;
     for (int round = 0; round < ROUNDS; round++) {
       without = Math.min(without, run(directory, jars));
-      with = Math.min(with, run(directory, jars, "-XX:AOTCache=app.aot"));
+      with = Math.min(with,
+          run(directory, jars, "-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:AOTCache=app.aot"));
     }
     assertTrue(with < MAX_SHARE * without, with + " ms with the cache, " + without + " ms without");
   }
