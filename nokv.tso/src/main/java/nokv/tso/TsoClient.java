@@ -5,7 +5,6 @@ import com.codahale.metrics.Histogram;
 import io.grpc.CallCredentials;
 import io.grpc.ChannelCredentials;
 import io.grpc.ManagedChannel;
-import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.time.Duration;
@@ -131,7 +130,7 @@ final class TsoClient implements Oracle {
 
   /** Creates a channel without proxy support, regardless of {@code https.proxyHost}. */
   private ManagedChannel channel(String address) {
-    return NettyChannelBuilder.forTarget("dns:///" + address, credentials).proxyDetector(server -> null)
+    return HostResolver.channel(address, credentials, environment.io())
         .keepAliveTime(PING_SECONDS, TimeUnit.SECONDS).keepAliveTimeout(PING_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .directExecutor().offloadExecutor(environment.io()).build();
   }

@@ -122,8 +122,8 @@ public final class GrpcTransport implements Executor, AutoCloseable {
    * external connections, while the stores of a cluster reach each other directly.
    */
   private NettyChannelBuilder builder(String address, EventLoop loop) {
-    return NettyChannelBuilder.forTarget("dns:///" + address, TlsCredentials.forClient(security, certificates))
-        .proxyDetector(server -> null).eventLoopGroup(loop).channelType(NioSocketChannel.class).directExecutor()
+    return HostResolver.channel(address, TlsCredentials.forClient(security, certificates), environment.io())
+        .eventLoopGroup(loop).channelType(NioSocketChannel.class).directExecutor()
         .offloadExecutor(environment.io()).withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
         .withOption(ChannelOption.TCP_NODELAY, true)
         .flowControlWindow(WINDOW_BYTES).maxInboundMessageSize(MESSAGE_BYTES).disableRetry();
