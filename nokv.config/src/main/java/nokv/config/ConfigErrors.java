@@ -24,11 +24,16 @@ final class ConfigErrors {
 
   /** @param value the invalid value, or null if it is missing; its origin determines the position */
   void add(@Nullable ConfigValue value, String path, String message) {
-    errors.add(position(value, path) + " " + message);
+    add(position(value, path) + " " + message);
   }
 
   void add(String line) {
-    errors.add(line);
+    errors.add(String.join(" ", line.lines().toList()));
+  }
+
+  /** Cuts a key where a value would begin if the "=" was forgotten: {@code -Dresp.requirepass:secret}. */
+  static String withoutValue(String key) {
+    return key.split("[:\\s]", 2)[0];
   }
 
   /** Adds a line about something valid that is probably not meant. */
@@ -50,7 +55,7 @@ final class ConfigErrors {
    */
   String position(@Nullable ConfigValue value, String path) {
     String override = value == null ? null : Overrides.origin(value);
-    return override != null ? override : (value == null ? source : file(value)) + ": " + path;
+    return override != null ? withoutValue(override) : (value == null ? source : file(value)) + ": " + path;
   }
 
   private String file(ConfigValue value) {

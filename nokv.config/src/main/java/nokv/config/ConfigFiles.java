@@ -16,13 +16,15 @@ import java.io.IOException;
 import java.net.URL;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Function;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,15 +36,15 @@ import org.jspecify.annotations.Nullable;
 final class ConfigFiles {
   private static final List<String> EXTENSIONS = List.of(".conf", ".json", ".properties");
 
-  private static final String MULTILINE_QUOTE = "\"\"\"";
-  /** The first comment of a line, if it follows a value without quotes and a blank. */
-  private static final Pattern CUT_VALUE = Pattern
-      .compile("^(?:[^\"#/]|/(?!/)|\"(?:[^\"\\\\]|\\\\.)*\")*[^\\s\"#/\\[\\]{},=](#|//)(?=\\S)");
-
   private final ConfigErrors problems;
+  private final UnaryOperator<@Nullable String> variables;
+  private final Collection<String> secretNames;
 
-  ConfigFiles(ConfigErrors problems) {
+  /** @param secretNames parts of the names of options whose values no message may quote */
+  ConfigFiles(ConfigErrors problems, UnaryOperator<@Nullable String> variables, Collection<String> secretNames) {
     this.problems = problems;
+    this.variables = variables;
+    this.secretNames = secretNames;
   }
 
   /** Parses a file without resolving its substitutions. Returns an empty object after reporting a problem. */
@@ -52,41 +54,56 @@ final class ConfigFiles {
 
   /** @param including the files that include this one, from the first to the last */
   private ConfigObject read(Path file, ConfigSyntax syntax, List<Path> including) {
-    try (var text = TextInput.open(Files.newInputStream(file))) {
-      var options = ConfigParseOptions.defaults().setSyntax(syntax).setOriginDescription(file.toString())
-          .setIncluder(new Includer(file, including));
+    String text;
+    try (var reader = TextInput.open(Files.newInputStream(file))) {
       // HOCON takes only a line feed for the end of a line, and so of a comment
-      String lines = text.readAllAsString().replaceAll("\r\n?", "\n");
-      ConfigObject read = ConfigFactory.parseString(lines, options).root();
-      if (TextInput.isDamaged(read.render(ConfigRenderOptions.concise()))) {
-        problems.add(file + ": has a value that is not UTF-8, expected a file saved as UTF-8 or UTF-16");
-      }
-      if (syntax == ConfigSyntax.CONF) warnOfCutValues(file, lines);
-      return read;
-    } catch (ConfigException e) {
-      problems.add(file + ": is neither HOCON nor JSON: " + withoutFile(e, file));
+      text = reader.readAllAsString().replace("\r\n", "\n").replace('\r', '\n');
     } catch (IOException e) {
-      problems.add(file + ": cannot be read: " + reason(e));
+      return refuse(file, "cannot be read: " + reason(e));
     }
+    var options = ConfigParseOptions.defaults().setSyntax(syntax).setOriginDescription(file.toString())
+        .setIncluder(new Includer(file, including));
+    ConfigObject read;
+    try {
+      read = ConfigFactory.parseString(
+          syntax == ConfigSyntax.CONF ? HoconText.prepare(file.toString(), text, variables, problems) : text, options)
+          .root();
+    } catch (ConfigException e) {
+      return refuse(file, describe(e, file, text));
+    } catch (InvalidPathException e) {
+      return refuse(file, "includes a name that no file can have: " + e.getReason());
+    }
+    // to HOCON, "bind 127.0.0.1 ::1" is a key and a value
+    if (read.keySet().stream().anyMatch(key -> key.contains(" "))
+        && HoconText.describeRedisConfig(text) instanceof String message) {
+      return refuse(file, message);
+    }
+    if (TextInput.isDamaged(text) && TextInput.isDamaged(read.render(ConfigRenderOptions.concise()))) {
+      problems.add(file + ": has a value that is not UTF-8, expected a file saved as UTF-8 or UTF-16");
+    }
+    return read;
+  }
+
+  private ConfigObject refuse(Path file, String message) {
+    problems.add(file + ": " + message);
     return ConfigFactory.empty().root();
   }
 
-  /** Warns of a comment that begins within a word: a password without quotes silently ends there. */
-  private void warnOfCutValues(Path file, String text) {
-    if (text.contains(MULTILINE_QUOTE)) return;
-    String[] lines = text.split("\n", -1);
-    for (int i = 0; i < lines.length; i++) {
-      Matcher cut = CUT_VALUE.matcher(lines[i]);
-      if (cut.find()) {
-        problems.warn(file + ": line " + (i + 1) + ": the value ends at \"" + cut.group(1)
-            + "\", which begins a comment; put the value in quotes if it goes on there");
-      }
-    }
+  private String describe(ConfigException e, Path file, String text) {
+    if (HoconText.describeRedisConfig(text) instanceof String message) return message;
+    boolean mayHaveSecret = secretNames.stream().anyMatch(text.toLowerCase(Locale.ROOT)::contains);
+    return "is neither HOCON nor JSON: "
+        + (mayHaveSecret ? lineOf(e) + HoconText.describeWithoutQuoting(e) : withoutFile(e, file));
+  }
+
+  /** Returns the line of an error as the beginning of a message; empty if it is not known. */
+  static String lineOf(ConfigException e) {
+    return e.origin() == null || e.origin().lineNumber() < 0 ? "" : "line " + e.origin().lineNumber() + ": ";
   }
 
   /** Returns the message in one line, without the name of the file at its beginning. */
   static String withoutFile(ConfigException e, Path file) {
-    return HoconTopologyReader.oneLine(e).replace(file.toString(), "").replaceFirst("^\\s*:\\s*", "");
+    return HoconText.oneLine(e).replace(file.toString(), "").replaceFirst("^\\s*:\\s*", "");
   }
 
   private static String reason(IOException e) {

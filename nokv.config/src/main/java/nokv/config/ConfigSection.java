@@ -88,7 +88,7 @@ final class ConfigSection {
   String address(String key, @Nullable String fallback) {
     String text = text(key, fallback == null ? "" : fallback);
     if (value(key) == null && fallback != null) return fallback;
-    if (!text.matches("(\\[[0-9a-fA-F:]+]|[^:\\s]+):\\d{1,5}")
+    if (!text.matches("(\\[[0-9a-fA-F:.]+(%[\\w.-]+)?]|[^:\\s]+):\\d{1,5}")
         || Integer.parseInt(text.substring(text.lastIndexOf(':') + 1)) > 65_535) {
       addError(key, (value(key) == null ? "is missing" : "is \"" + text + "\"")
           + ", expected an address such as 127.0.0.1:20160");

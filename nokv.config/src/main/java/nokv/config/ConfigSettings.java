@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import nokv.spi.Option;
 
 /** The settings of a node as single values, each with its origin, for {@code config show}. */
 final class ConfigSettings {
@@ -16,16 +17,24 @@ final class ConfigSettings {
   static final String DEFAULT = "default";
 
   private final Map<String, Map<String, Object>> settings = new LinkedHashMap<>();
+  private final Map<String, Option> declared;
 
-  /** Adds a value and, for a block or a list of blocks, all values in it. */
+  /** @param declared the options by key, such as {@code engine.sync} */
+  ConfigSettings(Map<String, Option> declared) {
+    this.declared = declared;
+  }
+
+  /** Adds a value and, for a block or a list of blocks that is no secret, all values in it. */
   void add(String key, ConfigValue value) {
-    if (value instanceof ConfigObject block) {
+    if (value.valueType() == ConfigValueType.NULL) return;
+    boolean secret = declared.get(key) instanceof Option option && option.secret();
+    if (value instanceof ConfigObject block && !secret) {
       new TreeMap<>(block).forEach((name, child) -> add(key + "." + name, child));
-    } else if (value instanceof ConfigList list && list.stream().anyMatch(ConfigObject.class::isInstance)) {
+    } else if (value instanceof ConfigList list && !secret && list.stream().anyMatch(ConfigObject.class::isInstance)) {
       for (int i = 0; i < list.size(); i++) add(key + "[" + i + "]", list.get(i));
-    } else if (value.valueType() != ConfigValueType.NULL) {
-      String text = value instanceof ConfigList list ? list.unwrapped().toString() : ConfigSection.text(value);
-      put(key, text, value.origin().description());
+    } else {
+      boolean single = !(value instanceof ConfigList || value instanceof ConfigObject);
+      put(key, single ? ConfigSection.text(value) : value.unwrapped().toString(), value.origin().description());
     }
   }
 
@@ -37,16 +46,9 @@ final class ConfigSettings {
   private void put(String key, String value, String from) {
     var setting = new LinkedHashMap<String, Object>();
     setting.put("key", key);
-    setting.put("value", withoutPasswords(key, value));
+    setting.put("value", declared.getOrDefault(key, Option.of(key, Option.Type.TEXT, "", "")).display(value));
     setting.put("from", from);
     settings.put(key, setting);
-  }
-
-  /** Hides passwords, because the output of a command ends up in logs and tickets. */
-  private static String withoutPasswords(String key, String value) {
-    if (key.endsWith("pass") || key.endsWith("password")) return value.isEmpty() ? "" : "(hidden)";
-    // a rule of a Redis user: >password
-    return key.endsWith(".users") ? value.replaceAll("(?<=\\s)>[^\\s,\\]]+", ">(hidden)") : value;
   }
 
   List<Map<String, Object>> all() {

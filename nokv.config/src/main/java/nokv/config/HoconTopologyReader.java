@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -49,6 +50,8 @@ public final class HoconTopologyReader implements TopologyReader {
       List.of("vfs", "value_store", "engine", "replicator", "oracle", "frontends"));
   private static final Config DEFAULTS = ConfigFactory.parseMap(Map.of("workdir", DEFAULT_DIRECTORY),
       ConfigSettings.DEFAULT);
+  /** Bounds the recursion of all code that reads the values. */
+  private static final int MAX_DEPTH = 64;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.config");
   private static final List<String> DEFAULT_FRONTENDS = List.of("resp");
   private static final Map<String, Class<? extends Provider>> PLUGIN_KINDS = Map.of("vfs", VfsProvider.class,
@@ -129,15 +132,13 @@ public final class HoconTopologyReader implements TopologyReader {
     return config;
   }
 
-  static String oneLine(Exception e) {
-    return String.valueOf(e.getMessage()).replaceAll("\\s*\\R\\s*", " ");
-  }
-
   /** The state of reading one file. */
   private final class FileParser {
     private final ConfigErrors errors;
     private final PluginRegistry plugins;
     private final Map<String, List<Option>> blocks;
+    /** Every key that a variable can set, with its type. */
+    private final Map<String, Option> keys = new LinkedHashMap<>();
 
     FileParser(ConfigErrors problems, PluginRegistry plugins) {
       this.errors = problems;
@@ -145,6 +146,14 @@ public final class HoconTopologyReader implements TopologyReader {
       blocks = plugins.options();
       blocks.put(MetricsOptions.BLOCK, MetricsOptions.ALL);
       blocks.put(StandbyOptions.BLOCK, StandbyOptions.ALL);
+      for (String key : List.of("max_retries", "workdir", "tso.listen_addr", "tso.advertise_url")) {
+        keys.put(key, Option.of(key, Option.Type.TEXT, "", ""));
+      }
+      for (String key : PLUGIN_KEYS) keys.put("plugins." + key, Option.of(key, Option.Type.TEXT, "", ""));
+      for (String key : List.of("stores", "regions", "plugins.frontends")) {
+        keys.put(key, Option.of(key, Option.Type.LIST, "", ""));
+      }
+      blocks.forEach((block, options) -> options.forEach(option -> keys.put(block + "." + option.name(), option)));
     }
 
     NodeConfig parseNode(@Nullable Path file, Map<String, String> overrides) {
@@ -157,8 +166,16 @@ public final class HoconTopologyReader implements TopologyReader {
       topLevel.addAll(plugins.blocks());
       var root = new ConfigSection(errors, "", merged, topLevel);
       Topology topology = TopologyParser.read(root, tsoKeys());
-      return new NodeConfig(errors.source(), root.text("workdir", DEFAULT_DIRECTORY), plugins(root, topology),
-          topology, blocks(merged), null, false);
+      return new NodeConfig(errors.source(), directory(root), plugins(root, topology), topology, blocks(merged), null,
+          false);
+    }
+
+    private String directory(ConfigSection root) {
+      String directory = root.text("workdir", DEFAULT_DIRECTORY);
+      if (directory.isBlank())
+        root.addError("workdir", "is empty, expected a directory, such as . for the current one");
+      if (directory.indexOf(0) >= 0) root.addError("workdir", "has the character NUL, which no directory has");
+      return directory;
     }
 
     /**
@@ -166,21 +183,38 @@ public final class HoconTopologyReader implements TopologyReader {
      * directory that the node uses.
      */
     ConfigObject merged(@Nullable Path file, Map<String, String> overrides) {
-      Config given = Overrides.fromOptions(overrides, errors)
-          .withFallback(Overrides.fromEnvironment(scalarKeys(), properties, variables, errors));
+      ConfigObject merged = DeepStack.call(() -> merge(file, overrides));
+      if (merged != null && isShallow(merged, MAX_DEPTH)) return merged;
+      errors.add(errors.source() + ": has blocks, lists or substitutions that are nested too deeply");
+      return ConfigFactory.empty().root();
+    }
+
+    private ConfigObject merge(@Nullable Path file, Map<String, String> overrides) {
+      var reader = new Overrides(keys, errors);
+      Config given = reader.fromOptions(overrides).withFallback(reader.fromEnvironment(properties, variables));
       if (file == null) return given.root();
       Config all = given.withFallback(parse(file));
       if (variables.apply("workdir") == null) all = all.withFallback(DEFAULTS);
       try {
-        return all.resolve().root();
-      } catch (com.typesafe.config.ConfigException e) {
+        return Appends.withoutHolders(all.resolve().root());
+      } catch (com.typesafe.config.ConfigException.UnresolvedSubstitution e) {
         errors.add(file + ": " + ConfigFiles.withoutFile(e, file));
-        return given.root();
+      } catch (com.typesafe.config.ConfigException e) {
+        errors.add(file + ": " + ConfigFiles.lineOf(e) + HoconText.describeWithoutQuoting(e));
       }
+      return given.root();
+    }
+
+    private static boolean isShallow(ConfigValue value, int depth) {
+      Collection<ConfigValue> children = value instanceof ConfigObject block
+          ? block.values()
+          : value instanceof ConfigList list ? list : List.of();
+      for (ConfigValue child : children) if (depth == 0 || !isShallow(child, depth - 1)) return false;
+      return true;
     }
 
     List<Map<String, Object>> settings(ConfigObject merged, NodeConfig config) {
-      var settings = new ConfigSettings();
+      var settings = new ConfigSettings(keys);
       var chosen = config.plugins();
       var blocksInOrder = new LinkedHashSet<>(List.of("workdir", "max_retries", "tso", "stores", "regions", "plugins"));
       blocksInOrder.addAll(new TreeMap<>(merged).keySet());
@@ -216,7 +250,7 @@ public final class HoconTopologyReader implements TopologyReader {
         return ConfigFactory.empty().root();
       }
       int before = errors.errors().size();
-      ConfigObject read = new ConfigFiles(errors).read(file);
+      ConfigObject read = new ConfigFiles(errors, variables, secretNames()).read(file);
       if (read.isEmpty() && errors.errors().size() == before) {
         errors.warn(file + ": sets nothing, so every option has its default");
       }
@@ -229,12 +263,11 @@ public final class HoconTopologyReader implements TopologyReader {
       return keys;
     }
 
-    /** Returns every key with a single value, for lookups in the environment. */
-    private List<String> scalarKeys() {
-      var keys = new ArrayList<>(List.of("max_retries", "workdir", "tso.listen_addr", "tso.advertise_url"));
-      for (String key : PLUGIN_KEYS) keys.add("plugins." + key);
-      blocks.forEach((block, options) -> options.forEach(option -> keys.add(block + "." + option.name())));
-      return keys;
+    /** Includes parts of names, for keys that are misspelt, and for plugins that are not installed. */
+    private List<String> secretNames() {
+      var names = new ArrayList<>(List.of("pass", "auth", "secret", "token", "://"));
+      for (Option option : keys.values()) if (option.secret()) names.add(option.name());
+      return names;
     }
 
     private NodeConfig.Plugins plugins(ConfigSection root, Topology topology) {
@@ -311,10 +344,12 @@ public final class HoconTopologyReader implements TopologyReader {
       Object raw = value.unwrapped();
       // the plugin is not installed
       if (declared == null) return raw;
-      Option.Type type = declared.stream().filter(option -> option.name().equals(key)).map(Option::type).findFirst()
-          .orElse(null);
+      Option option = keys.get(block + "." + key);
       // a password of digits is text: 007 is not 7
-      if (type == Option.Type.TEXT && raw instanceof Number) raw = ConfigSection.text(value);
+      if (option != null && option.type() == Option.Type.TEXT && raw instanceof Number) raw = ConfigSection.text(value);
+      if (option != null && option.secret() && raw instanceof String text && text.isBlank()) {
+        errors.warn(errors.position(value, block + "." + key) + " is empty, which is the same as unset");
+      }
       String where = errors.source() + ": " + block;
       try {
         Options.parse(where, declared, Map.of(key, raw));

@@ -8,25 +8,40 @@ import com.typesafe.config.ConfigOriginFactory;
 import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
-import java.util.Collection;
+import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import nokv.spi.Option;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Values that take precedence over the file: the option {@code -Dengine.sync=none}, then the system property
  * {@code nokv.engine.sync}, then the environment variable {@code NOKV_ENGINE_SYNC}. Each value keeps its origin for
  * error messages.
+ *
+ * <p>An empty property or variable counts as unset, because Compose and shells pass an unset variable as an empty one.
+ * So does an empty option for a secret.
  */
 final class Overrides {
-  private Overrides() {}
+  private final Map<String, Option> declared;
+  private final ConfigErrors problems;
+
+  /** @param declared all known keys, such as {@code engine.sync}, with their types */
+  Overrides(Map<String, Option> declared, ConfigErrors problems) {
+    this.declared = declared;
+    this.problems = problems;
+  }
 
   /** Returns the values given as options. Unknown keys are included, so that errors are found. */
-  static Config fromOptions(Map<String, String> overrides, ConfigErrors problems) {
+  Config fromOptions(Map<String, String> overrides) {
     Config config = ConfigFactory.empty();
     for (var override : overrides.entrySet()) {
-      config = with(config, override.getKey(), "-D" + override.getKey(), override.getValue(), problems);
+      String key = override.getKey();
+      String origin = "-D" + key;
+      boolean secret = declared.get(key) instanceof Option option && isSecret(option);
+      if (secret && !isSet(origin, override.getValue())) continue;
+      config = with(config, key, origin, override.getValue());
     }
     return config;
   }
@@ -35,39 +50,66 @@ final class Overrides {
    * Returns the values in system properties and environment variables. Looks up known keys only, because other
    * variables of the process may be unrelated to NoKV.
    */
-  static Config fromEnvironment(Collection<String> keys, UnaryOperator<@Nullable String> properties,
-      UnaryOperator<@Nullable String> variables, ConfigErrors problems) {
+  Config fromEnvironment(UnaryOperator<@Nullable String> properties, UnaryOperator<@Nullable String> variables) {
     Config config = ConfigFactory.empty();
-    for (String key : keys) {
+    for (String key : declared.keySet()) {
       String property = "nokv." + key;
       String variable = "NOKV_" + key.toUpperCase(Locale.ROOT).replace('.', '_').replace('-', '_');
-      String value = properties.apply(property);
-      if (value != null) {
-        config = with(config, key, "-D" + property, value, problems);
-      } else if ((value = variables.apply(variable)) != null) {
-        config = with(config, key, variable, value, problems);
+      if (properties.apply(property) instanceof String value && isSet("-D" + property, value)) {
+        config = with(config, key, "-D" + property, value);
+      } else if (variables.apply(variable) instanceof String value && isSet(variable, value)) {
+        config = with(config, key, variable, value);
       }
     }
     return config;
   }
 
-  private static Config with(Config config, String key, String origin, String text, ConfigErrors problems) {
+  /** Returns true if outputs hide the option's value: by its declaration, or by its name. */
+  static boolean isSecret(Option option) {
+    return !option.display("value").equals("value");
+  }
+
+  private boolean isSet(String origin, String value) {
+    if (value.isBlank()) problems.warn(origin + " is empty and is ignored");
+    return !value.isBlank();
+  }
+
+  private Config with(Config config, String key, String origin, String text) {
     try {
       ConfigUtil.splitPath(key);
-      return config.withValue(key, parse(text).withOrigin(ConfigOriginFactory.newSimple(origin)));
     } catch (ConfigException e) {
-      problems.add(origin + " cannot be read, expected a key such as engine.sync and a value: "
-          + HoconTopologyReader.oneLine(e));
+      problems.add(ConfigErrors.withoutValue(origin)
+          + " cannot be read, expected a key such as engine.sync, \"=\" and a value");
+      return config;
+    }
+    try {
+      ConfigValue value = parse(declared.get(key), text.trim());
+      return config.withValue(key, value.withOrigin(ConfigOriginFactory.newSimple(origin)));
+    } catch (ConfigException e) {
+      problems.add(origin + " is not a list or block as in the file: " + HoconText.describeWithoutQuoting(e));
       return config;
     }
   }
 
-  /** Parses a list or an object as HOCON, and takes anything else literally. */
-  private static ConfigValue parse(String text) {
-    String trimmed = text.trim();
-    return trimmed.startsWith("[") || trimmed.startsWith("{")
-        ? ConfigFactory.parseString("value = " + trimmed).getValue("value")
-        : ConfigValueFactory.fromAnyRef(trimmed);
+  /**
+   * Parses a list or a block as HOCON. A single value is taken literally, whatever it begins with.
+   *
+   * @param option null = the key is a block, or not known
+   */
+  private static ConfigValue parse(@Nullable Option option, String text) {
+    boolean isList = option != null && option.type() == Option.Type.LIST;
+    if (option == null || isList) {
+      if (text.startsWith("[") || text.startsWith("{")) return hocon(text);
+      if (isList && text.startsWith("\"")) return hocon("[" + text + "]");
+    }
+    if (option == null || !isList) return ConfigValueFactory.fromAnyRef(text);
+    // A secret may contain commas.
+    var elements = Arrays.stream(text.split(option.secret() ? "\n" : "[,\n]"));
+    return ConfigValueFactory.fromIterable(elements.map(String::trim).filter(each -> !each.isEmpty()).toList());
+  }
+
+  private static ConfigValue hocon(String text) {
+    return ConfigFactory.parseString("value = " + text).resolve().getValue("value");
   }
 
   /**

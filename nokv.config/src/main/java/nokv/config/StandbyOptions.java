@@ -1,11 +1,16 @@
 package nokv.config;
 
+import java.io.File;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
+import nokv.api.ConfigException;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Option.Type;
 import nokv.spi.Options;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Options of the {@code standby} block: the store of which a node or cluster is a copy.
@@ -21,6 +26,20 @@ public record StandbyOptions(String source, String password) {
               + "admin endpoint of a node or gateway, or the config file of a node or cluster. Unset = follows none."),
       Option.of("password", Type.TEXT, "",
           "Password of the source's admin endpoint. Unset = that in its config file, or none.").asSecret());
+
+  private static final Pattern ADDRESS = Pattern.compile("(\\[[\\w:.%-]+]|[\\w.-]+):\\d{1,5}");
+
+  /**
+   * Returns the config file that a source names, or null if it is an address.
+   *
+   * @throws ConfigException if it is neither
+   */
+  public static @Nullable Path sourceFile(String source) {
+    if (ADDRESS.matcher(source).matches()) return null;
+    if (new File(source).isFile()) return Path.of(source);
+    throw new ConfigException("standby.source is \"" + ALL.getFirst().display(source) + "\", expected HOST:PORT of an "
+        + "admin endpoint, such as 10.0.0.1:9100, or the config file of a node or cluster");
+  }
 
   public static StandbyOptions of(NodeConfig config) {
     var options = Options.parse(config.source() + ": " + BLOCK, ALL, config.blocks().getOrDefault(BLOCK, Map.of()));

@@ -3,17 +3,15 @@ package nokv.launcher;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
 import nokv.config.MetricsOptions;
 import nokv.launcher.cli.NodeOptions;
-import nokv.launcher.cli.ProcessSupervisor.Kind;
 import nokv.launcher.cli.ProcessSupervisor;
+import nokv.launcher.cli.ProcessSupervisor.Kind;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
@@ -59,7 +57,7 @@ final class ClusterCommand implements Callable<Integer> {
       throw new ConfigException("cluster only runs from a distribution; start it with bin/nokv-launcher");
     }
     var service = new ServiceLifecycle();
-    var children = service.register(new ProcessSupervisor(program));
+    var children = service.register(new ProcessSupervisor(program, options.variablesForChildren()));
     // also stops the children if this process is stopped before all of them are ready
     Runtime.getRuntime().addShutdownHook(new Thread(service::close, "nokv-stop-children"));
     start(children, config);
@@ -93,9 +91,7 @@ final class ClusterCommand implements Callable<Integer> {
     var arguments = new ArrayList<>(List.of(command, "--addr-scope", options.addrScope.name()));
     if (options.config != null) arguments.addAll(List.of("--config", options.config.toString()));
     arguments.addAll(List.of(more));
-    Map<String, String> overrides = new LinkedHashMap<>(options.overrides);
-    overrides.put("metrics.listen_addr", admin);
-    overrides.forEach((key, value) -> arguments.add("-D" + key + "=" + value));
+    arguments.add("-Dmetrics.listen_addr=" + admin);
     return arguments;
   }
 

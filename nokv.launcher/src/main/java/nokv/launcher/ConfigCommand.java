@@ -82,6 +82,7 @@ final class ConfigCommand {
     if (file == null) throw new ConfigException("no file to validate; use config validate FILE");
     var reader = new HoconTopologyReader();
     List<String> problems = reader.validate(file, options.overrides(), plugins);
+    if (problems.isEmpty()) problems = StartCheck.problems(options.read(plugins), plugins);
     var result = new LinkedHashMap<String, Object>();
     result.put("ok", problems.isEmpty());
     result.put("file", file.toString());

@@ -22,7 +22,7 @@ public final class Main {
 
   public static void main(String[] arguments) {
     Logging.toStandardError();
-    if (System.getenv(ProcessSupervisor.EXIT_WITH_PARENT_VARIABLE) != null) {
+    if (!System.getenv().getOrDefault(ProcessSupervisor.EXIT_WITH_PARENT_VARIABLE, "").isEmpty()) {
       Thread.ofPlatform().name("nokv-parent").daemon().start(Main::exitWithParent);
     }
     var out = new PrintWriter(System.out, true, StandardCharsets.UTF_8);

@@ -33,6 +33,8 @@ import picocli.CommandLine.Model.OptionSpec;
 final class PluginCommand {
   /** Commands that change the data of a directory without opening it as a store. */
   private static final List<String> ENGINE_WRITERS = List.of("ingest", "promote");
+  /** Options that name files. Empty, they would stand for the root of the file system. */
+  private static final List<String> PATHS = List.of("from", "to", "rdb");
 
   private PluginCommand() {}
 
@@ -72,6 +74,9 @@ final class PluginCommand {
     var given = new LinkedHashMap<String, Object>();
     for (Option option : command.options()) {
       Object value = spec.findOption("--" + option.name()).getValue();
+      if ("".equals(value) && PATHS.contains(option.name())) {
+        throw new ConfigException("--" + option.name() + " is empty; give it a value, or remove it");
+      }
       if (value != null) given.put(option.name(), value);
     }
     Options arguments = Options.parse(name, command.options(), given);

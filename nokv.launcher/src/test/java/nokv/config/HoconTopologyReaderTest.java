@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.typesafe.config.ConfigFactory;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -14,7 +15,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import nokv.api.ConfigException;
+import nokv.launcher.AwkwardText;
 import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
@@ -172,6 +177,78 @@ final class HoconTopologyReaderTest {
 
   private static Object csvDirectory(NodeConfig config) {
     return config.blocks().get("metrics").get("csv_dir");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", " \n"})
+  void anEmptyOverrideRemovesNoPassword(String empty) throws IOException {
+    Path file = file("workdir = d, resp.requirepass = one, resp.requirepass = ${?PASSWORD}, resp.users = [u], "
+        + "metrics.password = two");
+    var reader = new HoconTopologyReader(name -> empty, name -> name.equals("workdir") ? null : empty);
+    var options = Map.of("resp.requirepass", empty, "resp.users", empty, "metrics.password", empty);
+    assertEquals(this.reader.read(file, Map.of(), PLUGINS), reader.read(file, options, PLUGINS));
+    String warnings = reader.warnings(file, options, PLUGINS).toString();
+    for (String name : List.of("NOKV_WORKDIR", "-Dnokv.metrics.password", "-Dresp.users", " PASSWORD")) {
+      assertTrue(warnings.contains(name + " is empty and is ignored"), name);
+    }
+  }
+
+  @Test
+  void overridesTakeEveryTextThatTheFileTakes() throws IOException {
+    var texts = new AwkwardText(3);
+    for (int i = 0; i < 100; i++) {
+      String text = (texts.next() + "." + texts.next()).trim();
+      var expected = reader.read(file("resp.requirepass = " + AwkwardText.quoted(text)), Map.of(), PLUGINS).blocks();
+      assertEquals(Map.of("resp", Map.of("requirepass", text)), expected);
+      assertEquals(expected, reader.defaults(Map.of("resp.requirepass", text), PLUGINS).blocks());
+      var variables = new HoconTopologyReader(name -> null, Map.of("NOKV_RESP_REQUIREPASS", text)::get);
+      assertEquals(expected, variables.defaults(Map.of(), PLUGINS).blocks());
+    }
+  }
+
+  @Test
+  void variablesTakeAddressesListsAndTheTopology() {
+    var variables = Map.of("NOKV_RESP_LISTEN_ADDR", "[::1]:6380", "NOKV_ENGINE_COMPRESSION", "none, lz4",
+        "NOKV_RESP_USERS", "a on >x,y +@all\nb off", "NOKV_WORKDIR", "[data]",
+        "NOKV_STORES", "[{ store_id = 1, listen_addr = \"shop_store:1\" }]",
+        "NOKV_REGIONS", "[{ id = 1, peers = [{ store_id = 1, peer_id = 1 }] }]");
+    NodeConfig node = new HoconTopologyReader(name -> null, variables::get).defaults(Map.of(), PLUGINS);
+    assertEquals(Map.of("engine", Map.of("compression", List.of("none", "lz4")), "resp",
+        Map.of("listen_addr", "[::1]:6380", "users", List.of("a on >x,y +@all", "b off"))), node.blocks());
+    assertEquals("[data]", node.directory());
+    assertEquals("shop_store:1", node.topology().stores().getFirst().addr());
+  }
+
+  @Test
+  void longLinesAndLongSeriesOfAppendsAreRead() throws IOException {
+    List<String> users = IntStream.range(0, 1000).mapToObj(i -> "\"u" + i + " on #abc ~a:*\"").toList();
+    var expected = reader.read(file("resp.users = " + users), Map.of(), PLUGINS).blocks();
+    assertEquals(1000, ((List<?>) expected.get("resp").get("users")).size());
+    for (String form : List.of("resp.users += %s # it's\n", "resp { users += %s }, ")) {
+      Path file = file(users.stream().map(form::formatted).collect(Collectors.joining()));
+      assertEquals(expected, reader.read(file, Map.of(), PLUGINS).blocks());
+    }
+    assertEquals(List.of(directory.resolve("raft_config.json") + ": has blocks, lists or substitutions that are nested "
+        + "too deeply"), reader.validate(file("a = " + "[".repeat(5000) + "]".repeat(5000)), Map.of(), PLUGINS));
+  }
+
+  /** Method: compares with the HOCON library, on files that mix appends with what interrupts a series. */
+  @Test
+  void joinedAppendsGiveTheSameValues() {
+    List<String> appends = List.of("a.b += %d\n", "a { b += [%d] }\n", "\"a\" : { b += { c = %d } }, ",
+        "a.c += \"%d += }\" // {\n", "a\n{\n b +=\n %d\n}\n");
+    List<String> others = List.of("a.b = [%d]\n", "a { b = [%d] }\n", "a.bc = %d\n", "d = ${?a.c} # %d\n");
+    var random = new Random(1);
+    for (int round = 0; round < 10; round++) {
+      var text = new StringBuilder();
+      for (int i = 0; i < 45; i++) {
+        var forms = random.nextInt(20) == 0 ? others : appends;
+        text.append(forms.get(random.nextInt(forms.size())).formatted(i));
+      }
+      String joined = Appends.join("f", text.toString());
+      assertEquals(ConfigFactory.parseString(text.toString()).resolve().root().unwrapped(),
+          Appends.withoutHolders(ConfigFactory.parseString(joined).resolve().root()).unwrapped(), joined);
+    }
   }
 
   @Test

@@ -11,14 +11,18 @@ import nokv.api.ConfigException;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.store.RaftLogReplay;
 import nokv.raftstore.store.RegionState;
+import nokv.raftstore.store.Store;
 import nokv.raftstore.store.StoreOptions;
 import nokv.spi.Command;
 import nokv.spi.Environment;
+import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.ReplicatorProvider;
+import nokv.spi.Security;
 import nokv.spi.StorageEngine;
+import nokv.spi.Topology;
 import nokv.spi.txn.Stages;
 
 /** Provider of the replicator {@code raft}: a store of a cluster if the node has a store id, otherwise a client. */
@@ -94,11 +98,31 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
   }
 
   @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    settings(options, config);
+    var store = StoreOptions.of(config.source() + ": raft", options);
+    Store.requireSync(config);
+    memory.claim("raft", Store.cacheBytes(store, memory) + store.mailboxBytes());
+    memory.claim("commands", options.size("commands_size"));
+  }
+
+  @Override
   public RaftReplicator open(Environment environment, Options options, NodeConfig config,
       Supplier<StorageEngine> engine) {
+    return RaftReplicator.open(environment, settings(options, config),
+        StoreOptions.of(config.source() + ": raft", options), config, engine);
+  }
+
+  private static RaftReplicator.ReplicatorSettings settings(Options options, NodeConfig config) {
     if (config.topology().embedded()) {
       throw new ConfigException(config.source() + ": replicator raft needs stores and regions; list them as in "
           + "raft_config.example.json, or set plugins.replicator = local");
+    }
+    for (Topology.Store store : config.topology().stores()) {
+      if (store.addr().contains("_") && Security.of(config).tls()) {
+        throw new ConfigException(config.source() + ": store " + store.storeId() + " has the address " + store.addr()
+            + ", but TLS accepts no certificate for a host with an underscore; use a name or an alias without one");
+      }
     }
     long maxTransactionBytes = options.size("max_transaction_size");
     Duration deadline = options.duration("request_deadline");
@@ -113,10 +137,8 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
           + ", expected 1MiB or more, or 0");
     }
     long regionMaxPerSecond = options.integer("region_max_load");
-    return RaftReplicator.open(environment,
-        new RaftReplicator.ReplicatorSettings(deadline, attempt, maxTransactionBytes, options.size("commands_size"),
-            (int) options.integer("io_threads"), regionMaxBytes, regionMaxPerSecond,
-            PlacementOptions.of(config.source() + ": raft", options)),
-        StoreOptions.of(config.source() + ": raft", options), config, engine);
+    return new RaftReplicator.ReplicatorSettings(deadline, attempt, maxTransactionBytes, options.size("commands_size"),
+        (int) options.integer("io_threads"), regionMaxBytes, regionMaxPerSecond,
+        PlacementOptions.of(config.source() + ": raft", options));
   }
 }

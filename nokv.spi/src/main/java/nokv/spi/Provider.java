@@ -34,6 +34,17 @@ public interface Provider {
   }
 
   /**
+   * Makes the checks that opening the part makes beyond the types and limits of its options, for
+   * {@code config validate}. Implementers may read files that the options name, but open no data and no port. Preview.
+   *
+   * @param options the part's options
+   * @param config the node's configuration; in a cluster, that of its first store
+   * @param memory a budget for the checks alone, from which to claim the least that the part needs
+   * @throws nokv.api.ConfigException if opening would fail
+   */
+  default void validate(Options options, NodeConfig config, MemoryBudget memory) {}
+
+  /**
    * Returns the operator commands, which the launcher offers under their names.
    *
    * @return the commands

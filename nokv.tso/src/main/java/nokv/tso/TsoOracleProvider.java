@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import nokv.api.ConfigException;
 import nokv.spi.Environment;
+import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
@@ -53,15 +54,23 @@ public final class TsoOracleProvider implements OracleProvider {
   }
 
   @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    requireServer(config, config.topology().stores().stream().map(Topology.Store::addr).toList(),
+        offset(config, options));
+  }
+
+  @Override
   public Oracle open(Environment environment, Options options, NodeConfig config, Replicator replicator) {
     int offset = offset(config, options);
-    if (addresses(config.topology(), stores(config, replicator), offset).isEmpty())
-      throw new ConfigException(
-          config.source()
-              + ": oracle tso needs the address of a timestamp server: add a tso block, or stores with "
-              + "tso.standby_port_offset");
+    requireServer(config, stores(config, replicator), offset);
     return open(environment, options, config, replicator, standbyAddress(config, offset),
         "the standby address of tso.standby_port_offset", offset);
+  }
+
+  private static void requireServer(NodeConfig config, List<String> stores, int offset) {
+    if (!addresses(config.topology(), stores, offset).isEmpty()) return;
+    throw new ConfigException(config.source() + ": oracle tso needs the address of a timestamp server: add a tso "
+        + "block, or stores with tso.standby_port_offset");
   }
 
   private static Oracle serve(NodeConfig config, Environment environment, PluginRegistry plugins) {

@@ -7,6 +7,8 @@ import java.util.stream.Stream;
 import nokv.spi.Command;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
+import nokv.spi.MemoryBudget;
+import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;
@@ -35,6 +37,11 @@ public final class LsmEngineProvider implements StorageEngineProvider {
   @Override
   public List<Command> commands() {
     return Stream.concat(EngineCommands.ALL.stream(), TableCommands.ALL.stream()).toList();
+  }
+
+  @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    memory.claim("engine", EngineOptions.of(options, memory.limitBytes()).minMemoryBytes());
   }
 
   @Override

@@ -76,14 +76,16 @@ public final class CommandRoutes {
         ? request.parameters()
         : JsonBody.read(request));
     arguments.values().removeIf(""::equals);
-    if (!command.readOnly()) LOG.info("{} {}", command.name(), withoutLogins(arguments.toString()));
-    return AdminResponse.json(200, command.action().run(new Command.Context(context.node(), context.environment(),
-        context.plugins(), Options.parse(command.name(), command.options(), arguments), context.progress())));
-  }
-
-  /** Hides user and password of URLs. */
-  private static String withoutLogins(String text) {
-    return text.replaceAll("://[^/@]*@", "://…@");
+    Options options = Options.parse(command.name(), command.options(), arguments);
+    if (!command.readOnly()) {
+      var shown = new LinkedHashMap<String, String>();
+      for (Option option : command.options()) {
+        if (arguments.get(option.name()) instanceof Object value) shown.put(option.name(), option.display(value));
+      }
+      LOG.info("{} {}", command.name(), shown);
+    }
+    return AdminResponse.json(200, command.action().run(
+        new Command.Context(context.node(), context.environment(), context.plugins(), options, context.progress())));
   }
 
   private static Map<String, Object> describe(Command command) {

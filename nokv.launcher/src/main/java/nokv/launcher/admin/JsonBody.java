@@ -25,7 +25,11 @@ public final class JsonBody {
     try {
       return ConfigFactory.parseString(text, JSON).root().unwrapped();
     } catch (ConfigException e) {
-      throw new InvalidArgumentException("the request is not a JSON object: " + e.getMessage());
+      // The parser's message quotes the body, which may have a password.
+      throw new InvalidArgumentException("the request is not a JSON object"
+          + (e.origin() == null || e.origin().lineNumber() < 0 ? "" : "; see its line " + e.origin().lineNumber()));
+    } catch (StackOverflowError e) {
+      throw new InvalidArgumentException("the request has lists or objects that are nested too deeply");
     }
   }
 }

@@ -1,19 +1,24 @@
 package nokv.launcher.cli;
 
 import java.io.PrintWriter;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.spi.Nearest;
+import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
-import picocli.CommandLine;
 
 /** Reports each failure of a command as one line on standard error, and its kind by the exit code. */
 public final class CommandErrors {
@@ -23,12 +28,19 @@ public final class CommandErrors {
   public static void prepare(CommandLine line, PrintWriter out, PrintWriter err) {
     // @FILE is a value of put, not a file of arguments
     line.setExpandAtFiles(false);
+    line.registerConverter(Path.class, CommandErrors::path);
     for (CommandLine command : all(line)) {
       command.getCommandSpec().version("nokv " + BuildVersion.TEXT).mixinStandardHelpOptions(true);
       command.setOut(out).setErr(err)
-          .setParameterExceptionHandler((error, given) -> fail(err, describe(error), ExitCode.USAGE_ERROR))
+          .setParameterExceptionHandler((error, given) -> fail(err, describe(error, given), ExitCode.USAGE_ERROR))
           .setExecutionExceptionHandler((failure, on, parsed) -> fail(err, failure));
     }
+  }
+
+  /** An empty path is mostly a variable that is not set, and would be the working directory. */
+  private static Path path(String text) {
+    if (text.isEmpty()) throw new TypeConversionException("it is empty, expected a file or directory");
+    return Path.of(text);
   }
 
   /** Prints a failure as one line and returns its exit code. */
@@ -36,6 +48,9 @@ public final class CommandErrors {
     if (Logging.TRACE) failure.printStackTrace(err);
     if (failure instanceof ConfigException || failure instanceof InvalidArgumentException) {
       return fail(err, Logging.describe(failure), ExitCode.USAGE_ERROR);
+    }
+    if (failure instanceof InvalidPathException path) {
+      return fail(err, "no file can have this name: " + Logging.describe(path), ExitCode.USAGE_ERROR);
     }
     if (failure instanceof NoKVException) return fail(err, Logging.describe(failure), ExitCode.FAILED);
     StackTraceElement[] at = failure.getStackTrace();
@@ -56,10 +71,16 @@ public final class CommandErrors {
     return all;
   }
 
-  private static String describe(ParameterException error) {
+  private static String describe(ParameterException error, String[] arguments) {
     CommandLine command = error.getCommandLine();
     if (error instanceof UnmatchedArgumentException unmatched && !unmatched.getUnmatched().isEmpty()) {
       String word = unmatched.getUnmatched().getFirst();
+      if (word.startsWith("-")) {
+        word = word.split("[=:\\s]", 2)[0];
+      } else if (Arrays.stream(arguments).anyMatch(CommandErrors::mayHaveSecret)) {
+        return command.getCommandSpec().qualifiedName() + " has an unexpected argument, which is not shown because it "
+            + "may be part of a password; write -DKEY=VALUE as one word, in quotes if the value has spaces";
+      }
       if (word.startsWith("-")) {
         var options = command.getCommandSpec().optionsMap().keySet();
         return "\"" + word + "\" is not an option of " + command.getCommandSpec().qualifiedName()
@@ -78,6 +99,12 @@ public final class CommandErrors {
       return "missing command; expected one of " + String.join(", ", visibleCommands(command));
     }
     return Logging.describe(error);
+  }
+
+  private static boolean mayHaveSecret(String argument) {
+    return argument.startsWith("-D") && !argument.contains("=") || argument.contains("://") && argument.contains("@")
+        || argument.startsWith("-") && Stream.of("pass", "auth", "users", "secret", "token", "key=")
+            .anyMatch(argument::contains);
   }
 
   private static String label(ArgSpec argument) {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * {@code NOKV_TRACE} is set.
  */
 public final class Logging {
-  public static final boolean TRACE = System.getenv("NOKV_TRACE") != null;
+  public static final boolean TRACE = !System.getenv().getOrDefault("NOKV_TRACE", "").isEmpty();
   /** A strong reference, because java.util.logging drops the level of an unreferenced logger. */
   private static final Logger ROOT = Logger.getLogger("");
 
@@ -47,7 +47,7 @@ public final class Logging {
     for (Throwable t = failure; t != null; t = t.getCause()) {
       String message = t.getMessage() == null
           ? t.getClass().getSimpleName()
-          : t.getMessage().replaceAll("\\s*\\R\\s*", " ");
+          : String.join(" ", t.getMessage().lines().map(String::strip).filter(line -> !line.isEmpty()).toList());
       if (text.indexOf(message) < 0) text.append(text.isEmpty() ? "" : ": ").append(message);
     }
     return text.toString();

@@ -16,6 +16,9 @@ import picocli.CommandLine.Option;
 
 /** Options shared by all commands, which select the node. */
 public final class NodeOptions {
+  /** With a number from 0 on: a variable with {@code KEY=VALUE} of a {@code -D} option of the parent process. */
+  private static final String PARENT_OPTION = "NOKV_PARENT_OPTION_";
+
   @Option(names = "--config", paramLabel = "FILE",
       description = "Topology file, HOCON or JSON. Default: an embedded node with default options.")
   public @Nullable Path config;
@@ -92,9 +95,26 @@ public final class NodeOptions {
 
   /** Returns the overrides, including --workdir, which {@code ${workdir}} in the file stands for. */
   public Map<String, String> overrides() {
-    var given = new LinkedHashMap<>(overrides);
-    if (workdir != null) given.put("workdir", workdir);
+    var given = new LinkedHashMap<String, String>();
+    for (int i = 0; System.getenv(PARENT_OPTION + i) instanceof String option; i++) {
+      String[] keyAndValue = option.split("=", 2);
+      if (keyAndValue.length == 2) given.put(keyAndValue[0], keyAndValue[1]);
+    }
+    given.putAll(overrides);
+    if (workdir == null) return given;
+    if (workdir.isBlank()) throw new ConfigException("--workdir is empty, expected a directory");
+    given.put("workdir", workdir);
     return given;
+  }
+
+  /**
+   * Returns the variables that pass the {@code -D} options to child processes. Options can be secrets, and every user
+   * of the machine can read a command line.
+   */
+  public Map<String, String> variablesForChildren() {
+    var variables = new LinkedHashMap<String, String>();
+    overrides.forEach((key, value) -> variables.put(PARENT_OPTION + variables.size(), key + "=" + value));
+    return variables;
   }
 
   private static Topology withDockerAddresses(Topology topology) {

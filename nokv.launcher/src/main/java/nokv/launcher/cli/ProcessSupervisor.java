@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
@@ -40,12 +41,15 @@ public final class ProcessSupervisor implements AutoCloseable {
   public enum Kind { STORE, TIMESTAMP_SERVICE, GATEWAY }
 
   private final Path program;
+  private final Map<String, String> variables;
   private final CompletableFuture<String> ready = new CompletableFuture<>();
   private final List<SupervisedProcess> processes = new ArrayList<>();
   private volatile boolean stopping;
 
-  public ProcessSupervisor(Path program) {
+  /** @param variables are added to the environment of every process */
+  public ProcessSupervisor(Path program, Map<String, String> variables) {
     this.program = program;
+    this.variables = variables;
   }
 
   public synchronized void add(ProcessSpec spec) {
@@ -141,6 +145,7 @@ public final class ProcessSupervisor implements AutoCloseable {
       command.addAll(spec.arguments);
       var builder = new ProcessBuilder(command).redirectErrorStream(true);
       builder.environment().merge("JAVA_OPTS", spec.jvmOptions, (given, ours) -> ours + " " + given);
+      builder.environment().putAll(variables);
       builder.environment().put(EXIT_WITH_PARENT_VARIABLE, "1");
       synchronized (ProcessSupervisor.this) {
         if (stopping) return null;

@@ -18,7 +18,14 @@ import picocli.CommandLine;
 final class Shell {
   final DataSession session;
   final CommandLine commands;
-  final DefaultParser parser = new DefaultParser();
+  final DefaultParser parser = new DefaultParser() {
+    /** Quotes and backslashes in a comment mean nothing. */
+    @Override
+    public ParsedLine parse(String line, int cursor, ParseContext context) {
+      boolean isComment = context == ParseContext.ACCEPT_LINE && line.stripLeading().startsWith("#");
+      return isComment ? super.parse("", 0, context) : super.parse(line, cursor, context);
+    }
+  };
   private final PrintWriter err;
   private final ShellControls controls;
 
@@ -39,9 +46,9 @@ final class Shell {
     return controls.over;
   }
 
-  /** Runs a line and returns its exit code. An empty line and one that begins with # do nothing. */
+  /** Runs a line and returns its exit code. An empty line, and so a comment, does nothing. */
   int execute(List<String> words) {
-    if (words.isEmpty() || words.getFirst().isEmpty() || words.getFirst().startsWith("#")) return 0;
+    if (words.stream().allMatch(String::isEmpty)) return 0;
     if (words.stream().anyMatch(TextInput::isDamaged)) {
       err.println(
           "nokv: the line has bytes that are neither UTF-8 nor UTF-16; save the file as UTF-8, or write them as "

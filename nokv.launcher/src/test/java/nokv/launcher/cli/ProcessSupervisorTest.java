@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
@@ -63,7 +64,7 @@ final class ProcessSupervisorTest {
   void exitedProcessesAreRestartedAndAllEndWithTheirParent() throws Exception {
     long store;
     long gateway;
-    try (var children = new ProcessSupervisor(wellBehaved())) {
+    try (var children = new ProcessSupervisor(wellBehaved(), Map.of())) {
       children.add(spec("store-1"));
       children.add(spec("gateway"));
       assertEquals("nokv: ready in 0.01 s: resp on 127.0.0.1:1", children.ready().get(30, TimeUnit.SECONDS));
@@ -81,7 +82,7 @@ final class ProcessSupervisorTest {
 
   @Test
   void aConfigurationErrorIsNotRetried() throws Exception {
-    try (var children = new ProcessSupervisor(program("echo x >>$1\nexit 2\n"))) {
+    try (var children = new ProcessSupervisor(program("echo x >>$1\nexit 2\n"), Map.of())) {
       children.add(spec("gateway"));
       var thrown = assertThrows(ExecutionException.class, () -> children.ready().get(30, TimeUnit.SECONDS));
       assertInstanceOf(ConfigException.class, thrown.getCause());
@@ -97,7 +98,7 @@ final class ProcessSupervisorTest {
         while [ "${1##*/}" = gateway ] && ! [ -e "${1%/*}/store-2" ]; do sleep 0.01; done
         echo "nokv: ready"; exec cat
         """;
-    try (var children = new ProcessSupervisor(program(refusesOne))) {
+    try (var children = new ProcessSupervisor(program(refusesOne), Map.of())) {
       for (String name : List.of("store-1", "store-2", "gateway")) children.add(spec(name));
       assertEquals("nokv: ready", children.ready().get(30, TimeUnit.SECONDS));
     }

@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import nokv.api.KvStore;
 import nokv.config.TextInput;
+import nokv.launcher.AwkwardText;
 import nokv.launcher.RunningNode;
 import nokv.launcher.admin.AdminClient;
 import nokv.launcher.admin.AdminStore;
@@ -176,5 +177,31 @@ final class ShellTest {
         assertTrue(run(store, "at " + snapshot.timestamp() + "\nput a 1").startsWith("nokv: the past cannot be"));
       }
     }
+  }
+
+  @Test
+  void noCommentSwallowsALine() throws IOException {
+    var texts = new AwkwardText(4);
+    var lines = new StringBuilder("# the shop's keys\n  # from C:\\exports\\\n");
+    for (int i = 0; i < 50; i++) lines.append("put k" + i + " 1\n#" + texts.next() + "\n");
+    assertEquals("50\n0", run(node.store(), lines + "count\n").replaceFirst("(?s).*(50\n)", "$1"));
+  }
+
+  @Test
+  void anyTextIsStoredOrRefusedWithAMessage() throws IOException {
+    var texts = new AwkwardText(5);
+    for (int i = 0; i < 60; i++) {
+      String text = texts.next();
+      String answer = run(node.store(), List.of("", "put k ", "get ", "scan --prefix ").get(i % 4) + text + "\n");
+      assertEquals(false, answer.contains("defect"), answer);
+      String value = "v" + text + "v";
+      run(node.store(), "put k \"" + value.replace("\\", "\\\\").replace("\"", "\\\"") + "\"\n");
+      assertEquals(value, new String(node.store().get(new byte[] {'k'}), StandardCharsets.UTF_8));
+    }
+  }
+
+  @Test
+  void anEmptyWordIsNoCommandToSkip() throws IOException {
+    assertEquals(true, run(node.store(), "\"\" k v\n").endsWith("2"));
   }
 }

@@ -14,6 +14,7 @@ import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.Clock;
 import nokv.spi.Command;
 import nokv.spi.Environment;
+import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
@@ -47,6 +48,12 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
         options.has("users") ? options.list("users").stream().map(String::valueOf).toList() : List.of(),
         options.has("requirepass") ? options.text("requirepass") : "",
         store == null ? null : new Keyspace(store, clock));
+  }
+
+  @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    var checked = RespOptions.of(options);
+    UserDefinitions.operatorPasswords(checked.users(), checked.password(), null); // parses the users
   }
 
   @Override

@@ -4,6 +4,8 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
 import nokv.spi.Environment;
+import nokv.spi.MemoryBudget;
+import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
@@ -33,14 +35,25 @@ public final class FaultVfsProvider implements VfsProvider {
   }
 
   @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    inner(options);
+    FaultRule.parse("fault.rules", options.list("rules"), 1);
+  }
+
+  @Override
   public Vfs open(Environment environment, Options options, PluginRegistry registry) {
-    String name = options.text("inner");
-    if (name.equals(name()))
-      throw new ConfigException("fault.inner is \"fault\", expected another file system such as os");
+    String name = inner(options);
     long seed = options.integer("seed") == 0 ? environment.random().getAsLong() : options.integer("seed");
     var rules = FaultRule.parse("fault.rules", options.list("rules"), seed);
     var provider = registry.get(VfsProvider.class, name);
     Vfs inner = provider.open(environment, Options.parse(name, provider.options(), Map.of()), registry);
     return new FaultVfs(inner, seed, rules, environment.metrics(), FaultVfs::halt);
+  }
+
+  private String inner(Options options) {
+    String name = options.text("inner");
+    if (name.equals(name()))
+      throw new ConfigException("fault.inner is \"fault\", expected another file system such as os");
+    return name;
   }
 }

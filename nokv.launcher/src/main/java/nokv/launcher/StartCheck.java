@@ -1,0 +1,130 @@
+package nokv.launcher;
+
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import nokv.api.ConfigException;
+import nokv.config.HoconTopologyReader;
+import nokv.config.MetricsOptions;
+import nokv.config.StandbyOptions;
+import nokv.launcher.cli.Logging;
+import nokv.spi.MemoryBudget;
+import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+import nokv.spi.Options;
+import nokv.spi.OracleProvider;
+import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Provider;
+import nokv.spi.RegionHookProvider;
+import nokv.spi.ReplicatorProvider;
+import nokv.spi.Security;
+import nokv.spi.StorageEngineProvider;
+import nokv.spi.ValueStoreProvider;
+import nokv.spi.VfsProvider;
+import nokv.spi.tls.TlsFiles;
+
+/** Finds what a server would refuse at its start although each value is valid. Opens no data and no port. */
+final class StartCheck {
+  private final NodeConfig config;
+  private final PluginRegistry plugins;
+  private final List<String> problems = new ArrayList<>();
+  /** Keys of the options by the address on which they listen. */
+  private final Map<String, String> listeners = new HashMap<>();
+
+  private StartCheck(NodeConfig config, PluginRegistry plugins) {
+    this.config = config;
+    this.plugins = plugins;
+  }
+
+  /** Returns one line for each problem. */
+  static List<String> problems(NodeConfig config, PluginRegistry plugins) {
+    var stores = config.topology().stores();
+    var check = new StartCheck(
+        stores.isEmpty() || config.storeId() != null ? config : config.withStoreId(stores.getFirst().storeId()),
+        plugins);
+    check.attempt(check::parts);
+    check.attempt(check::security);
+    check.attempt(check::standby);
+    check.attempt(check::directories);
+    return check.problems.stream().distinct().toList();
+  }
+
+  private void attempt(Runnable check) {
+    try {
+      check.run();
+    } catch (ConfigException | InvalidPathException e) {
+      String message = Logging.describe(e);
+      problems.add(message.startsWith(config.source() + ": ") ? message : config.source() + ": " + message);
+    }
+  }
+
+  private void parts() {
+    var chosen = config.plugins();
+    var memory = new MemoryBudget(
+        MemoryBudget.bytes(config.options(plugins.get(StorageEngineProvider.class, chosen.engine()))));
+    listeners.put(MetricsOptions.of(config).text("listen_addr"), "metrics.listen_addr");
+    part(VfsProvider.class, chosen.vfs(), memory);
+    part(ValueStoreProvider.class, chosen.valueStore(), memory);
+    part(StorageEngineProvider.class, chosen.engine(), memory);
+    part(ReplicatorProvider.class, chosen.replicator(), memory);
+    part(OracleProvider.class, chosen.oracle(), memory);
+    for (String name : chosen.frontends()) part(ProtocolFrontendProvider.class, name, memory);
+    if (config.storeId() == null) return;
+    for (String name : plugins.names(RegionHookProvider.class)) part(RegionHookProvider.class, name, memory);
+  }
+
+  private void part(Class<? extends Provider> kind, String name, MemoryBudget memory) {
+    attempt(() -> {
+      Provider provider = plugins.get(kind, name);
+      Options options = config.options(provider);
+      provider.validate(options, config, memory);
+      for (Option option : provider.options()) {
+        if (option.name().equals("listen_addr") && option.type() == Option.Type.ADDRESS && options.has(option.name())) {
+          listen(provider.block() + "." + option.name(), options.text(option.name()));
+        }
+      }
+    });
+  }
+
+  private void listen(String key, String address) {
+    if (!address.endsWith(":0") && listeners.putIfAbsent(address, key) instanceof String other) {
+      throw new ConfigException(key + " is " + address + ", which " + other + " has already; expected another port");
+    }
+  }
+
+  private void security() {
+    if (config.topology().embedded() && config.topology().tso() == null) return;
+    var security = Security.of(config);
+    if (security.tls() && security.cert() == null && !config.topology().embedded()) {
+      throw new ConfigException(
+          "security.tls_cert and security.tls_key are missing: a store needs a certificate to use TLS");
+    }
+    TlsFiles.of(security);
+  }
+
+  private void standby() {
+    String source = StandbyOptions.of(config).source();
+    if (!source.isEmpty() && StandbyOptions.sourceFile(source) instanceof Path file) {
+      problems.addAll(HoconTopologyReader.ofOtherNodes().validate(file, Map.of(), plugins));
+    }
+  }
+
+  private void directories() {
+    if (config.plugins().vfs().equals("os")) directory("workdir", config.directory());
+    Options metrics = MetricsOptions.of(config);
+    if (metrics.has("csv_dir")) directory("metrics.csv_dir", metrics.text("csv_dir"));
+  }
+
+  private static void directory(String key, String name) {
+    Path existing = Path.of(name);
+    while (existing != null && !Files.exists(existing)) existing = existing.getParent();
+    if (existing != null && !Files.isDirectory(existing)) {
+      throw new ConfigException(key + " is \"" + name + "\", but " + existing + " is a file; expected a directory");
+    }
+  }
+}
