@@ -124,7 +124,7 @@ groups:
         annotations:
           summary: "{{ $labels.option }} of {{ $labels.instance }} expires in {{ $value }} days"
           description: >-
-            A certificate expires. Renew it and restart the process.
+            A certificate expires. Renew it: the process takes the new files by itself.
       - alert: WriteStalls
         expr: rate(nokv_write_stalls_total[5m]) > 1
         for: 15m

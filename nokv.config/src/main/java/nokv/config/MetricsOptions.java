@@ -19,8 +19,10 @@ public final class MetricsOptions {
       Option.of("password", Type.TEXT, "",
           "Password of the admin endpoint, for everything but /health: HTTP Basic with any user name, or "
               + "`Authorization: Bearer`. The endpoint has no TLS. Unset = none; the admin page and everything that "
-              + "shows or changes data then answer requests from this machine only, and need `resp.requirepass` if "
-              + "that is set.").asSecret(),
+              + "shows or changes data then answer requests from this machine only, and need the password of a "
+              + "Redis user with every permission if Redis clients need a login: see "
+              + "[security.md](../guide/security.md).")
+          .asSecret(),
       Option.of("jmx", Type.BOOLEAN, "false", "Publishes every metric as a JMX bean in the domain nokv."),
       Option.of("csv_dir", Type.TEXT, "",
           "Directory for CSV files, one per metric; unset = none. It is created if missing."),

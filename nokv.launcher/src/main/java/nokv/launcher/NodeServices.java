@@ -49,7 +49,7 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     var metrics = service.register(new MetricsReporters(config, new MetricRegistry()));
     var threads = service.register(ProcessEnvironment.ofServer(config, plugins, metrics.registry()));
     var environment = threads.environment();
-    var admin = service.register(AdminEndpoint.open(config, metrics.registry()));
+    var admin = service.register(AdminEndpoint.open(config, metrics.registry(), plugins, environment.clock()));
     admin.addRoute("GET", "/events", Access.OPERATOR, new EventsRoute(environment.events()));
     var gauges = service.register(new OwnMetrics(metrics.registry()));
     gauges.gauge("build.info", () -> 1, "version", BuildVersion.TEXT);
@@ -77,6 +77,7 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     if (standby != null) service.register(standby);
     var store = node.store();
     service.exitOnFailure(node.failure());
+    base.admin.readUsersFrom(store);
     base.admin.enableTimestamps(node.oracle());
     var listening = new ArrayList<String>();
     if (config.storeId() != null) listening.add("store " + config.storeId());

@@ -11,6 +11,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConflictException;
@@ -48,7 +49,7 @@ public final class AdminClient {
    * @param reason begins the message if no node responds: why one is needed, such as {@code "D is in use, but "}
    */
   public AdminClient(NodeConfig config, String reason) {
-    this(MetricsOptions.of(config).text("listen_addr"), MetricsOptions.operatorPassword(config), reason,
+    this(MetricsOptions.of(config).text("listen_addr"), password(config), reason,
         READ_TIMEOUT_MILLIS);
   }
 
@@ -66,6 +67,30 @@ public final class AdminClient {
    */
   public static AdminClient of(String address, String password, Duration readTimeout) {
     return new AdminClient(address, password, "", Math.toIntExact(readTimeout.toMillis()));
+  }
+
+  /**
+   * Returns the password that a node's configuration has for its endpoint; empty = none. Without another one, it is
+   * that of the first Redis user who appears to have every permission. The node decides whether that is so.
+   */
+  public static String password(NodeConfig config) {
+    String password = MetricsOptions.operatorPassword(config);
+    if (!password.isEmpty()
+        || !(config.blocks().getOrDefault("resp", Map.of()).get("users") instanceof List<?> users)) {
+      return password;
+    }
+    for (Object user : users) {
+      List<String> rules = List.of(user.toString().trim().split(" +"));
+      boolean initiallyAll = rules.getFirst().equals("default");
+      boolean all = initiallyAll || (rules.contains("+@all") || rules.contains("allcommands"))
+          && (rules.contains("~*") || rules.contains("allkeys"));
+      int lastGrant = Math.max(rules.lastIndexOf("+@all"), rules.lastIndexOf("allcommands"));
+      if (!all || rules.contains("off") || rules.stream().skip(lastGrant + 1L).anyMatch(rule -> rule.startsWith("-"))) {
+        continue;
+      }
+      for (String rule : rules) if (rule.startsWith(">")) return rule.substring(1);
+    }
+    return "";
   }
 
   /** Returns the address of the endpoint as {@code host:port}. */
@@ -173,7 +198,10 @@ public final class AdminClient {
     connection.setRequestMethod(method);
     connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
     connection.setReadTimeout(readTimeoutMillis);
-    if (!password.isEmpty()) connection.setRequestProperty("Authorization", "Bearer " + password);
+    if (!password.isEmpty()) { // Basic, because a header does not keep every character
+      connection.setRequestProperty("Authorization",
+          "Basic " + Base64.getEncoder().encodeToString(("nokv:" + password).getBytes(StandardCharsets.UTF_8)));
+    }
     if (method.equals("POST")) connection.setRequestProperty("Content-Type", "application/json");
     connection.setDoOutput(hasBody);
     connection.connect();

@@ -21,13 +21,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.config.MetricsOptions;
 import nokv.launcher.admin.AdminRoute.Access;
 import nokv.launcher.metrics.PrometheusText;
+import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.Oracle;
+import nokv.spi.PluginRegistry;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,13 +69,15 @@ public final class AdminEndpoint implements AutoCloseable {
   private final HttpServer server;
   private final ExecutorService threads;
   private final AccessControl control;
+  private final OperatorLogins logins;
   private final NodeRoutes node = new NodeRoutes();
   /** By method and path, such as {@code GET /stats}. */
   private final Map<String, Entry> routes = new ConcurrentHashMap<>();
 
-  private AdminEndpoint(HttpServer server, MetricRegistry registry, AccessControl control) {
+  private AdminEndpoint(HttpServer server, MetricRegistry registry, AccessControl control, OperatorLogins logins) {
     this.server = server;
     this.control = control;
+    this.logins = logins;
     // Not virtual threads: they would share their carriers with the reads of the store.
     threads = Executors.newCachedThreadPool(Thread.ofPlatform().name("nokv-admin-", 0).daemon().factory());
     addRoute("GET", "/health", Access.PUBLIC, node::health);
@@ -92,7 +97,7 @@ public final class AdminEndpoint implements AutoCloseable {
    *
    * @throws ConfigException if that fails, with the reason
    */
-  public static AdminEndpoint open(NodeConfig config, MetricRegistry registry) {
+  public static AdminEndpoint open(NodeConfig config, MetricRegistry registry, PluginRegistry plugins, Clock clock) {
     Options options = MetricsOptions.of(config);
     String address = options.text("listen_addr");
     int colon = address.lastIndexOf(':');
@@ -109,9 +114,11 @@ public final class AdminEndpoint implements AutoCloseable {
           + e.getMessage()
           + "); choose another address, or stop the process that uses it, such as another node");
     }
+    var logins = new OperatorLogins(config, plugins, clock);
     var endpoint = new AdminEndpoint(server, registry,
         new AccessControl(address.substring(0, colon), MetricsOptions.password(config),
-            MetricsOptions.operatorPassword(config), System::nanoTime));
+            MetricsOptions.operatorPassword(config), logins::required, clock::nanos),
+        logins);
     server.createContext("/", endpoint::handle);
     server.setExecutor(endpoint.threads);
     server.start();
@@ -126,6 +133,11 @@ public final class AdminEndpoint implements AutoCloseable {
    */
   public void addRoute(String method, String path, Access access, AdminRoute route) {
     routes.put(method + " " + path, new Entry(route, access));
+  }
+
+  /** Makes the users in a store count, too. Call it before adding the routes that use the store. */
+  public void readUsersFrom(KvStore store) {
+    logins.readFrom(store);
   }
 
   /** Enables {@code /tso}. */
@@ -189,10 +201,11 @@ public final class AdminEndpoint implements AutoCloseable {
     String method = exchange.getRequestMethod().equals("HEAD") ? "GET" : exchange.getRequestMethod();
     String path = exchange.getRequestURI().getPath();
     Entry entry = routes.get(method + " " + path);
-    AdminResponse refusal = control.refusal(exchange.getRemoteAddress().getAddress(), method, path,
-        exchange.getRequestHeaders(), entry == null ? Access.PUBLIC : entry.access);
+    InetAddress from = exchange.getRemoteAddress().getAddress();
+    AdminResponse refusal = control.refusal(from, method, path, exchange.getRequestHeaders(),
+        entry == null ? Access.PUBLIC : entry.access);
     // Only operators may fill memory with a body.
-    boolean reads = refusal == null && entry != null && entry.access == Access.OPERATOR;
+    boolean reads = refusal == null && entry != null && entry.access != Access.PUBLIC;
     byte[] body = exchange.getRequestBody().readNBytes(reads ? MAX_BODY_BYTES + 1 : 0);
     // the limit for requests applies until the body is read
     exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
@@ -202,7 +215,9 @@ public final class AdminEndpoint implements AutoCloseable {
       return AdminResponse.text(413, "the request has more than " + MAX_BODY_BYTES + " bytes\n");
     }
     try {
-      return entry.route.respond(new AdminRequest(method, path, exchange.getRequestURI().getRawQuery(), body));
+      boolean hidesKeys = path.equals("/stats") && control.hidesKeys(from, exchange.getRequestHeaders());
+      AdminRoute route = hidesKeys ? node::statsWithoutKeys : entry.route;
+      return route.respond(new AdminRequest(method, path, exchange.getRequestURI().getRawQuery(), body));
     } catch (InvalidArgumentException | ConfigException e) {
       return AdminResponse.text(400, e.getMessage() + "\n");
     } catch (NoKVException e) {

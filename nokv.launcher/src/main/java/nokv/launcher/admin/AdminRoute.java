@@ -17,7 +17,9 @@ public interface AdminRoute {
   enum Access {
     /** Everyone who reaches the endpoint: health and metrics. */
     PUBLIC,
-    /** Operators only: reads the stored data, or changes something. */
-    OPERATOR
+    /** Operators only. */
+    OPERATOR,
+    /** Operators only, and not while it is unknown who they are: reads or writes the stored data. */
+    DATA
   }
 }

@@ -87,18 +87,18 @@ public final class ChangeRoutes implements AutoCloseable {
 
   /** Adds the routes to an endpoint. */
   public ChangeRoutes register(AdminEndpoint admin) {
-    admin.addRoute("POST", "/data/changes", Access.OPERATOR, request -> answer(() -> open(parameters(request))));
-    admin.addRoute("GET", "/data/changes", Access.OPERATOR, request -> answer(() -> next(parameters(request))));
-    admin.addRoute("POST", "/data/changes/acknowledge", Access.OPERATOR, this::acknowledge);
-    admin.addRoute("POST", "/data/changes/close", Access.OPERATOR, request -> answer(() -> {
+    admin.addRoute("POST", "/data/changes", Access.DATA, request -> answer(() -> open(parameters(request))));
+    admin.addRoute("GET", "/data/changes", Access.DATA, request -> answer(() -> next(parameters(request))));
+    admin.addRoute("POST", "/data/changes/acknowledge", Access.DATA, this::acknowledge);
+    admin.addRoute("POST", "/data/changes/close", Access.DATA, request -> answer(() -> {
       streams.close(Next.of(parameters(request)).stream);
       return Map.of();
     }));
-    admin.addRoute("GET", "/data/feeds", Access.OPERATOR, request -> answer(() -> {
+    admin.addRoute("GET", "/data/feeds", Access.DATA, request -> answer(() -> {
       long now = store.now();
       return Map.of("feeds", store.feeds().stream().map(feed -> ChangeText.describe(feed, now)).toList());
     }));
-    admin.addRoute("POST", "/data/feeds/drop", Access.OPERATOR, request -> {
+    admin.addRoute("POST", "/data/feeds/drop", Access.DATA, request -> {
       String name = parameters(request).text("name");
       return store.dropFeed(name)
           ? AdminResponse.json(200, Map.of("dropped", name))

@@ -64,10 +64,10 @@ public final class DataRoutes implements AutoCloseable {
 
   /** Adds the routes to an endpoint. */
   public DataRoutes register(AdminEndpoint admin) {
-    admin.addRoute("GET", "/data", Access.OPERATOR, request -> answer(request, this::scan));
-    admin.addRoute("GET", "/data/entry", Access.OPERATOR, request -> answer(request, this::entry));
-    admin.addRoute("GET", "/data/count", Access.OPERATOR, request -> answer(request, this::count));
-    admin.addRoute("POST", "/data", Access.OPERATOR, this::write);
+    admin.addRoute("GET", "/data", Access.DATA, request -> answer(request, this::scan));
+    admin.addRoute("GET", "/data/entry", Access.DATA, request -> answer(request, this::entry));
+    admin.addRoute("GET", "/data/count", Access.DATA, request -> answer(request, this::count));
+    admin.addRoute("POST", "/data", Access.DATA, this::write);
     return this;
   }
 

@@ -21,7 +21,7 @@ public final class FrontendRoutes {
   private FrontendRoutes() {}
 
   public static void add(AdminEndpoint endpoint, String name, ProtocolFrontend frontend) {
-    endpoint.addRoute("POST", "/query/" + name, Access.OPERATOR, request -> query(frontend, request));
+    endpoint.addRoute("POST", "/query/" + name, Access.DATA, request -> query(frontend, request));
   }
 
   private static AdminResponse query(ProtocolFrontend frontend, AdminRequest request) {

@@ -2,6 +2,7 @@ package nokv.launcher.admin;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -32,6 +33,19 @@ final class NodeRoutes {
   AdminResponse stats(AdminRequest request) {
     OpenNode node = openNode;
     return node == null ? AdminResponse.text(503, "starting\n") : AdminResponse.json(200, node.stats.get());
+  }
+
+  /** Like {@link #stats}, without the names of hot keys, which are data. */
+  AdminResponse statsWithoutKeys(AdminRequest request) {
+    OpenNode node = openNode;
+    if (node == null) return stats(request);
+    var stats = new LinkedHashMap<>(node.stats.get());
+    if (stats.get("hot_keys") instanceof Map<?, ?> hot) {
+      var figures = new LinkedHashMap<Object, Object>(hot);
+      figures.replaceAll((name, value) -> value instanceof List ? List.of() : value);
+      stats.put("hot_keys", figures);
+    }
+    return AdminResponse.json(200, stats);
   }
 
   /** Answers {@code /tso?batch=N} with N timestamps in ascending order. */

@@ -53,7 +53,8 @@ final class AdminSource implements Source {
       case HttpURLConnection.HTTP_BAD_REQUEST -> new InvalidArgumentException(text);
       case SourceRoutes.ENDED -> new FeedEndedException(text, 0);
       case HttpURLConnection.HTTP_UNAUTHORIZED -> new ConfigException("the password is wrong or missing; set "
-          + "standby.password to the source's metrics.password or, without one, its resp.requirepass");
+          + "standby.password to the source's metrics.password or, without one, the password of a Redis user "
+          + "with every permission");
       case HttpURLConnection.HTTP_NOT_FOUND -> new UnavailableException(
           "it is still starting, or it is no node or gateway of a release with standbys");
       default -> new BusyException("it answers with status " + response.status() + ": " + text);

@@ -35,8 +35,8 @@ public final class SourceRoutes implements AutoCloseable {
 
   /** Adds the routes to an endpoint. */
   public SourceRoutes register(AdminEndpoint admin) {
-    admin.addRoute("POST", READ, Access.OPERATOR, request -> read(parse(request)));
-    admin.addRoute("POST", DROP_FEED, Access.OPERATOR, request -> {
+    admin.addRoute("POST", READ, Access.DATA, request -> read(parse(request)));
+    admin.addRoute("POST", DROP_FEED, Access.DATA, request -> {
       StandbyRecord standby = parse(request).standby();
       new SourceFeed(store, standby).drop();
       return AdminResponse.json(200, Map.of("dropped", standby.feed()));

@@ -20,6 +20,7 @@ import nokv.api.Timestamp;
 import nokv.config.HoconTopologyReader;
 import nokv.config.MetricsOptions;
 import nokv.config.StandbyOptions;
+import nokv.launcher.admin.AdminClient;
 import nokv.launcher.cli.Logging;
 import nokv.spi.Command;
 import nokv.spi.Environment;
@@ -28,9 +29,9 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.OwnMetrics;
+import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -161,7 +162,7 @@ public final class Standby implements AutoCloseable {
     NodeConfig config = HoconTopologyReader.ofOtherNodes().read(Path.of(name), Map.of(), node.plugins());
     if (!config.topology().embedded()) return new ClusterSource(config, node.environment(), node.plugins());
     return new AdminSource(MetricsOptions.of(config).text("listen_addr"),
-        password.isEmpty() ? MetricsOptions.operatorPassword(config) : password, node.environment().io());
+        password.isEmpty() ? AdminClient.password(config) : password, node.environment().io());
   }
 
   private void start(String name) {

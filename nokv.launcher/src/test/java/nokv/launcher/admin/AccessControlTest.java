@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.launcher.admin.AdminRoute.Access;
 import org.junit.jupiter.api.Test;
@@ -16,8 +17,10 @@ final class AccessControlTest {
   private static final String JSON = "application/json";
 
   private final AtomicLong nanos = new AtomicLong();
-  private final AccessControl open = new AccessControl("nokv.example", "", "", nanos::get);
-  private final AccessControl closed = new AccessControl("0.0.0.0", "secret", "secret", nanos::get);
+  private final AccessControl open = new AccessControl("nokv.example", "", "", (access, changes) -> List.of(),
+      nanos::get);
+  private final AccessControl closed = new AccessControl("0.0.0.0", "secret", "secret", (access, changes) -> List.of(),
+      nanos::get);
   private final InetAddress here = address("127.0.0.1");
   private final InetAddress elsewhere = address("10.0.0.7");
 
@@ -55,7 +58,7 @@ final class AccessControlTest {
 
   @Test
   void dataBehindARedisPasswordNeedItHereToo() {
-    var redis = new AccessControl("127.0.0.1", "", "redis", nanos::get);
+    var redis = new AccessControl("127.0.0.1", "", "redis", (access, changes) -> List.of(), nanos::get);
     assertEquals(200, status(redis, elsewhere, "GET", Access.PUBLIC));
     assertEquals(401, status(redis, here, "GET", Access.OPERATOR));
     assertEquals(200, status(redis, here, "GET", Access.OPERATOR, "Authorization", "Bearer redis"));
@@ -97,6 +100,16 @@ final class AccessControlTest {
     for (String wrong : new String[] {"Bearer secre", "Bearer", basic("secret:"), "Basic %", "Digest secret"}) {
       assertEquals(401, status(closed, elsewhere, "GET", Access.PUBLIC, "Authorization", wrong), wrong);
     }
+  }
+
+  @Test
+  void aPasswordBeyondAsciiArrivesInEveryForm() {
+    var control = new AccessControl("", "Grüße", "", (access, changes) -> List.of(), nanos::get);
+    String asCurlSendsIt = new String("Grüße".getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+    for (String header : List.of("Bearer Grüße", "Bearer " + asCurlSendsIt, basic(":Grüße"))) {
+      assertEquals(200, status(control, here, "GET", Access.PUBLIC, "Authorization", header));
+    }
+    assertEquals(401, status(control, here, "GET", Access.PUBLIC, "Authorization", "Bearer Gr??e"));
   }
 
   private static String basic(String userAndPassword) {

@@ -26,8 +26,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import nokv.api.ConfigException;
 import nokv.api.ReadOnlyException;
+import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
+import nokv.spi.PluginRegistry;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -36,7 +38,8 @@ final class AdminEndpointTest {
   private final AdminEndpoint endpoint = open("127.0.0.1:0");
 
   private AdminEndpoint open(String address) {
-    return AdminEndpoint.open(NodeConfig.embedded("data").with("metrics", "listen_addr", address), registry);
+    return AdminEndpoint.open(NodeConfig.embedded("data").with("metrics", "listen_addr", address), registry,
+        PluginRegistry.installed(), Clock.SYSTEM);
   }
 
   @AfterEach

@@ -10,6 +10,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import nokv.spi.Clock;
 import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
@@ -41,7 +42,7 @@ final class CommandRoutesTest {
   @Test
   void everyCommandIsARouteWithItsOptions() throws IOException {
     var config = NodeConfig.embedded("data").with("metrics", "listen_addr", "127.0.0.1:0");
-    try (var endpoint = AdminEndpoint.open(config, new MetricRegistry());
+    try (var endpoint = AdminEndpoint.open(config, new MetricRegistry(), PluginRegistry.installed(), Clock.SYSTEM);
         var threads = Environment.system(1, 1 << 20, new MetricRegistry())) {
       CommandRoutes.add(endpoint, config, threads.environment(), PluginRegistry.installed(), List.of(MOVE, LIST));
       assertEquals("200 { \"moved_to\": 7 }", ask(endpoint, "/commands/thing/move", "{\"to\": \"7\"}"));

@@ -22,6 +22,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.EventLog.Event;
 import nokv.spi.Security;
+import nokv.testkit.Await;
 import nokv.testkit.Certificates;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -135,6 +136,23 @@ class SecurityTest {
     try (var store = new GrpcTransport(environment.environment(), expired, 1)) {
       assertEquals("the certificate of this process, X X, has expired on X, so other processes refuse it; replace "
           + "the file", masked(store.certificateProblem(true)));
+    }
+  }
+
+  @Test
+  void aRunningStoreTakesACertificateOfAnotherAuthority(@TempDir Path live) throws Exception {
+    var files = new Security(Files.copy(ours.cert("node"), live.resolve("cert")),
+        Files.copy(ours.key("node"), live.resolve("key")), Files.copy(ours.ca(), live.resolve("ca")), true, null);
+    try (var there = new GrpcTransport(environment.environment(), files, 1);
+        var server = new GrpcServer(there, "127.0.0.1:0", new EchoEndpoint());
+        var here = new GrpcTransport(environment.environment(), tls(theirs, "node", theirs, true, null), 1);
+        var client = new GrpcNetwork(here, 0, Map.of(1L, "127.0.0.1:" + server.port())::get)) {
+      Files.write(files.cert(), Files.readAllBytes(theirs.cert("node")));
+      assertThrows(ConfigException.class, () -> new GrpcTransport(environment.environment(), files, 1));
+      Files.write(files.key(), Files.readAllBytes(theirs.key("node")));
+      Files.write(files.ca(), Files.readAllBytes(theirs.ca()));
+      Await.until("the store answers", () -> client.call(1, EchoEndpoint.get("a"), Duration.ofSeconds(10))
+          .handle((answer, failure) -> failure == null).toCompletableFuture().get());
     }
   }
 
