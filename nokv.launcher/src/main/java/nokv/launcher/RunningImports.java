@@ -1,5 +1,6 @@
 package nokv.launcher;
 
+import java.util.Map;
 import nokv.api.ClosedException;
 import nokv.spi.Command;
 import nokv.spi.Node;
@@ -28,7 +29,9 @@ final class RunningImports implements AutoCloseable {
     return new Command(command.name(), command.doc(), command.readOnly(), command.options(), context -> {
       begin();
       try {
-        return command.action().run(context);
+        Map<String, Object> result = command.action().run(context);
+        Stages.await(node.engine().flush());
+        return result;
       } finally {
         end();
       }
@@ -44,7 +47,6 @@ final class RunningImports implements AutoCloseable {
 
   private synchronized void end() {
     if (--running > 0 || closed || mark == null) return;
-    Stages.await(node.engine().flush());
     mark.clear();
   }
 

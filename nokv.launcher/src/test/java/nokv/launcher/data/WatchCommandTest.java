@@ -119,7 +119,7 @@ final class WatchCommandTest {
       long old = node.store().put("a".getBytes(), "1".getBytes());
       for (int i = 0; i < 4; i++) node.store().put("a".getBytes(), new byte[3 << 20]);
       assertTrue(fail(1, "watch", "--from", String.valueOf(old)).startsWith("nokv: version " + old + " is below "));
-      assertTrue(fail(2, "watch", "--from", "x").startsWith("nokv: \"x\" is no version"));
+      assertTrue(fail(2, "watch", "--from", "x").startsWith("nokv: --from is \"x\", expected a time"));
       assertTrue(fail(2, "watch", "--limit", "-1").startsWith("nokv: --limit is -1, expected"));
       assertTrue(fail(2, "watch", "--feed", "f", "--from", "7").startsWith("nokv: a feed continues where it ended"));
       for (String name : List.of("", "n".repeat(257))) {
