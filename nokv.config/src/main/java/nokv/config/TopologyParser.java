@@ -41,7 +41,8 @@ final class TopologyParser {
     ConfigSection section = root.section("tso", tsoKeys);
     if (section.value("listen_addr") != null || section.value("advertise_url") != null) {
       String listen = section.address("listen_addr", null);
-      tso = new Topology.Tso(listen, section.text("advertise_url", listen));
+      String advertised = section.text("advertise_url", listen);
+      tso = new Topology.Tso(listen, advertised.isBlank() ? listen : advertised);
     }
     var stores = stores(root);
     return new Topology(maxRetries, tso, stores, regions(root, stores));

@@ -71,6 +71,7 @@ final class GatewayCommand implements Callable<Integer> {
     }
     if (metricsAddress != null) config = config.with(MetricsOptions.BLOCK, "listen_addr", metricsAddress);
     if (tsoUrl != null) {
+      if (tsoUrl.isBlank()) throw new ConfigException("--tso-url is empty; give it an address, or remove it");
       config = config.withTopology(
           new Topology(topology.maxRetries(), new Topology.Tso(tsoUrl, tsoUrl), topology.stores(), topology.regions()));
     }

@@ -65,18 +65,28 @@ final class Shell {
    */
   int run(BufferedReader lines) throws IOException {
     int number = 0;
-    String text = "";
+    int first = 0; // the line on which the text began
+    var text = new StringBuilder();
+    boolean quoted = false;
     for (String line; !isOver() && (line = lines.readLine()) != null;) {
       number++;
-      text += line;
-      ParsedLine parsed;
-      try {
-        parsed = parser.parse(text, text.length(), Parser.ParseContext.ACCEPT_LINE);
-      } catch (EOFError e) {
-        text += "\n";
+      if (text.isEmpty()) first = number;
+      text.append(line);
+      // Parsing the text again for each line would take hours after a stray quote in a large file.
+      if (quoted && line.indexOf('"') < 0 && line.indexOf('\'') < 0) {
+        text.append('\n');
         continue;
       }
-      text = "";
+      ParsedLine parsed;
+      try {
+        parsed = parser.parse(text.toString(), text.length(), Parser.ParseContext.ACCEPT_LINE);
+      } catch (EOFError e) {
+        quoted = !line.endsWith("\\");
+        text.append('\n');
+        continue;
+      }
+      text.setLength(0);
+      quoted = false;
       int code = execute(parsed.words());
       if (code != 0) {
         err.println("nokv: stopped at line " + number + (session.transaction == null
@@ -86,7 +96,7 @@ final class Shell {
       }
     }
     if (!text.isEmpty()) {
-      err.println("nokv: the last line has a quote that does not end");
+      err.println("nokv: line " + first + " has a quote that does not end; it and the lines after it were not run");
       return ExitCode.USAGE_ERROR;
     }
     if (session.transaction == null) return 0;

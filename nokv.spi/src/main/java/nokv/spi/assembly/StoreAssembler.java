@@ -188,7 +188,8 @@ public final class StoreAssembler {
   }
 
   private static String toVfsPath(Path path) {
-    return path.toString().replace('\\', '/');
+    // The empty path is the working directory; with a file's name appended, it would be the root.
+    return path.toString().isEmpty() ? "." : path.toString().replace('\\', '/');
   }
 
   private static Environment.Owned startThreads(
