@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * because a web page from anywhere can make a browser on this machine send requests:
  *
  * - A name that the page's owner points at 127.0.0.1 (DNS rebinding) would let the page read the answers. Its requests
- *   carry that name in Host, so operators must use an IP address, localhost, or the configured name.
+ *   carry that name in Host, so unless the configuration has a password, which the page lacks, operators must use an
+ *   IP address, localhost, or the configured name.
  * - Any page can send a request whose answer it cannot read, but which changes something. It carries the page's Origin;
  *   and a browser asks first before it sends JSON to another origin, which this endpoint never allows.
  */
@@ -65,9 +66,9 @@ final class AccessControl {
       return AdminResponse.text(403, "requests from pages of other sites are refused\n");
     }
     if (access != Access.PUBLIC) {
-      if (!isKnownHost(host)) {
+      if (password == null && operatorPassword == null && !isKnownHost(host)) {
         return AdminResponse.text(403, "the host \"" + host + "\" is refused, because any site can point a name here; "
-            + "use an IP address, localhost, or the host of metrics.listen_addr\n");
+            + "use an IP address, localhost or the host of metrics.listen_addr, or set metrics.password\n");
       }
       String type = Objects.requireNonNullElse(headers.getFirst("Content-Type"), "");
       if (changes && !type.split(";", 2)[0].strip().equalsIgnoreCase("application/json")) {

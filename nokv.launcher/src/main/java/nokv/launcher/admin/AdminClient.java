@@ -100,9 +100,10 @@ public final class AdminClient {
 
   /** Returns false if no process listens on the address. */
   public boolean isListening() {
-    URI node = URI.create("http://" + address);
+    int colon = address.lastIndexOf(':');
     try (var socket = new Socket()) {
-      socket.connect(new InetSocketAddress(node.getHost(), node.getPort()), CONNECT_TIMEOUT_MILLIS);
+      socket.connect(new InetSocketAddress(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))),
+          CONNECT_TIMEOUT_MILLIS);
       return true;
     } catch (IOException e) {
       return false;

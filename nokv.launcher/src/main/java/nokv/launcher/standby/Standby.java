@@ -1,6 +1,5 @@
 package nokv.launcher.standby;
 
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -9,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.regex.Pattern;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
@@ -47,7 +45,6 @@ public final class Standby implements AutoCloseable {
   static final String AS_IS_DOC = "Gets no further changes from the source.";
   static final String IF_CURRENT = "if-current";
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
-  private static final Pattern ADDRESS = Pattern.compile("(\\[[0-9a-fA-F:.]+]|[\\w.-]+):\\d{1,5}");
   /** A start waits this long to find out if the source is the right one. */
   private static final Duration START_LIMIT = Duration.ofSeconds(5);
   private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(10);
@@ -154,12 +151,9 @@ public final class Standby implements AutoCloseable {
 
   private static Source connect(String name, Node node) {
     String password = StandbyOptions.of(node.config()).password();
-    if (ADDRESS.matcher(name).matches()) return new AdminSource(name, password, node.environment().io());
-    if (!Files.isRegularFile(Path.of(name))) {
-      throw new ConfigException("standby.source is \"" + name + "\", expected HOST:PORT of an admin endpoint, such as "
-          + "10.0.0.1:9100, or the config file of a node or cluster");
-    }
-    NodeConfig config = HoconTopologyReader.ofOtherNodes().read(Path.of(name), Map.of(), node.plugins());
+    Path file = StandbyOptions.sourceFile(name);
+    if (file == null) return new AdminSource(name, password, node.environment().io());
+    NodeConfig config = HoconTopologyReader.ofOtherNodes().read(file, Map.of(), node.plugins());
     if (!config.topology().embedded()) return new ClusterSource(config, node.environment(), node.plugins());
     return new AdminSource(MetricsOptions.of(config).text("listen_addr"),
         password.isEmpty() ? AdminClient.password(config) : password, node.environment().io());

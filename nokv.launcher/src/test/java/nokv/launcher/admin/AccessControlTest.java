@@ -79,6 +79,13 @@ final class AccessControlTest {
   }
 
   @Test
+  void aPasswordAdmitsEveryHostName() {
+    String host = "nokv-0.nokv:9100";
+    assertEquals(200, status(closed, elsewhere, "GET", Access.OPERATOR, "Host", host, "Authorization", "Bearer secret"));
+    assertEquals(401, status(closed, elsewhere, "GET", Access.OPERATOR, "Host", host));
+  }
+
+  @Test
   void aPageOfAnotherSiteChangesNothing() {
     assertEquals(415, status(open, here, "POST", Access.OPERATOR));
     assertEquals(415, status(open, here, "POST", Access.OPERATOR, "Content-Type", "text/plain"));
