@@ -12,6 +12,7 @@ import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.UnfinishedMark;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
@@ -57,7 +58,13 @@ final class OperatorLogins {
    */
   List<Predicate<byte[]>> required(Access access, boolean changes) {
     KvStore from = store;
-    if (from == null || access == Access.DATA) return read(from);
+    if (from == null) return read(null);
+    if (access == Access.DATA) {
+      // A restore into a running cluster may write data before the users that protect them.
+      boolean restorable = !config.topology().embedded() && !(from instanceof StandbyStore);
+      if (restorable && UnfinishedMark.ofCluster(from) instanceof String reason) throw new UnavailableException(reason);
+      return read(from);
+    }
     Failure recent = failure;
     if (recent == null || clock.nanos() - recent.nanos > PAUSE_AFTER_FAILURE_NANOS || changes
         || config.topology().embedded()) {

@@ -176,6 +176,7 @@ public final class ServerSettings {
   private final ClusterMode clusterMode;
   private final boolean clusterNode;
   private volatile boolean loading;
+  private volatile Runnable beforeLoadingEnds = () -> {};
 
   public ServerSettings(RespOptions options) {
     this(options, options.maxConnections(), false);
@@ -381,7 +382,13 @@ public final class ServerSettings {
 
   /** Sets whether the keys are incomplete, because a snapshot is being loaded. */
   public void setLoading(boolean is) {
+    if (loading && !is) beforeLoadingEnds.run();
     loading = is;
+  }
+
+  /** Sets what has to happen before clients can read the loaded data. It runs in {@link #setLoading}, and may block. */
+  public void beforeLoadingEnds(Runnable action) {
+    beforeLoadingEnds = action;
   }
 
   public boolean isLoading() {

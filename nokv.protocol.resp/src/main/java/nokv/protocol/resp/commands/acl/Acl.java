@@ -76,7 +76,7 @@ public final class Acl {
   private volatile long generation;
   /** True if the users may have changed since they were read. */
   private volatile boolean outdated;
-  /** True if a standby has data whose users could not be read yet. */
+  /** True if a standby or restore has brought data whose users could not be read yet. */
   private volatile boolean behindData;
   private final AtomicLong epoch = new AtomicLong();
   private volatile boolean closed;
@@ -114,6 +114,13 @@ public final class Acl {
       LOG.warn("reading the users failed, clients get LOADING until a retry succeeds: {}", e.getMessage());
     }
     if (needsPolls()) poll(1);
+    if (sharedStore) commandContext.settings().beforeLoadingEnds(this::reloadAfterRestore);
+  }
+
+  /** A restore writes the generation before the users, so the last read may have found only some of them. */
+  private void reloadAfterRestore() {
+    generation = -1;
+    reloadFromSource();
   }
 
   /** Completes when the users have been read; until then, commands fail. */
@@ -154,7 +161,7 @@ public final class Acl {
     }
   }
 
-  /** Reads the users that a standby has received. Blocks. If that fails, so do commands until a retry succeeds. */
+  /** Reads the users that have arrived with data. Blocks. If that fails, so do commands until a retry succeeds. */
   public void reloadFromSource() {
     if (!reloadIfChanged(false)) behindData = true;
   }

@@ -17,6 +17,7 @@ import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.Metadata;
+import nokv.spi.UnfinishedMark;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
@@ -215,6 +216,18 @@ final class AclTest {
       served.store().write(backup); // as a restore does
       assertEquals("", admin.reply());
       assertEquals(NO_AUTH, early.call("PING"));
+    }
+  }
+
+  @Test
+  void theUsersOfARestoreApplyBeforeItsDataCanBeRead() throws IOException {
+    try (var served = TestServer.inMemory(true); var early = served.client()) {
+      served.store().put(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]);
+      Await.until("the restore is noticed", () -> early.call("GET a").startsWith("-LOADING"));
+      served.store().put(ColumnFamily.REDIS_SYSTEM, UserDefinitions.key("default"),
+          new AclRights(served.commands()).toRecord());
+      served.store().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey());
+      assertEquals(NO_AUTH, Await.result("its end", () -> early.call("GET a"), reply -> !reply.startsWith("-LOADING")));
     }
   }
 
