@@ -123,8 +123,12 @@ class EngineModelTest {
   }
 
   private byte[] key() {
-    int k = random.nextInt(KEYS);
-    return (k % 7 == 0 ? "k" : "key" + k).getBytes();
+    return key(random.nextInt(KEYS));
+  }
+
+  private byte[] key(int k) {
+    byte[] key = (k % 7 == 0 ? "k" : "key" + k).getBytes();
+    return k % 21 == 1 ? BoundarySizes.extend(key, seed) : key;
   }
 
   private KeyRange range() {
@@ -163,15 +167,16 @@ class EngineModelTest {
     }
     byte[] key = key();
     Kind kind = dice < 3 + deletes ? Kind.DELETE : dice < 6 + deletes && alone ? Kind.LOCK_ONLY : Kind.PUT;
-    byte[] value = new byte[kind == Kind.PUT
-        ? random.nextInt(4) == 0
-            ? random.nextInt(200, 3000)
-            : random.nextInt(100)
-        : 0];
+    byte[] value = new byte[kind == Kind.PUT ? valueBytes() : 0];
     random.nextBytes(value);
     long expiry = kind == Kind.PUT && random.nextInt(10) == 0 ? now + random.nextInt(1, 200) : 0;
     batch.add(new EngineBatch.Entry(family, key, EngineBatch.OF_BATCH, kind, version - 7, expiry, value));
     events.add(new Event(++order, family, key, new byte[0], version, kind, expiry, value));
+  }
+
+  private int valueBytes() {
+    if (random.nextInt(150) == 0) return BoundarySizes.value(random);
+    return random.nextInt(4) == 0 ? random.nextInt(200, 3000) : random.nextInt(100);
   }
 
   private long readTimestamp() {
@@ -220,7 +225,7 @@ class EngineModelTest {
     long upTo = pinned == null ? order : pinned.order;
     var expected = new ArrayList<byte[]>();
     for (int k = 0; k < KEYS; k++) {
-      byte[] key = (k % 7 == 0 ? "k" : "key" + k).getBytes();
+      byte[] key = key(k);
       if ((k == 0 || k % 7 != 0) && range.contains(key) && expected(family, key, at, upTo) != null) expected.add(key);
     }
     Comparator<byte[]> byKey = java.util.Arrays::compareUnsigned;
@@ -246,7 +251,7 @@ class EngineModelTest {
     int family = family();
     var expected = new ArrayList<String>();
     for (int k = 0; k < KEYS; k++) {
-      byte[] key = (k % 7 == 0 ? "k" : "key" + k).getBytes();
+      byte[] key = key(k);
       if (k != 0 && k % 7 == 0) continue;
       Event before = null;
       for (Event e : events.stream().filter(e -> e.family == family

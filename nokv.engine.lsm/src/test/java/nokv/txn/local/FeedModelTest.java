@@ -1,5 +1,7 @@
 package nokv.txn.local;
 
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
@@ -7,13 +9,16 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import nokv.api.ChangeBatch;
 import nokv.api.ColumnFamily;
 import nokv.api.Feed;
 import nokv.api.KeyRange;
+import nokv.api.KvStore;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.conformance.ChangeChecker;
+import nokv.engine.lsm.BoundarySizes;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -50,11 +55,27 @@ final class FeedModelTest {
     for (int seed = 1; seed <= LONG_SEEDS; seed++) run(seed, 5_000);
   }
 
+  @Tag("long")
+  @Test
+  @Timeout(value = 1, unit = TimeUnit.HOURS)
+  void theReadersCopyHasTheLargestValues() {
+    var random = new SplittableRandom(1);
+    for (int boundary : BoundarySizes.LARGE) {
+      for (int seed = 1; seed <= 4; seed++) run(seed, run -> run.writeAlone(BoundarySizes.near(boundary, random)));
+    }
+    assumeTrue(Runtime.getRuntime().maxMemory() > 10L * KvStore.MAX_VALUE_BYTES, "the files are in the heap, too");
+    run(1, run -> run.writeAlone(KvStore.MAX_VALUE_BYTES));
+  }
+
   private static void run(long seed, int steps) {
+    run(seed, run -> run.steps(steps));
+  }
+
+  private static void run(long seed, Consumer<Run> work) {
     var world = new ManualEnvironment();
     try (var bed = new LsmStoreModelTest.LsmBed(world, seed)) {
       try (var run = new Run(seed, world, bed)) {
-        run.steps(steps);
+        work.accept(run);
       } catch (RuntimeException | AssertionError e) {
         throw new AssertionError("seed " + seed + ", " + bed, e);
       }
@@ -72,10 +93,13 @@ final class FeedModelTest {
     private final ChangeChecker checker;
     private final boolean keepsCopy;
     private ManualEnvironment.Opened opened;
+    private final long seed;
     private Feed feed;
+    private boolean flushed;
 
     Run(long seed, ManualEnvironment world, LsmStoreModelTest.LsmBed bed) {
       random = new SplittableRandom(seed);
+      this.seed = seed;
       this.world = world;
       this.bed = bed;
       range = random.nextBoolean() ? KeyRange.ALL : new KeyRange(new byte[] {2}, new byte[] {9});
@@ -90,7 +114,10 @@ final class FeedModelTest {
       for (int step = 0; step < count; step++) {
         world.advance(Duration.ofMillis(random.nextInt(4) == 0 ? random.nextInt(3_000) : random.nextInt(3)));
         switch (random.nextInt(20)) {
-          case 0 -> bed.engine().flush();
+          case 0 -> {
+            bed.engine().flush();
+            flushed = true;
+          }
           case 1 -> {
             if (random.nextInt(4) == 0) Stages.await(bed.engine().compact(KeyRange.ALL));
           }
@@ -108,13 +135,23 @@ final class FeedModelTest {
     }
 
     private byte[] key() {
+      if (drawsBoundary()) return BoundarySizes.extend(new byte[] {(byte) random.nextInt(12)}, seed);
       return random.nextInt(4) == 0
           ? new byte[] {(byte) random.nextInt(12)}
           : new byte[] {(byte) random.nextInt(12), (byte) random.nextInt(12)};
     }
 
+    /** The first entry of a memtable meets boundaries that later ones do not. */
+    private boolean drawsBoundary() {
+      return random.nextInt(flushed ? 2 : 100) == 0;
+    }
+
     private byte[] value() {
-      byte[] value = new byte[random.nextInt(100) == 0 ? random.nextInt(700_000) : random.nextInt(50)];
+      return value(drawsBoundary() ? BoundarySizes.value(random) : random.nextInt(50));
+    }
+
+    private byte[] value(int bytes) {
+      byte[] value = new byte[bytes];
       random.nextBytes(value);
       return value;
     }
@@ -132,9 +169,19 @@ final class FeedModelTest {
           batch.put(FAMILY, key, value);
           written.put(key, value);
         }
+        flushed = false;
       }
       long version = opened.store().write(batch);
       written.forEach((key, value) -> checker.committed(version, key, value));
+    }
+
+    /** Writes a value of this size under the longest key, between other steps. */
+    void writeAlone(int bytes) {
+      steps(20);
+      byte[] key = Arrays.copyOf(new byte[] {3}, KvStore.MAX_KEY_BYTES);
+      byte[] value = value(bytes);
+      checker.committed(opened.store().put(FAMILY, key, value), key, value);
+      steps(20);
     }
 
     private void read() {

@@ -71,7 +71,7 @@ final class LsmStoreModelTest {
       disk = MemVfs.strict(seed);
       delays = delays();
       sizes = new StoreModelTest.Sizes(choose(5, 12, 40), choose(1, 1, 100, 1_000), choose(20, 300, 2_000),
-          choose(200, 6_000, 300_000));
+          choose(200, 6_000, 300_000), true);
       chooseOptions();
       open();
     }
@@ -110,8 +110,9 @@ final class LsmStoreModelTest {
       engineOptions.put("sync", List.of("always", "interval", "none", "none").get(random.nextInt(4)));
       engineOptions.put("memtable", random.nextBoolean() ? "art" : "skiplist");
       engineOptions.put("memtables", choose(2, 3, 5));
-      valueOptions.putAll(Map.of("threshold", choose(32, 64, 1 << 20), "segment_size", choose(64, 256) << 10,
-          "space_amplification", List.of("1.05", "1.3", "3").get(random.nextInt(3))));
+      valueOptions
+          .putAll(Map.of("threshold", choose(32, 64, 2 << 10, 1 << 20, 4 << 20), "segment_size", choose(64, 256) << 10,
+              "space_amplification", List.of("1.05", "1.3", "3").get(random.nextInt(3))));
     }
 
     private void open() {

@@ -34,6 +34,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.conformance.InMemoryEngine;
+import nokv.engine.lsm.BoundarySizes;
 import nokv.spi.StorageEngine;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Stages;
@@ -59,7 +60,7 @@ class StoreModelTest {
     void reopen();
 
     default Sizes sizes() {
-      return new Sizes(12, 1, 20, 200);
+      return new Sizes(12, 1, 20, 200, false);
     }
   }
 
@@ -70,8 +71,9 @@ class StoreModelTest {
    * @param keyRun how often a byte is repeated in a key, at most
    * @param valueBytes length of most values, at most
    * @param largeBytes length of one value in eight hundred, at most
+   * @param boundaries true if some keys and values have {@link BoundarySizes}
    */
-  record Sizes(int symbols, int keyRun, int valueBytes, int largeBytes) {}
+  record Sizes(int symbols, int keyRun, int valueBytes, int largeBytes, boolean boundaries) {}
 
   static final class MapBed implements Bed {
     private InMemoryEngine engine = new InMemoryEngine();
@@ -608,6 +610,7 @@ class StoreModelTest {
         key = Arrays.copyOf(key, before + 1 + symbol * 31 % sizes.keyRun);
         Arrays.fill(key, before, key.length, (byte) (symbol * 23));
       }
+      if (sizes.boundaries && random.nextInt(100) == 0) key = BoundarySizes.extend(key, sizes.hashCode());
       return new FamilyKey(random.nextInt(4) == 0 ? OTHER.id() : 0, key);
     }
 
@@ -621,7 +624,9 @@ class StoreModelTest {
 
     private byte[] value() {
       int kind = random.nextInt(800);
-      byte[] value = new byte[random.nextInt(kind == 0 ? sizes.largeBytes : kind < 100 ? 200 : sizes.valueBytes)];
+      byte[] value = new byte[sizes.boundaries && kind >= 797
+          ? BoundarySizes.value(random)
+          : random.nextInt(kind == 0 ? sizes.largeBytes : kind < 100 ? 200 : sizes.valueBytes)];
       random.nextBytes(value);
       return value;
     }

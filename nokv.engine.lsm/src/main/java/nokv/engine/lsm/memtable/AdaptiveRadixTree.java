@@ -134,6 +134,11 @@ final class AdaptiveRadixTree implements MemtableIndex {
     return InternalKey.compare(key, keyLength, segment(entry), keyOffset(entry), keyLength(entry));
   }
 
+  /** Returns the first entry in or after a chunk of the arena. There must be one. */
+  int firstOf(int chunk) {
+    return entries.firstOf(chunk) | ENTRY_FLAG;
+  }
+
   /** Returns the entry that was written after another one. There must be one. */
   int following(int entry) {
     return entries.following(entry & ~ENTRY_FLAG, (long) KEY_OFFSET + keyLength(entry) + valueLength(entry))

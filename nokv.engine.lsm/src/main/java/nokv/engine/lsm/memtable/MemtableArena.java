@@ -57,7 +57,10 @@ final class MemtableArena implements AutoCloseable {
     allocatedBytes.setRelease(allocatedBytes.getPlain() + rounded);
     if (rounded > currentBytes - usedInChunk) {
       // A large allocation gets its own chunk, so that at most a quarter of the current one is wasted.
-      if (rounded > CHUNK_BYTES / 4) return addChunk(rounded) << PLACE_BITS;
+      if (rounded > CHUNK_BYTES / 4) {
+        reusable = false;
+        return addChunk(rounded) << PLACE_BITS;
+      }
       nextChunk();
     }
     int reference = current << PLACE_BITS | (int) (usedInChunk >>> UNIT_SHIFT);
@@ -91,13 +94,12 @@ final class MemtableArena implements AutoCloseable {
     }
     MemorySegment chunk = arena.allocate(bytes, CACHE_LINE);
     reservedBytes += bytes;
-    if (count > 0 && bytes != CHUNK_BYTES) reusable = false;
     chunks[allocatedChunks++] = chunks[count];
     chunks[count] = chunk;
     return count++;
   }
 
-  /** Returns true if all chunks have the standard size. */
+  /** Returns true if no allocation has its own chunk: all chunks have the standard size and were filled in order. */
   boolean isReusable() {
     return reusable;
   }
@@ -123,14 +125,15 @@ final class MemtableArena implements AutoCloseable {
     return reference >>> PLACE_BITS;
   }
 
-  /** The first allocation in a chunk. */
-  static int firstOf(int chunk) {
-    return chunk == 0 ? 1 : chunk << PLACE_BITS;
+  /** The first allocation in or after a chunk. The first chunk stays empty if the first allocation is larger. */
+  int firstOf(int chunk) {
+    if (chunk > 0) return chunk << PLACE_BITS;
+    return fullBytes[0] == UNIT ? firstOf(1) : 1;
   }
 
   /**
-   * Returns the allocation that followed another one, given the bytes of that. There must be one, and all chunks must
-   * have the standard size.
+   * Returns the allocation that followed another one, given the bytes of that. There must be one, and the arena must
+   * be {@link #isReusable reusable}.
    */
   int following(int reference, long bytes) {
     int chunk = chunk(reference);

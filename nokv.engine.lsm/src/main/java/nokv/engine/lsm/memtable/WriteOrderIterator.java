@@ -35,10 +35,10 @@ public final class WriteOrderIterator {
     int high = MemtableArena.chunk(last & ~AdaptiveRadixTree.ENTRY_FLAG);
     while (low < high) {
       int middle = (low + high + 1) / 2;
-      if (version(MemtableArena.firstOf(middle) | AdaptiveRadixTree.ENTRY_FLAG) <= after) low = middle;
+      if (version(tree.firstOf(middle)) <= after) low = middle;
       else high = middle - 1;
     }
-    return MemtableArena.firstOf(low) | AdaptiveRadixTree.ENTRY_FLAG;
+    return tree.firstOf(low);
   }
 
   private long version(int entry) {

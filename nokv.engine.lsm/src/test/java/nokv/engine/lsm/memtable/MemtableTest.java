@@ -300,4 +300,29 @@ class MemtableTest {
     }
     assertEquals(again, seen);
   }
+
+  /** Method: an entry of each size around the limits of chunks, as the first or the second of a memtable. */
+  @Test
+  void theWriteOrderHasEveryEntryOrIsNotOffered() {
+    try (var pool = new MemtablePool(Memtable.Structure.ART, 1)) {
+      for (int boundary : new int[] {32 << 10, MemtableArena.CHUNK_BYTES / 4, MemtableArena.CHUNK_BYTES}) {
+        for (int bytes = boundary - 72; bytes <= boundary; bytes += MemtableArena.UNIT) {
+          for (int large = 1; large <= 2; large++) {
+            try (Memtable memtable = pool.newMemtable()) {
+              for (int version = 1; version <= 3; version++) {
+                memtable.add(0, new byte[1], version, version, Kind.PUT, 0, 0, new byte[version == large ? bytes : 1]);
+              }
+              for (int after = 0; after <= 3; after++) {
+                WriteOrderIterator entries = memtable.inWriteOrder(after);
+                if (entries == null) continue;
+                int count = 0;
+                while (entries.next()) count++;
+                assertEquals(3 - after, count, "entry " + large + " has " + bytes + " bytes");
+              }
+            }
+          }
+        }
+      }
+    }
+  }
 }
