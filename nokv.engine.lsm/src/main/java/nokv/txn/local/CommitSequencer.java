@@ -182,7 +182,7 @@ final class CommitSequencer {
     feeds.onCommit(commit.entries());
     written += commit.byteSize();
     if (written < ADVANCE_BYTES) return;
-    feeds.written(visible, written);
+    feeds.written(visible, written, snapshots.hasLimited());
     written = 0;
     try {
       snapshots.advance();

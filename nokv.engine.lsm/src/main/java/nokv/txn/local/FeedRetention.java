@@ -94,15 +94,24 @@ final class FeedRetention {
     if (changed) updateOldest();
   }
 
-  /** Counts written bytes. */
-  void written(long version, long bytes) {
-    if (oldest == NONE) totals.clear();
+  /**
+   * Counts written bytes.
+   *
+   * @param streams true if streams without a name hold versions
+   */
+  void written(long version, long bytes, boolean streams) {
+    if (oldest == NONE && !streams) totals.clear();
     else totals.add(version, bytes);
   }
 
-  /** Saves the totals if they have changed. */
+  /** Saves the totals if they have changed and a feed needs them after a restart. */
   void save() {
-    totals.save();
+    if (oldest != NONE) totals.save();
+  }
+
+  /** See {@link WriteTotals#versionAtLimit}. */
+  long versionAtLimit() {
+    return totals.versionAtLimit();
   }
 
   /** The time between the oldest position and the newest version; 0 = no feed holds versions. */

@@ -31,7 +31,7 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
   public Snapshot snapshotAt(long version) {
     store.check();
     store.checkHistory(version);
-    return new LocalSnapshot(store, store.snapshots.openAt(version));
+    return new LocalSnapshot(store, store.snapshots.openLimitedAt(version));
   }
 
   @Override

@@ -96,8 +96,8 @@ final class LocalSnapshot extends AbstractLocalReader implements Snapshot {
   }
 
   static SnapshotTooOldException tooOldException(SnapshotList.ReadPoint point) {
-    return new SnapshotTooOldException("the snapshot at " + point.timestamp + " has exceeded txn.max_snapshot_age and "
-        + "was closed; take a new one");
+    return new SnapshotTooOldException("the snapshot at " + point.timestamp + " has exceeded txn.max_snapshot_age"
+        + (point.isLimited() ? " or txn.feed_history_size" : "") + " and was closed; take a new one");
   }
 
   @Override

@@ -18,10 +18,14 @@ import org.jspecify.annotations.Nullable;
  * (plain gets, reads at a version) check `retentionBound` afterwards: if it is still at or below their timestamp, no
  * version that they needed was dropped.
  *
+ * A stream of changes that begins in the past has a limited read point. It keeps no more history than a feed may: the
+ * bound passes it when too much was written since, which ends its reads. It still keeps the versions within the limit,
+ * for streams that are opened later.
+ *
  * While there are neither writes nor read points, the engine receives the present instead of the newest version, so
  * that expired entries are removed from disk. Nothing is overwritten meanwhile, so `retentionBound` stays.
  *
- * Invariant: `retentionBound` ≤ the timestamp of every read point in the list, and ≤ the newest visible version.
+ * Invariant: `retentionBound` ≤ the timestamp of every read point that has not ended, and ≤ the newest visible version.
  */
 
 /**
@@ -36,6 +40,7 @@ final class SnapshotList {
   private final long keepMillis;
   private final ReadPoint list = new ReadPoint(0, 0);
   private int openCount;
+  private volatile int limitedCount;
   private long lastTimestamp;
   private volatile long retentionBound;
   /** The bound reported to the engine last. */
@@ -47,6 +52,7 @@ final class SnapshotList {
     private final long openedNanos;
     private ReadPoint older = this;
     private ReadPoint newer = this;
+    private boolean limited;
     private volatile boolean ended;
 
     private ReadPoint(long timestamp, long openedNanos) {
@@ -54,9 +60,13 @@ final class SnapshotList {
       this.openedNanos = openedNanos;
     }
 
-    /** True if the read point was ended because of its age: reads may be incomplete from now on. */
+    /** True if the read point has exceeded its age or its history: reads may be incomplete from now on. */
     boolean ended() {
       return ended;
+    }
+
+    boolean isLimited() {
+      return limited;
     }
   }
 
@@ -98,6 +108,19 @@ final class SnapshotList {
     return add(timestamp, before);
   }
 
+  /** Like {@link #openAt}, for a read point that keeps no more history than a feed may. */
+  synchronized ReadPoint openLimitedAt(long timestamp) {
+    ReadPoint point = openAt(timestamp);
+    point.limited = true;
+    limitedCount = limitedCount + 1;
+    return point;
+  }
+
+  /** Returns true if a limited read point is open, so that the history has to be measured. */
+  boolean hasLimited() {
+    return limitedCount > 0;
+  }
+
   private ReadPoint add(long timestamp, ReadPoint before) {
     var point = new ReadPoint(timestamp, clock.nanos());
     point.older = before;
@@ -115,6 +138,7 @@ final class SnapshotList {
     point.older = point;
     point.newer = point;
     openCount--;
+    if (point.limited) limitedCount = limitedCount - 1;
   }
 
   void checkRetained(long timestamp) {
@@ -133,7 +157,7 @@ final class SnapshotList {
       endExpired();
       // Read the present first: commits that are not visible yet get a later version.
       long present = list.newer == list && keepMillis == 0 ? present() : 0;
-      bound = list.newer != list ? Math.min(list.newer.timestamp, versions.visible()) : versions.visible();
+      bound = oldestNeeded(versions.visible());
       if (keepMillis > 0) bound = Math.min(bound, Timestamp.of(Math.max(0, versions.now() - keepMillis), 0));
       // Read after the list: a feed keeps its versions before the snapshot at its position is closed.
       long held = feeds.oldest();
@@ -142,8 +166,21 @@ final class SnapshotList {
       if (expired <= reportedBound) return;
       reportedBound = expired;
       retentionBound = Math.max(retentionBound, bound);
+      for (ReadPoint point = list.newer; point != list && point.timestamp < bound; point = point.newer) {
+        if (point.limited) point.ended = true;
+      }
     }
     engine.retain(KeyRange.ALL, expired);
+  }
+
+  /** Returns the oldest timestamp for which a read point keeps versions, at most {@code newest}. */
+  private long oldestNeeded(long newest) {
+    long floor = limitedCount == 0 ? 0 : feeds.versionAtLimit();
+    long oldest = newest;
+    for (ReadPoint point = list.newer; point != list && point.timestamp < oldest; point = point.newer) {
+      oldest = Math.min(oldest, point.limited ? Math.max(point.timestamp, floor) : point.timestamp);
+    }
+    return oldest;
   }
 
   /** A timestamp that is at or below that of every later read point. */

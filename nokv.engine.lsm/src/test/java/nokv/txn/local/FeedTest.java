@@ -485,6 +485,20 @@ final class FeedTest {
   }
 
   @Test
+  void aStreamThatIsNotReadKeepsOnlyTheHistoryWithinTheLimit() {
+    reopen(Map.of("feed_history_size", "8MiB"));
+    var versions = new long[20];
+    versions[0] = store.put(new byte[1], new byte[1]);
+    try (var stream = store.changes(FAMILY, KeyRange.ALL, versions[0])) {
+      for (int i = 1; i < versions.length; i++) versions[i] = store.put(new byte[1], new byte[1 << 20]);
+      world.advance(Duration.ofSeconds(2));
+      assertThrows(SnapshotTooOldException.class, () -> store.changes(FAMILY, KeyRange.ALL, versions[4]));
+      store.changes(FAMILY, KeyRange.ALL, versions[13]).close();
+      assertThrows(SnapshotTooOldException.class, stream::next);
+    }
+  }
+
+  @Test
   void feedsOfARestoredStoreHaveEnded(@TempDir Path directory) {
     Path full = directory.resolve("full");
     Path later = directory.resolve("later");

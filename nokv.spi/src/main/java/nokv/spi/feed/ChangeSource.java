@@ -43,7 +43,8 @@ public interface ChangeSource {
   CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail);
 
   /**
-   * Keeps every version above a given one from being dropped.
+   * Keeps every version above a given one from being dropped. If more is written since than a feed may hold, it keeps
+   * only the latest versions, up to that limit.
    *
    * @param version the version
    * @return the snapshot at that version; close it

@@ -10,12 +10,15 @@ import nokv.api.ChangeStream;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.spi.Clock;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps old versions between the calls of clients. An open stream of changes keeps all versions after its position, for
- * every client that continues at a later one. Thread-safe.
+ * every client that continues at a later one. The store limits them to {@code feed_history_size}, however often a
+ * client comes back. Thread-safe.
  */
 final class RecentHistory {
   /** A client that is further ahead gets a stream of its own, so that the older one can end. */
@@ -81,9 +84,20 @@ final class RecentHistory {
   }
 
   /** Returns the oldest version after which all others are kept, or {@code otherwise}. */
-  synchronized long oldest(long otherwise) {
-    Long first = streams.higherKey(lost);
-    return first == null ? otherwise : Math.min(first, otherwise);
+  long oldest(long otherwise) {
+    for (Long first; (first = firstNotLost()) != null && first < otherwise;) {
+      try {
+        store.changes(ColumnFamily.REDIS, KeyRange.ALL, first).close();
+        return first;
+      } catch (SnapshotTooOldException e) {
+        onLost(first);
+      }
+    }
+    return otherwise;
+  }
+
+  private synchronized @Nullable Long firstNotLost() {
+    return streams.higherKey(lost);
   }
 
   /** Notes that the store has dropped versions after a given one. */

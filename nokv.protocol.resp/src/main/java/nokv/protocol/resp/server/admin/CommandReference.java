@@ -116,6 +116,7 @@ final class CommandReference {
       - A client needs access to the stream's name, and gets only the changes of keys that it may read.
       - Without a group, a client has to come back within five minutes, and before the server is restarted. An ID whose
         changes are gone gets an error that names the oldest possible one. Before the first reader, none are kept.
+        However often a client comes back, no more is kept for it than `feed_history_size`.
 
       A consumer group has no such limit, and survives restarts:
 

@@ -25,4 +25,19 @@ final class RecentHistoryTest {
       history.close();
     }
   }
+
+  @Test
+  void aClientThatRepeatsOneVersionKeepsNoMoreThanAFeed() {
+    try (KvStore store = NoKV.options().vfs("mem").set("txn.feed_history_size", "4MiB").open()) {
+      var history = new RecentHistory(store, Clock.SYSTEM, Duration.ofMinutes(5));
+      long stuck = store.put(new byte[1], new byte[0]);
+      long present = stuck;
+      for (int i = 0; i < 12; i++) {
+        history.keep(stuck);
+        present = store.put(new byte[1], new byte[1 << 20]);
+      }
+      assertEquals(present, history.oldest(present));
+      history.close();
+    }
+  }
 }
