@@ -1,15 +1,16 @@
 package nokv.protocol.resp.commands.data;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.WriteBatch;
-import org.jspecify.annotations.Nullable;
 
 /** Operations on whole Redis databases: FLUSHDB, FLUSHALL and SWAPDB. */
 public final class DatabaseOperations {
@@ -20,9 +21,6 @@ public final class DatabaseOperations {
   private static final long FLUSH_BATCH_BYTES = 2 << 20;
   /** Approximate bytes that the deletion of a record takes besides its key. */
   private static final int RECORD_BYTES = 50;
-
-  /** One key of a database that is swapped. */
-  private record SwappedKey(int database, byte[] key, @Nullable Entry entry) {}
 
   private DatabaseOperations() {}
 
@@ -109,38 +107,34 @@ public final class DatabaseOperations {
 
   /** Swaps the contents of two databases, key by key, in the current transaction. */
   public static void swap(Keyspace keys, int first, int second) {
-    var swapped = new ArrayList<SwappedKey>();
-    for (int database : new int[] {first, second}) {
-      try (var iterator = new KeyIterator(keys.scan(KeyRange.ALL, Direction.FORWARD), database)) {
-        while (iterator.next()) {
-          Entry entry = keys.view.reader.getEntry(Keyspace.REDIS, iterator.encodedKey());
-          swapped.add(new SwappedKey(database, iterator.key(), entry));
-        }
-      }
-    }
     int selected = keys.database();
-    // Read all elements before the first write, because both databases may hold the same keys.
-    var contents = new ArrayList<List<RedisCollection.ElementRecord>>();
-    for (SwappedKey each : swapped) {
-      keys.database(each.database);
-      boolean single = each.entry == null || !Metadata.hasElements(each.entry.value());
-      contents
-          .add(single ? List.of() : RedisCollection.of(keys, each.key, Objects.requireNonNull(each.entry)).records());
-    }
-    for (SwappedKey each : swapped) {
-      keys.database(each.database);
-      keys.remove(each.key);
-    }
-    for (int i = 0; i < swapped.size(); i++) {
-      SwappedKey each = swapped.get(i);
-      if (each.entry == null) continue;
-      keys.database(each.database == first ? second : first);
-      if (!Metadata.hasElements(each.entry.value())) {
-        keys.put(each.key, each.entry.value(), each.entry.expiryMillis());
-      } else {
-        RedisCollection.of(keys, each.key, each.entry).emptyCopy().putAll(contents.get(i));
+    // The iterator does not see the writes. It returns a key of both databases twice in a row.
+    try (var iterator = new KeyIterator(keys.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
+      byte[] swapped = null;
+      while (iterator.next()) {
+        if (iterator.database() != first && iterator.database() != second) continue;
+        byte[] key = iterator.key();
+        if (Arrays.equals(key, swapped)) continue;
+        swapped = key;
+        IntConsumer ofFirst = detach(keys, first, key);
+        IntConsumer ofSecond = detach(keys, second, key);
+        ofFirst.accept(second);
+        ofSecond.accept(first);
       }
     }
     keys.database(selected);
+  }
+
+  /** Removes a key. Returns the action that writes its value, if it has one, to a database. */
+  private static IntConsumer detach(Keyspace keys, int database, byte[] key) {
+    keys.database(database);
+    Entry entry = keys.entry(key);
+    if (entry == null) return to -> {};
+    IntConsumer write = Metadata.hasElements(entry.value()) ? RedisCollection.of(keys, key, entry).detach() : to -> {
+      keys.database(to);
+      keys.put(key, entry.value(), entry.expiryMillis());
+    };
+    keys.remove(key);
+    return write;
   }
 }

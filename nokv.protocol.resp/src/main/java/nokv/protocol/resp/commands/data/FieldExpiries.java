@@ -127,7 +127,7 @@ final class FieldExpiries {
   }
 
   void remove(byte[] field, long expiryMillis) {
-    keys.write(hash.elementKey(RedisCollection.FIELD_EXPIRY, element(expiryMillis, field)), null, 0);
+    hash.deleteRecord(RedisCollection.FIELD_EXPIRY, element(expiryMillis, field));
     records--;
   }
 
@@ -156,7 +156,7 @@ final class FieldExpiries {
       }
     }
     for (byte[] element : removed) {
-      keys.write(hash.elementKey(RedisCollection.FIELD_EXPIRY, element), null, 0);
+      hash.deleteRecord(RedisCollection.FIELD_EXPIRY, element);
       hash.countExpired(java.util.Arrays.copyOfRange(element, Long.BYTES, element.length));
     }
     keys.changes.addExpiredFields(removed.size());

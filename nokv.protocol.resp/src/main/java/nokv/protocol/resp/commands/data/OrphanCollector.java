@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
@@ -35,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * record with the old element version. So if the key has no record, the job first commits a deletion of it; such a
  * transaction then fails with a conflict, or the deletion does. Elements whose version is not below that of the
  * metadata record itself are kept: a metadata record that refers to them may follow, see `StringSplitter`. All others
- * were written before it.
+ * were written before it. The elements of a `SteppedTransaction` are kept as long as its `StepsRecord` exists.
  *
  * The same pass removes what expired fields leave in hashes that are no longer written, see `FieldExpiries`. Each step
  * also releases the history of consumer groups that do not exist any longer, see `GroupHistory`.
@@ -51,7 +52,7 @@ public final class OrphanCollector implements CommitListener {
    *
    * @param absent true if the key has no metadata record
    */
-  private record OrphanedElements(byte[] metadataKey, boolean absent, KeyRange elements) {}
+  private record OrphanedElements(byte[] metadataKey, boolean absent, long version, KeyRange elements) {}
 
   /** Learns which expired fields of a hash can no longer be found by their expiry. */
   @FunctionalInterface
@@ -134,7 +135,9 @@ public final class OrphanCollector implements CommitListener {
     position = findOrphans(garbage, expired);
     for (byte[] metadataKey : expired) removeExpiredFields(metadataKey);
     var deletions = new WriteBatch();
+    Set<Long> staged = garbage.isEmpty() ? Set.of() : StepsRecord.elementVersions(store);
     for (OrphanedElements each : garbage) {
+      if (staged.contains(each.version)) continue;
       if (!each.absent || commitAbsence(each.metadataKey)) deletions.deleteRange(ColumnFamily.REDIS, each.elements);
     }
     if (!deletions.isEmpty()) store.write(deletions);
@@ -174,7 +177,7 @@ public final class OrphanCollector implements CommitListener {
         KeyRange siblings = KeyRange.prefix(Arrays.copyOf(encoded, metadataKey.length + Long.BYTES));
         long version = ByteBuffer.wrap(encoded).getLong(metadataKey.length);
         if (absent || version != live && version < metadataVersion) {
-          garbage.add(new OrphanedElements(metadataKey, absent, siblings));
+          garbage.add(new OrphanedElements(metadataKey, absent, version, siblings));
         }
         byte[] end = siblings.end();
         if (end != null) cursor.seek(end);

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntConsumer;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
@@ -53,6 +54,8 @@ public final class RedisCollection {
   private static final int SKIPPED_PER_ELEMENT = 4;
   /** Up to this many elements are deleted one by one, which makes later reads cheaper than a range delete. */
   private static final int MAX_SINGLE_DELETES = 256;
+  /** A transaction copies its write set for each iterator that is open during a write, so fewer are read beforehand. */
+  private static final int MAX_DETACHED_ELEMENTS = 16 << 10;
 
   final byte[] key;
   final Keyspace keys;
@@ -480,7 +483,34 @@ public final class RedisCollection {
   }
 
   void putRecord(byte kind, byte[] element, byte[] value, long elementExpiryMillis) {
+    beforeWrite();
     keys.write(elementKey(kind, element), value, elementExpiryMillis);
+  }
+
+  void deleteRecord(byte kind, byte[] element) {
+    beforeWrite();
+    keys.write(elementKey(kind, element), null, 0);
+  }
+
+  /**
+   * In a {@link SteppedTransaction}, copies all records to its element version, where clients do not see the steps.
+   * Open iterators go on with the old records.
+   */
+  private void beforeWrite() {
+    if (!keys.view.isStepped() || version == keys.view.elementVersion()) return;
+    var old = new RedisCollection(keys, key, type, version, expiryMillis);
+    version = keys.view.elementVersion();
+    byte[] kinds = recordKinds();
+    for (byte kind : kinds) {
+      try (ElementIterator iterator = old.iterator(kind)) {
+        while (iterator.next()) putRecord(kind, iterator.element(), iterator.value(), iterator.expiryMillis());
+      }
+    }
+    old.addOrphans(kinds);
+    Entry entry = keys.view.reader.getEntry(Keyspace.REDIS, keys.metadataKey(key));
+    if (entry == null) return; // the last field has expired meanwhile
+    byte[] record = ByteBuffer.wrap(entry.value().clone()).putLong(Metadata.ELEMENT_VERSION_OFFSET, version).array();
+    keys.write(entry.key(), record, entry.expiryMillis());
   }
 
   private void replaceExpiry(byte[] field, long millis) {
@@ -579,7 +609,7 @@ public final class RedisCollection {
     if (kind == HASH_FIELD) replaceExpiry(element, 0);
     if (prefetched != null && kind == prefetchedKind) prefetched.put(new ByteString(element), ABSENT);
     if (kind == boundedKind()) bounds.delete(element);
-    keys.write(elementKey(kind, element), null, 0);
+    deleteRecord(kind, element);
   }
 
   /** Returns an iterator over all elements of one kind: in insertion order if inline, otherwise in byte order. */
@@ -622,9 +652,7 @@ public final class RedisCollection {
         ? null
         : elementKeys(createdHere ? Integer.MAX_VALUE : 2 * MAX_SINGLE_DELETES);
     if (records == null) {
-      var ranges = new java.util.ArrayList<KeyRange>();
-      for (byte kind : recordKinds()) ranges.add(KeyRange.prefix(elementKey(kind, new byte[0])));
-      keys.changes.addOrphans(ranges);
+      addOrphans(recordKinds());
     } else {
       for (byte[] encoded : records) keys.write(encoded, null, 0);
     }
@@ -632,6 +660,12 @@ public final class RedisCollection {
     partitionsTimestamp = 0;
     expiries = null;
     bounds = new ElementBounds();
+  }
+
+  private void addOrphans(byte[] kinds) {
+    var ranges = new ArrayList<KeyRange>();
+    for (byte kind : kinds) ranges.add(KeyRange.prefix(elementKey(kind, new byte[0])));
+    keys.changes.addOrphans(ranges);
   }
 
   /** Returns the keys of all element records, or null if there are more than {@code limit}. */
@@ -651,12 +685,7 @@ public final class RedisCollection {
   /** Copies the collection with its expiry to another key, whose value it replaces. */
   public void copyTo(int database, byte[] target) {
     int selected = keys.database();
-    var copy = new RedisCollection(keys, target, type, keys.view.elementVersion(), expiryMillis);
-    copy.size = size;
-    copy.head = head;
-    copy.streamFields = streamFields;
-    copy.partitionsTimestamp = partitionsTimestamp;
-    copy.expiries = expiries == null ? null : expiries.copyFor(copy);
+    RedisCollection copy = emptyCopy(target);
     for (byte kind : recordKinds()) {
       try (ElementIterator iterator = iterator(kind)) {
         while (iterator.next()) {
@@ -671,8 +700,30 @@ public final class RedisCollection {
     keys.database(selected);
   }
 
+  /**
+   * Returns the action that writes the collection to the same key of a database, after the key was removed. Reads the
+   * records now, unless they are so many that {@link #clear} leaves them until after the commit.
+   */
+  IntConsumer detach() {
+    int from = keys.database();
+    if (size > MAX_SINGLE_DELETES && version != keys.view.elementVersion()
+        && (keys.view.isStepped() || size > MAX_DETACHED_ELEMENTS)) {
+      return to -> {
+        keys.database(from);
+        copyTo(to, key);
+      };
+    }
+    List<ElementRecord> records = records();
+    return to -> {
+      keys.database(to);
+      RedisCollection copy = emptyCopy(key);
+      for (ElementRecord record : records) record.writeTo(copy);
+      copy.save();
+    };
+  }
+
   /** One element record, for a copy. */
-  record ElementRecord(byte kind, byte[] element, byte[] value, long expiryMillis) {
+  private record ElementRecord(byte kind, byte[] element, byte[] value, long expiryMillis) {
     private static ElementRecord of(byte kind, ElementIterator iterator) {
       return new ElementRecord(kind, iterator.element(), iterator.value(), iterator.expiryMillis());
     }
@@ -682,7 +733,7 @@ public final class RedisCollection {
     }
   }
 
-  List<ElementRecord> records() {
+  private List<ElementRecord> records() {
     var all = new java.util.ArrayList<ElementRecord>();
     for (byte kind : recordKinds()) {
       try (ElementIterator iterator = iterator(kind)) {
@@ -693,20 +744,14 @@ public final class RedisCollection {
   }
 
   /** Returns an empty copy with a new element version, not saved yet. */
-  RedisCollection emptyCopy() {
-    var renewed = new RedisCollection(keys, key, type, keys.view.elementVersion(), expiryMillis);
+  private RedisCollection emptyCopy(byte[] target) {
+    var renewed = new RedisCollection(keys, target, type, keys.view.elementVersion(), expiryMillis);
     renewed.size = size;
     renewed.head = head;
     renewed.streamFields = streamFields;
     renewed.partitionsTimestamp = partitionsTimestamp;
     renewed.expiries = expiries == null ? null : expiries.copyFor(renewed);
     return renewed;
-  }
-
-  /** Writes the records that {@link #records} returned, and saves. */
-  void putAll(List<ElementRecord> records) {
-    for (ElementRecord record : records) record.writeTo(this);
-    save();
   }
 
   /** Returns the size of all elements and values in bytes, without the store's overhead. */

@@ -61,6 +61,11 @@ public final class StoreView {
     }
   }
 
+  /** Returns true if the writes go to a {@link SteppedTransaction}. */
+  boolean isStepped() {
+    return transaction instanceof SteppedTransaction;
+  }
+
   /** Makes all reads until the end of the call use one snapshot. A transaction has one already. */
   public void pinSnapshot() {
     if (hasSnapshot()) return;

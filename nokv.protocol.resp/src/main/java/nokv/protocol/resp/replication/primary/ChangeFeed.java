@@ -28,6 +28,7 @@ import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.protocol.resp.commands.data.StepsRecord;
 import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.commands.data.WrittenRecords;
 import nokv.spi.Environment;
@@ -305,7 +306,12 @@ final class ChangeFeed {
   private boolean sendChanges(SharedSnapshot from, SharedSnapshot to, Keyspace keys) {
     if (unsent.isEmpty()) return true;
     records.clear();
-    if (unsent.equals(KeyRange.ALL)) recordLibraries(from, to);
+    if (unsent.equals(KeyRange.ALL)) {
+      if (StepsRecord.isPublishedSince(to.state, from.state.timestamp())) {
+        throw new TransactionTooLargeException("a command of another Redis has exceeded raft.max_transaction_size");
+      }
+      recordLibraries(from, to);
+    }
     var group = new ArrayList<Change>();
     long bytes = 0;
     long keyBytes = 0;

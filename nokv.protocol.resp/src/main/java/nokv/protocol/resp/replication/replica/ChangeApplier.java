@@ -14,6 +14,7 @@ import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.SteppedTransaction;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,8 @@ final class ChangeApplier {
   private final List<Change> changes = new ArrayList<>();
   private long bytes;
   private boolean dividing;
+  /** The number of changes that the last transaction has executed without a failure. */
+  private int executed;
 
   /** @param reads the encoded key whose record it reads first; null = none, or unknown */
   private record Change(byte @Nullable [] reads, Consumer<Keyspace> action) {}
@@ -92,38 +95,56 @@ final class ChangeApplier {
   }
 
   /**
-   * Commits the changes. After a failure none of them has taken effect, and all are dropped.
+   * Commits the changes. After a failure all are dropped, and none has taken effect unless they exceed a transaction.
    *
    * @throws nokv.api.NoKVException if the store fails; a change may throw any exception
    */
   void commit() {
     if (changes.isEmpty()) return;
     try {
-      runBetweenCommands(() -> {
-        try {
-          commit(changes);
-        } catch (TransactionTooLargeException e) {
-          commitInParts();
-        }
-      });
+      runBetweenCommands(this::commitInParts);
     } finally {
       discard();
     }
   }
 
+  /** Commits as many changes together as fit, and one that does not fit by itself in steps. */
   private void commitInParts() {
-    if (changes.size() > 1) {
-      LOG.warn("{} changes exceed txn.max_transaction_size and take effect one by one: clients can see some of them "
-          + "without the others", changes.size());
-    }
-    dividing = true;
     try {
-      commit(List.of());
-      for (Change change : changes) commitLarge(change);
+      for (int from = 0, to = changes.size(); from < changes.size();) {
+        dividing = to < changes.size();
+        try {
+          commit(changes.subList(from, to), false);
+        } catch (TransactionTooLargeException e) {
+          if (from == 0 && to > 1 && !dividing) {
+            LOG.warn("{} changes exceed max_transaction_size and take effect in parts: clients can see some of them "
+                + "without the others", changes.size());
+          }
+          int fitting = executed < to - from ? executed : executed / 2;
+          to = from + Math.max(1, fitting);
+          if (fitting > 0) continue;
+          dividing = to < changes.size();
+          commit(changes.subList(from, to), true);
+        }
+        from = to;
+        to = changes.size();
+      }
     } finally {
       dividing = false;
     }
-    commit(List.of());
+  }
+
+  /** Adds the last change to a part of one command. */
+  private void completePart(Transaction part) {
+    boolean before = dividing;
+    dividing = true;
+    try {
+      Keyspace plain = context.keyspaces().get();
+      plain.useTransaction(part);
+      last.accept(plain);
+    } finally {
+      dividing = before;
+    }
   }
 
   /** Returns true for the last change of a commit after which a part of the changes may still be missing. */
@@ -142,42 +163,35 @@ final class ChangeApplier {
     keys.showExpired();
   }
 
-  /** A batch of one write, such as a string, may be larger than any transaction. */
-  private void commitLarge(Change change) {
-    try {
-      commit(List.of(change));
-    } catch (TransactionTooLargeException e) {
-      write(change.action);
-      commit(List.of());
-    }
+  private void commit(List<Change> together, boolean inSteps) {
+    for (int conflicts = 0; !tryCommit(together, inSteps, conflicts);) conflicts++;
   }
 
-  private void commit(List<Change> together) {
-    for (int conflicts = 0; !tryCommit(together, conflicts);) conflicts++;
-  }
-
-  private boolean tryCommit(List<Change> together, int conflicts) {
-    Transaction transaction = store.begin(
-        context.sharedStore() ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE);
+  private boolean tryCommit(List<Change> together, boolean inSteps, int conflicts) {
+    Transaction transaction = inSteps
+        ? new SteppedTransaction(store, this::completePart)
+        : store.begin(context.sharedStore() ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE);
     boolean committing = false;
     try {
       keys.useTransaction(transaction);
       keys.changes.recordKeys(context.server().blocked().count() > 0);
-      for (int i = 0; i < together.size(); i++) {
-        if (i % PREFETCHED_CHANGES == 0) prefetch(together, i);
-        together.get(i).action.accept(keys);
+      if (inSteps) keys.changes.recordWrites(null); // too many for the memory: replicas get a new copy instead
+      for (executed = 0; executed < together.size(); executed++) {
+        if (executed % PREFETCHED_CHANGES == 0) prefetch(together, executed);
+        together.get(executed).action.accept(keys);
       }
       last.accept(keys);
       keys.changes.complete(keys);
       committing = true;
       Stages.await(transaction.commitAsync());
     } catch (ConflictException | BusyException e) {
-      if (conflicts >= MAX_CONFLICTS) throw e;
+      if (conflicts >= MAX_CONFLICTS || transaction instanceof SteppedTransaction steps && steps.isDivided()) throw e;
       pause();
       return false;
     } finally {
       keys.useStore();
       if (!committing) transaction.rollback();
+      if (inSteps) keys.changes.outcomeUnknown();
     }
     finish();
     return true;
