@@ -24,11 +24,13 @@ import org.junit.jupiter.params.provider.MethodSource;
  * database. {@code raw:} sends bytes unchanged; an empty reply means that the connection was closed.
  *
  * <p>To record the replies again, start a Redis, run the test with {@code -Dtest.argLine=-Dnokv.redis=PORT}, and review
- * the diff. A line {@code # differs} keeps the reply below it. {@code since-7.2.txt} is not recorded.
+ * the diff. A line {@code # differs} keeps the reply below it. {@code since-7.2.txt} is not recorded. A Redis
+ * 8.8 records {@code redis-8.8.txt}, and no other file.
  */
 final class ConversationTest {
   private static final Path FOLDER = Path.of("src/test/resources/nokv/protocol/resp");
   private static final String NOT_RECORDED = "# Commands and options that Redis 7.0 does not have";
+  private static final String NEWEST = "redis-8.8.txt";
   private static TestServer served;
 
   @BeforeAll
@@ -53,14 +55,24 @@ final class ConversationTest {
   void repliesAreThoseOfRedis(String file) throws IOException {
     String redis = System.getProperty("nokv.redis");
     String recorded = Files.readString(FOLDER.resolve(file), StandardCharsets.UTF_8);
-    if (redis != null && !recorded.startsWith(NOT_RECORDED)) {
-      recorded = talk(recorded, new InetSocketAddress("127.0.0.1", Integer.parseInt(redis)), true);
+    if (redis != null && !recorded.startsWith(NOT_RECORDED) && isNewest(address(redis)) == file.equals(NEWEST)) {
+      recorded = talk(recorded, address(redis), true);
       Files.writeString(FOLDER.resolve(file), recorded, StandardCharsets.UTF_8);
     }
     String said = talk(recorded, served.address(), false);
     Files.writeString(Files.createDirectories(Path.of("target/conversations")).resolve(file), said,
         StandardCharsets.UTF_8);
     assertEquals(recorded, said, "compare target/conversations/" + file);
+  }
+
+  private static SocketAddress address(String port) {
+    return new InetSocketAddress("127.0.0.1", Integer.parseInt(port));
+  }
+
+  private static boolean isNewest(SocketAddress redis) throws IOException {
+    try (var client = new RawClient(redis)) {
+      return client.call("INFO server").contains("redis_version:8.8.");
+    }
   }
 
   /** Returns the file with every reply replaced by that of this server. */

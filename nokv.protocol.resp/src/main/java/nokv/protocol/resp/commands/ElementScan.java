@@ -22,31 +22,31 @@ final class ElementScan {
   /** @param take adds the element to the reply */
   static void scan(Call call, Type type, byte kind, BiConsumer<ElementIterator, List<byte[]>> take) {
     long cursor = KeyCommands.cursor(call.arg(2));
-    var options = ScanOptions.parse(call, 3, false);
     call.view.pinSnapshot();
     var collection = RedisCollection.find(call.keys, call.arg(1), type);
-    List<byte[]> integers = type == Type.SET && collection != null
-        ? SetCommands.sortedIntegers(call, collection)
-        : null;
+    if (collection == null) {
+      ScanOptions.reply(call, null, List.of()); // as in Redis, whatever the options
+      return;
+    }
+    var options = ScanOptions.parse(call, 3, false);
+    List<byte[]> integers = type == Type.SET ? SetCommands.sortedIntegers(call, collection) : null;
     if (integers != null) {
       ScanOptions.reply(call, null, integers.stream().filter(options::matches).toList());
       return;
     }
-    boolean singlePage = collection != null && collection.isInline();
+    boolean singlePage = collection.isInline();
     byte[] start = cursor == 0 || singlePage ? new byte[0] : call.context.scans().position(cursor);
-    if (start == null && collection != null) throw RedisError.INVALID_CURSOR;
+    if (start == null) throw RedisError.INVALID_CURSOR;
     var found = new ArrayList<byte[]>();
     byte[] rest = null;
-    if (collection != null && start != null) {
-      try (var iterator = singlePage
-          ? collection.iterator(kind)
-          : collection.iterator(kind, KeyRange.from(start), Direction.FORWARD)) {
-        for (long seen = 0; rest == null && iterator.next(); seen++) {
-          if (seen == options.count() && !singlePage) rest = iterator.element();
-          else if (!options.matches(iterator.element())) continue;
-          else if (options.values()) take.accept(iterator, found);
-          else found.add(iterator.element());
-        }
+    try (var iterator = singlePage
+        ? collection.iterator(kind)
+        : collection.iterator(kind, KeyRange.from(start), Direction.FORWARD)) {
+      for (long seen = 0; rest == null && iterator.next(); seen++) {
+        if (seen == options.count() && !singlePage) rest = iterator.element();
+        else if (!options.matches(iterator.element())) continue;
+        else if (options.values()) take.accept(iterator, found);
+        else found.add(iterator.element());
       }
     }
     ScanOptions.reply(call, rest, found);

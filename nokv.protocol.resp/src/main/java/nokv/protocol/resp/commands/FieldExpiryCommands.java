@@ -1,12 +1,15 @@
 package nokv.protocol.resp.commands;
 
+import java.util.Arrays;
 import java.util.Map;
+import java.util.Set;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import org.jspecify.annotations.Nullable;
@@ -31,21 +34,32 @@ final class FieldExpiryCommands {
 
   private FieldExpiryCommands() {}
 
-  /** The arguments {@code FIELDS number field …} of a call, which end it. */
-  private record Fields(Call call, int first, int step) {
-    /** @param i index of FIELDS */
-    static Fields parse(Call call, int i, int step) {
-      if (i + 2 >= call.count()) throw RedisError.arity(call.name());
-      if (!call.is(i, "FIELDS")) throw FIELDS_MISSING;
-      long count = RedisNumbers.parseInteger(call.arg(i + 1), NO_FIELDS);
-      if (count < 1) throw NO_FIELDS;
-      int given = call.count() - i - 2;
-      if (given % step != 0 || count != given / step) throw OTHER_NUMBER;
-      return new Fields(call, i + 2, step);
+  /** The arguments {@code FIELDS number field …} of a call. */
+  private record Fields(Call call, int first, int count, int step) {
+    /** Reads the fields of a command without options, which follow its key. */
+    static Fields parse(Call call) {
+      if (!call.is(2, "FIELDS")) throw FIELDS_MISSING;
+      if (count(call.arg(3)) != call.count() - 4) throw OTHER_NUMBER;
+      return new Fields(call, 4, call.count() - 4, 1);
     }
 
-    int count() {
-      return (call.count() - first) / step;
+    /** Reads what follows FIELDS among options. */
+    static Fields parse(Call call, Arguments args, int step) {
+      long count = count(args.next());
+      if (count > args.remaining() / step) throw new RedisError("ERR wrong number of arguments");
+      var fields = new Fields(call, args.position(), (int) count, step);
+      for (int i = 0; i < count * step; i++) args.next();
+      return fields;
+    }
+
+    private static long count(byte[] argument) {
+      long count = RedisNumbers.parseInteger(argument, NO_FIELDS);
+      if (count < 1) throw NO_FIELDS;
+      return count;
+    }
+
+    void prefetch(RedisCollection hash) {
+      hash.prefetch(FIELD, Arrays.copyOfRange(call.args(), first, first + count * step), 0, step);
     }
 
     byte[] field(int i) {
@@ -60,7 +74,7 @@ final class FieldExpiryCommands {
     @Nullable
     RedisCollection hash() {
       var hash = RedisCollection.find(call.keys, call.arg(1), Type.HASH);
-      if (hash != null) hash.prefetch(FIELD, call.args(), first, step);
+      if (hash != null) prefetch(hash);
       return hash;
     }
   }
@@ -74,13 +88,10 @@ final class FieldExpiryCommands {
       case "hexpireat" -> ExpireOption.EXAT;
       default -> ExpireOption.PXAT;
     };
-    long amount = call.integer(2);
-    if (amount < 0) throw new RedisError("ERR invalid expire time, must be >= 0");
-    long expiry = checked(call, unit.toMillis(call, amount));
-    boolean conditional = !call.is(3, "FIELDS");
-    String condition = conditional ? call.upper(3) : "";
-    if (conditional && !java.util.Set.of("NX", "XX", "GT", "LT").contains(condition)) throw FIELDS_MISSING;
-    Fields fields = Fields.parse(call, conditional ? 4 : 3, 1);
+    long expiry = expiry(call, unit, call.arg(2));
+    Options options = Options.parse(call, 3, Set.of("NX", "XX", "GT", "LT"));
+    String condition = options.condition;
+    Fields fields = options.fields;
     RedisCollection hash = fields.hash();
     long changed = 0;
     long deleted = 0;
@@ -104,11 +115,14 @@ final class FieldExpiryCommands {
   }
 
   /**
-   * Checks an expiry.
+   * Returns an expiry in milliseconds of the store's time.
    *
-   * @throws RedisError if it is too late
+   * @throws RedisError if the argument is negative or too late
    */
-  private static long checked(Call call, long expiryMillis) {
+  private static long expiry(Call call, ExpireOption unit, byte[] argument) {
+    long amount = RedisNumbers.parseInteger(argument);
+    if (amount < 0) throw new RedisError("ERR invalid expire time, must be >= 0");
+    long expiryMillis = unit.toMillis(call, amount);
     if (expiryMillis > MAX_EXPIRY_MILLIS) {
       throw new RedisError("ERR invalid expire time in '" + call.name() + "' command");
     }
@@ -157,7 +171,7 @@ final class FieldExpiryCommands {
   }
 
   static void persist(Call call) {
-    Fields fields = Fields.parse(call, 2, 1);
+    Fields fields = Fields.parse(call);
     RedisCollection hash = fields.hash();
     boolean changed = false;
     call.reply().array(fields.count());
@@ -173,7 +187,7 @@ final class FieldExpiryCommands {
 
   /** HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME. */
   static void remaining(Call call) {
-    Fields fields = Fields.parse(call, 2, 1);
+    Fields fields = Fields.parse(call);
     call.view.pinSnapshot();
     RedisCollection hash = fields.hash();
     boolean seconds = call.name().equals("httl") || call.name().equals("hexpiretime");
@@ -193,7 +207,7 @@ final class FieldExpiryCommands {
   // ---- HGETDEL, HGETEX and HSETEX
 
   static void getdel(Call call) {
-    Fields fields = Fields.parse(call, 2, 1);
+    Fields fields = Fields.parse(call);
     RedisCollection hash = fields.hash();
     boolean deleted = false;
     call.reply().array(fields.count());
@@ -213,49 +227,56 @@ final class FieldExpiryCommands {
   }
 
   /**
-   * The options of HGETEX and HSETEX before FIELDS.
+   * The options and fields of a command, in any order.
    *
    * @param expiry 0 = none given
    * @param keeps true for PERSIST of HGETEX and KEEPTTL of HSETEX
-   * @param condition FNX, FXX or empty: whether the fields must exist
-   * @param keyCondition NX, XX or empty: whether the key must exist
-   * @param next index of FIELDS
+   * @param fieldCondition FNX, FXX or empty: whether the fields must exist
+   * @param condition NX, XX, GT, LT or empty: on the expiry, or for HSETEX whether the key must exist
    */
-  private record Options(long expiry, boolean keeps, String condition, String keyCondition, int next) {
-    static Options parse(Call call, boolean sets) {
+  private record Options(long expiry, boolean keeps, String fieldCondition, String condition, Fields fields) {
+    /** @param conditions those that the command has, except FNX and FXX */
+    static Options parse(Call call, int first, Set<String> conditions) {
+      boolean sets = call.name().equals("hsetex");
+      boolean hasUnits = sets || call.name().equals("hgetex");
       String keep = sets ? "KEEPTTL" : "PERSIST";
       long expiry = 0;
       boolean keeps = false;
+      String fieldCondition = "";
       String condition = "";
-      String keyCondition = "";
-      var args = new Arguments(call, 2);
-      while (args.hasNext() && !args.isNext("FIELDS")) {
-        ExpireOption unit = args.acceptsAny(ExpireOption.values(), 0);
-        if (unit != null || args.accepts(keep)) {
+      Fields fields = null;
+      for (var args = new Arguments(call, first); args.hasNext();) {
+        ExpireOption unit = hasUnits ? args.acceptsAny(ExpireOption.values(), 0) : null;
+        if (unit != null || hasUnits && args.accepts(keep)) {
           if (expiry != 0 || keeps) {
             throw new RedisError("ERR Only one of EX, PX, EXAT, PXAT or " + keep + " arguments can be specified");
           }
           keeps = unit == null;
-          if (unit != null && !args.hasNext()) throw RedisError.arity(call.name());
-          if (unit != null) expiry = checked(call, unit.toPositiveMillis(call, args.next()));
+          if (unit != null && !args.hasNext()) throw new RedisError("ERR missing expire time");
+          if (unit != null) expiry = FieldExpiryCommands.expiry(call, unit, args.next());
+        } else if (args.accepts("FIELDS")) {
+          if (fields != null) throw new RedisError("ERR FIELDS keyword specified multiple times");
+          fields = Fields.parse(call, args, sets ? 2 : 1);
         } else if (sets && (args.isNext("FNX") || args.isNext("FXX"))) {
-          if (!condition.isEmpty()) throw new RedisError("ERR Only one of FXX or FNX arguments can be specified");
+          if (!fieldCondition.isEmpty()) throw new RedisError("ERR Only one of FXX or FNX arguments can be specified");
+          fieldCondition = args.nextUpper();
+        } else if (conditions.contains(call.upper(args.position()))) {
+          if (!condition.isEmpty() && !args.isNext(condition)) {
+            throw sets ? RedisError.SYNTAX : new RedisError("ERR Multiple condition flags specified");
+          }
           condition = args.nextUpper();
-        } else if (sets && (args.isNext("NX") || args.isNext("XX"))) {
-          if (!keyCondition.isEmpty() && !args.isNext(keyCondition)) throw RedisError.SYNTAX;
-          keyCondition = args.nextUpper();
         } else {
           throw new RedisError("ERR unknown argument: " + args.nextText());
         }
       }
-      if (!args.hasNext()) throw new RedisError("ERR missing FIELDS argument");
-      return new Options(expiry, keeps, condition, keyCondition, args.position());
+      if (fields == null) throw new RedisError("ERR missing FIELDS argument");
+      return new Options(expiry, keeps, fieldCondition, condition, fields);
     }
   }
 
   static void getex(Call call) {
-    Options options = Options.parse(call, false);
-    Fields fields = Fields.parse(call, options.next, 1);
+    Options options = Options.parse(call, 2, Set.of());
+    Fields fields = options.fields;
     RedisCollection hash = fields.hash();
     boolean changed = false;
     boolean deleted = false;
@@ -273,24 +294,24 @@ final class FieldExpiryCommands {
   }
 
   static Access getexAccess(byte[][] args) {
-    return args.length > 2 && nokv.protocol.resp.wire.ByteString.isWord(args[2], "FIELDS")
-        ? Access.READ
-        : Access.UPDATE;
+    boolean onlyFields = args.length > 4 && ByteString.isWord(args[2], "FIELDS")
+        && Arrays.equals(args[3], RedisNumbers.format(args.length - 4L));
+    return onlyFields ? Access.READ : Access.UPDATE;
   }
 
   static void setex(Call call) {
-    Options options = Options.parse(call, true);
-    Fields fields = Fields.parse(call, options.next, 2);
-    boolean fitting = options.keyCondition.isEmpty()
-        || options.keyCondition.equals("XX") == (RedisCollection.find(call.keys, call.arg(1), Type.HASH) != null);
+    Options options = Options.parse(call, 2, Set.of("NX", "XX"));
+    Fields fields = options.fields;
+    boolean fitting = options.condition.isEmpty()
+        || options.condition.equals("XX") == (RedisCollection.find(call.keys, call.arg(1), Type.HASH) != null);
     if (!fitting) {
       call.reply().integer(0);
       return;
     }
     var hash = RedisCollection.findOrCreate(call.keys, call.arg(1), Type.HASH);
-    hash.prefetch(FIELD, call.args(), fields.first, fields.step);
-    for (int i = 0; i < fields.count() && !options.condition.isEmpty(); i++) {
-      if (hash.get(FIELD, fields.field(i)) != null == options.condition.equals("FXX")) continue;
+    fields.prefetch(hash);
+    for (int i = 0; i < fields.count() && !options.fieldCondition.isEmpty(); i++) {
+      if (hash.get(FIELD, fields.field(i)) != null == options.fieldCondition.equals("FXX")) continue;
       call.reply().integer(0);
       return;
     }

@@ -28,21 +28,24 @@ record SetOptions(boolean onlyIfAbsent, boolean onlyIfPresent, @Nullable ValueCo
     ExpireOption unit = null;
     byte[] amount = null;
     for (var args = new Arguments(call, from); args.hasNext();) {
-      if (!xx && condition == null && args.accepts("NX")) {
+      if (!xx && args.accepts("NX")) {
         nx = true;
-      } else if (!nx && condition == null && args.accepts("XX")) {
+      } else if (!nx && args.accepts("XX")) {
         xx = true;
       } else if (single && args.accepts("GET")) {
         get = true;
       } else if (unit == null && args.accepts("KEEPTTL")) {
         keep = true;
-      } else if (!keep && unit == null && args.acceptsAny(ExpireOption.values(), 1) instanceof ExpireOption option) {
-        unit = option;
-        amount = args.next();
-      } else {
-        condition = single && !nx && !xx && condition == null ? ValueCondition.parse(args) : null;
-        if (condition == null) throw RedisError.SYNTAX;
-      }
+      } else
+        if (!keep && (unit == null || args.isNext(unit.name()))
+            && args.acceptsAny(ExpireOption.values(), 1) instanceof ExpireOption option) {
+              unit = option;
+              amount = args.next();
+            } else {
+              boolean allowed = single && !nx && !xx && (condition == null || args.isNext(condition.kind().name()));
+              condition = allowed ? ValueCondition.parse(args) : null;
+              if (condition == null) throw RedisError.SYNTAX;
+            }
     }
     return new SetOptions(nx, xx, condition, get, keep, unit, amount);
   }

@@ -33,6 +33,8 @@ final class SortedSetAlgebra {
     final @Nullable SortedSet sorted;
     final @Nullable RedisCollection plain;
     double weight = 1;
+    /** True for AGGREGATE COUNT: each member counts with score 1. */
+    boolean counts;
 
     Source(@Nullable SortedSet sorted, @Nullable RedisCollection plain) {
       this.sorted = sorted;
@@ -52,7 +54,7 @@ final class SortedSetAlgebra {
     }
 
     private double weighted(double score) {
-      double product = weight * score;
+      double product = counts ? weight : weight * score;
       return Double.isNaN(product) ? 0 : product;
     }
 
@@ -130,8 +132,9 @@ final class SortedSetAlgebra {
           source.weight = RedisNumbers.parseDouble(args.next(), new RedisError("ERR weight value is not a float"));
         }
       } else if (weighs && args.accepts("AGGREGATE", 1)) {
+        for (Source source : sources) source.counts = args.isNext("COUNT");
         aggregate = switch (args.nextUpper()) {
-          case "SUM" -> SortedSetAlgebra::sum;
+          case "SUM", "COUNT" -> SortedSetAlgebra::sum;
           case "MIN" -> Math::min;
           case "MAX" -> Math::max;
           default -> throw RedisError.SYNTAX;

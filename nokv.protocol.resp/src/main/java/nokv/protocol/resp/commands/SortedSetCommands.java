@@ -274,7 +274,6 @@ final class SortedSetCommands {
   /** As in Redis, a small sorted set is a single page ordered by score, whatever the cursor. */
   static void zscan(Call call) {
     KeyCommands.cursor(call.arg(2));
-    var options = ScanOptions.parse(call, 3, false);
     call.view.pinSnapshot();
     var set = SortedSet.find(call.keys, call.arg(1));
     if (set == null || set.size() > call.context.settings().number("zset-max-listpack-entries")) {
@@ -282,6 +281,7 @@ final class SortedSetCommands {
           (iterator, found) -> add(found, new ScoredMember(iterator.element(), SortedSet.score(iterator.value()))));
       return;
     }
+    var options = ScanOptions.parse(call, 3, false);
     var found = new ArrayList<byte[]>();
     for (ScoredMember each : set.rangeByRank(0, -1, false)) {
       if (!options.matches(each.member())) continue;

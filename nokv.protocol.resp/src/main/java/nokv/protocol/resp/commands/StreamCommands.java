@@ -221,7 +221,9 @@ final class StreamCommands {
       boolean present = exists.test(id);
       boolean kept = !references.release(id) || ids.references == Policy.ACKED && stream.groupCount == 0;
       if (present && !kept && stream.delete(id)) deleted++;
-      call.reply().integer(!present ? EntryIds.ABSENT : kept ? EntryIds.KEPT : EntryIds.DELETED);
+      // XDELEX of Redis looks at the references first, so it also reports an absent entry as kept.
+      if (kept && (present || call.name().equals("xdelex"))) call.reply().integer(EntryIds.KEPT);
+      else call.reply().integer(present ? EntryIds.DELETED : EntryIds.ABSENT);
     }
     if (deleted == 0) call.changes.events.nameNext("");
     stream.save();
@@ -241,7 +243,7 @@ final class StreamCommands {
       StreamId[] ids = null;
       Policy references = null;
       for (var args = new Arguments(call, from); args.hasNext();) {
-        if (ids == null && args.accepts("IDS", 1)) ids = countedIds(args);
+        if (args.accepts("IDS", 1)) ids = countedIds(args);
         else if (references == null && args.acceptsAny(Policy.values(), 0) instanceof Policy given) references = given;
         else throw RedisError.SYNTAX;
       }

@@ -193,15 +193,17 @@ final class StreamGroupCommands {
     var args = new Arguments(call, 3);
     boolean silent = args.accepts("SILENT");
     boolean fatal = !silent && args.accepts("FATAL");
-    if (!silent && !fatal && !args.accepts("FAIL") || !args.accepts("IDS")) throw RedisError.SYNTAX;
-    StreamId[] ids = StreamCommands.countedIds(args);
+    if (!silent && !fatal && !args.accepts("FAIL")) throw RedisError.SYNTAX;
+    StreamId[] ids = null;
     long deliveries = -1;
     boolean force = false;
     while (args.hasNext()) {
-      if (args.accepts("FORCE")) force = true;
+      if (args.accepts("IDS")) ids = StreamCommands.countedIds(args);
+      else if (args.accepts("FORCE")) force = true;
       else if (args.accepts("RETRYCOUNT", 1)) deliveries = args.nextInteger(0, "ERR RETRYCOUNT must be >= 0");
       else throw RedisError.SYNTAX;
     }
+    if (ids == null) throw RedisError.SYNTAX;
     StreamGroup group = group(call, 1);
     long released = 0;
     for (StreamId id : ids) {

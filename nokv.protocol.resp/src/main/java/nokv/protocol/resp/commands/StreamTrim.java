@@ -87,7 +87,8 @@ record StreamTrim(long length, @Nullable StreamId minId, boolean approximate, lo
       throw new RedisError("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
     }
     if (!add && !given) throw new RedisError("ERR syntax error, XTRIM must be called with a trimming strategy");
-    if (limited && !approximate) {
+    // Redis sends its replicas the exact bound that it has trimmed to, but leaves the LIMIT in the command.
+    if (limited && !approximate && !call.client().isPrimary()) {
       throw new RedisError("ERR syntax error, LIMIT cannot be used without the special ~ option");
     }
     if (approximate && !limited) limit = defaultLimit(call);

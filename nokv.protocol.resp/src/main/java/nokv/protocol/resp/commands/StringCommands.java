@@ -152,9 +152,14 @@ final class StringCommands {
     var args = new Arguments(call, 2);
     boolean persist = args.accepts("PERSIST");
     ExpireOption option = persist ? null : args.acceptsAny(ExpireOption.values(), 1);
-    if (args.remaining() != (option == null ? 0 : 1)) throw RedisError.SYNTAX;
+    while (args.hasNext()) { // the same option may be repeated, and its last value counts
+      if (option != null) args.next();
+      if (args.hasNext() && !(option == null ? args.accepts("PERSIST") : args.accepts(option.name(), 1))) {
+        throw RedisError.SYNTAX;
+      }
+    }
     Entry old = call.entry(1);
-    long expiry = old == null || option == null ? 0 : option.toPositiveMillis(call, args.next());
+    long expiry = old == null || option == null ? 0 : option.toPositiveMillis(call, call.arg(call.count() - 1));
     if (old != null && (expiry != 0 || persist)) StringSplitter.splitIfLarge(call.keys, call.arg(1), old);
     replyValue(call, old == null ? null : old.value());
     if (old != null && expiry != 0 && call.keys.hasPassed(expiry)) {

@@ -19,19 +19,10 @@ record ValueCondition(Kind kind, byte[] expected) {
 
   private static final int DIGEST_DIGITS = 16;
 
-  /**
-   * Reads a condition, or returns null if the next argument begins none.
-   *
-   * @throws RedisError if the digest is malformed
-   */
+  /** Reads a condition, or returns null if the next argument begins none. */
   static @Nullable ValueCondition parse(Arguments args) {
     Kind kind = args.acceptsAny(Kind.values(), 1);
-    if (kind == null) return null;
-    byte[] expected = args.next();
-    if (kind.compareTo(Kind.IFDEQ) >= 0 && !isDigest(expected)) {
-      throw new RedisError("ERR digest must be exactly 16 hexadecimal characters");
-    }
-    return new ValueCondition(kind, expected);
+    return kind == null ? null : new ValueCondition(kind, args.next());
   }
 
   private static boolean isDigest(byte[] text) {
@@ -50,7 +41,9 @@ record ValueCondition(Kind kind, byte[] expected) {
     };
   }
 
+  /** As in Redis, a malformed digest is an error only if there is a value to compare it with. */
   private long digest() {
+    if (!isDigest(expected)) throw new RedisError("ERR digest must be exactly 16 hexadecimal characters");
     return HexFormat.fromHexDigitsToLong(new String(expected, java.nio.charset.StandardCharsets.ISO_8859_1));
   }
 }

@@ -76,6 +76,19 @@ final class PrimaryFollowerTest {
   }
 
   @Test
+  void formsThatOnlyAPrimaryMaySendAreApplied() throws Exception {
+    try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
+      follow(client, primary);
+      primary.execute("XADD x 1-1 a 1", "XADD x 2-1 a 1", "XADD x 3-1 a 1", "XADD x MAXLEN = 2 LIMIT 1 4-1 a 1",
+          "XTRIM x MINID = 4-1 LIMIT 2", "RPUSH list a b", "LSET list 4294967297 z", "SET done 1");
+      await(client, "GET done", "\n1\r");
+      assertEquals(":1\r\n", client.call("XLEN x"));
+      assertEquals("$1\r\nz\r\n", client.call("LINDEX list 1"));
+      assertTrue(client.call("INFO replication").contains("master_link_status:up"));
+    }
+  }
+
+  @Test
   void aReadOfSeveralKeysSeesEachCommandOfThePrimaryWholly() throws Exception {
     try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
       follow(client, primary);
