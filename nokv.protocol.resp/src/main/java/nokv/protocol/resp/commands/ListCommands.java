@@ -166,8 +166,8 @@ final class ListCommands {
   static void lset(Call call) {
     var list = list(call, 1);
     if (list == null) throw RedisError.NO_SUCH_KEY;
-    long index = call.integer(2);
-    if (call.client().isPrimary()) index = (int) index; // Redis has cut it to 32 bits, and changed that item
+    // Redis cuts the index to 32 bits, and has changed that item.
+    long index = call.client().isPrimary() ? (int) call.integer(2) : call.integer(2);
     if (index < 0) index += list.size;
     if (index < 0 || index >= list.size) throw new RedisError("ERR index out of range");
     list.put(ITEM, position(list.head + index), call.arg(3));

@@ -54,8 +54,9 @@ final class SortCommand {
         } else if (call.name().equals("sort") && args.accepts("STORE", 1)) {
           store = args.next();
         } else if (args.accepts("BY", 1)) {
-          by = args.next();
-          if (indexOf(by, '*', 0) >= 0) checkReads(call, "BY");
+          byte[] pattern = args.next();
+          if (indexOf(pattern, '*', 0) >= 0) checkReads(call, "BY");
+          if (by == null || indexOf(by, '*', 0) >= 0) by = pattern; // as in Redis, one without a star is final
         } else if (args.accepts("GET", 1)) {
           gets.add(args.next());
           checkReads(call, "GET");

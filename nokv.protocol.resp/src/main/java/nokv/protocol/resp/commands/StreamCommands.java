@@ -240,7 +240,7 @@ final class StreamCommands {
     static final int KEPT = 2;
 
     static EntryIds parse(Call call, int from) {
-      StreamId[] ids = null;
+      List<byte[]> ids = null;
       Policy references = null;
       for (var args = new Arguments(call, from); args.hasNext();) {
         if (args.accepts("IDS", 1)) ids = countedIds(args);
@@ -248,26 +248,30 @@ final class StreamCommands {
         else throw RedisError.SYNTAX;
       }
       if (ids == null) throw RedisError.SYNTAX;
-      return new EntryIds(ids, references == null ? Policy.KEEPREF : references);
+      return new EntryIds(StreamCommands.ids(ids), references == null ? Policy.KEEPREF : references);
     }
   }
 
-  /** Reads a number and as many IDs after it. */
-  static StreamId[] countedIds(Arguments args) {
+  /** Reads a number and as many IDs after it. Of several such lists, only the last one has to be valid. */
+  static List<byte[]> countedIds(Arguments args) {
     long count = args.nextIntegerOr(1, BAD_COUNT);
     if (count > args.remaining()) {
       throw new RedisError("ERR The `numids` parameter must match the number of arguments");
     }
-    var ids = new StreamId[(int) count];
-    for (int n = 0; n < count; n++) ids[n] = StreamId.parse(args.next(), 0);
+    var ids = new ArrayList<byte[]>();
+    for (int n = 0; n < count; n++) ids.add(args.next());
+    return ids;
+  }
+
+  static StreamId[] ids(List<byte[]> arguments) {
+    var ids = new StreamId[arguments.size()];
+    for (int i = 0; i < ids.length; i++) ids[i] = StreamId.parse(arguments.get(i), 0);
     return ids;
   }
 
   /** Parses all arguments from one index on as IDs. */
   static StreamId[] ids(Call call, int from) {
-    var ids = new StreamId[call.count() - from];
-    for (int i = 0; i < ids.length; i++) ids[i] = StreamId.parse(call.arg(from + i), 0);
-    return ids;
+    return ids(Arrays.asList(call.args()).subList(from, call.count()));
   }
 
   static void xrange(Call call) {

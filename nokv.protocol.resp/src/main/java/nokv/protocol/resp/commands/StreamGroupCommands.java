@@ -194,16 +194,17 @@ final class StreamGroupCommands {
     boolean silent = args.accepts("SILENT");
     boolean fatal = !silent && args.accepts("FATAL");
     if (!silent && !fatal && !args.accepts("FAIL")) throw RedisError.SYNTAX;
-    StreamId[] ids = null;
+    List<byte[]> named = null;
     long deliveries = -1;
     boolean force = false;
     while (args.hasNext()) {
-      if (args.accepts("IDS")) ids = StreamCommands.countedIds(args);
+      if (args.accepts("IDS")) named = StreamCommands.countedIds(args);
       else if (args.accepts("FORCE")) force = true;
       else if (args.accepts("RETRYCOUNT", 1)) deliveries = args.nextInteger(0, "ERR RETRYCOUNT must be >= 0");
       else throw RedisError.SYNTAX;
     }
-    if (ids == null) throw RedisError.SYNTAX;
+    if (named == null) throw RedisError.SYNTAX;
+    StreamId[] ids = StreamCommands.ids(named);
     StreamGroup group = group(call, 1);
     long released = 0;
     for (StreamId id : ids) {
@@ -351,7 +352,7 @@ final class StreamGroupCommands {
       if (consumer == null) consumer = group.findOrCreateConsumer(call.arg(3), now);
       group.putPending(id, pending, consumer, delivered, deliveries >= 0
           ? deliveries
-          : pending == null ? justId ? 0 : 1 : justId ? pending.deliveries() : pending.nextDeliveries());
+          : pending == null ? justId ? 1 : 2 : justId ? pending.deliveries() : pending.nextDeliveries());
       claimed.add(id);
     }
     if (consumer != null) group.save(consumer);

@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 /** A transaction without a limit on its size, for one command. It holds some megabytes in memory. Not thread-safe. */
 public final class SteppedTransaction implements Transaction {
   private static final long STEP_BYTES = 2 << 20;
-  private static final int WRITE_BYTES = 64;
+  private static final long WRITE_BYTES = 64;
   private static final int MAX_CONFLICTS = 100;
 
   private record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {

@@ -68,7 +68,8 @@ final class CommandForms {
       if (has(argument, "optional") && random.nextInt(5) < 3) continue;
       if (firstOption < 0 && isNamed(argument)) firstOption = parts.size();
       parts.add(words(argument));
-      if (isNamed(argument) && random.nextInt(15) == 0) parts.add(words(argument));
+      // XGROUP of Redis refuses a repetition only by the number of arguments.
+      if (isNamed(argument) && random.nextInt(15) == 0 && !name.startsWith("xgroup")) parts.add(words(argument));
     }
     if (firstOption >= 0 && random.nextBoolean()) Collections.shuffle(parts.subList(firstOption, parts.size()), random);
     parts.addFirst(name.replace('|', ' '));
