@@ -102,7 +102,8 @@ final class HoconText {
     }
     return message.contains("Cannot concatenate")
         ? "a value joins text with a list or block; put a text with brackets or braces in double quotes"
-        : "expected key = value; put a value with special characters in double quotes, with \\\" for \" and \\\\ for \\";
+        : "expected key = value; put a value with special characters in double quotes, "
+            + "with \\\" for \" and \\\\ for \\";
   }
 
   /** Returns the message in one line. */

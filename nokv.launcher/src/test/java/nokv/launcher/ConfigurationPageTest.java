@@ -78,7 +78,8 @@ final class ConfigurationPageTest {
       for (Option option : block.getValue()) {
         String type = option.type() == Option.Type.ENUM
             ? String.join(" \\| ", option.values())
-            : (option.secret() ? "secret " : "") + option.type().name().toLowerCase(Locale.ROOT) + limits(option.values());
+            : (option.secret() ? "secret " : "") + option.type().name().toLowerCase(Locale.ROOT)
+                + limits(option.values());
         text.append("| `").append(option.name()).append("` | ").append(type).append(" | ")
             .append(option.defaultText().isEmpty() ? "" : "`" + option.defaultText() + "`")
             .append(" | ").append(option.doc().replace("|", "\\|")).append(" |\n");

@@ -49,9 +49,9 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
       Option.of("memory_budget", SIZE, "", "Bytes that all caches, buffers and memtables of a node may use together. "
           + "Default: a quarter of the JVM's maximum heap, at least 512MiB or all of a smaller heap; that "
           + "heap is by default a quarter of the memory of the machine or container. A budget that does not fit there "
-          + "is lowered, with a warning. A quarter of the budget or more is the block cache: raise the budget if frequently read "
-          + "data does not fit. Several embedded stores can share one budget (`OpenOptions.memory`). Commands on a "
-          + "stopped node take 48MiB unless a size is set."),
+          + "is lowered, with a warning. A quarter of the budget or more is the block cache: raise the budget if "
+          + "frequently read data does not fit. Several embedded stores can share one budget (`OpenOptions.memory`). "
+          + "Commands on a stopped node take 48MiB unless a size is set."),
       Option.of("background_threads", INTEGER, "2", "Threads for flushes, compactions and value collection. Raise "
           + "it with the number of cores if compaction lags.").within("1", "1000000"),
       Option.oneOf("sync", "always", "When a write is acknowledged: always = after it is safe from power loss; "

@@ -81,7 +81,8 @@ final class AccessControlTest {
   @Test
   void aPasswordAdmitsEveryHostName() {
     String host = "nokv-0.nokv:9100";
-    assertEquals(200, status(closed, elsewhere, "GET", Access.OPERATOR, "Host", host, "Authorization", "Bearer secret"));
+    assertEquals(200,
+        status(closed, elsewhere, "GET", Access.OPERATOR, "Host", host, "Authorization", "Bearer secret"));
     assertEquals(401, status(closed, elsewhere, "GET", Access.OPERATOR, "Host", host));
   }
 

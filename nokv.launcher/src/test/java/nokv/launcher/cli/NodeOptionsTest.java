@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -34,5 +35,11 @@ final class NodeOptionsTest {
   private static List<Object> describe(NodeOptions options) {
     return List.of(String.valueOf(options.config), String.valueOf(options.workdir), options.overrides,
         String.valueOf(options.storeId), options.addrScope);
+  }
+
+  @Test
+  void childProcessesGetTheOverridesInTheirEnvironment() {
+    var options = NodeOptions.parsePlain(List.of("-Dresp.requirepass=a=b c"));
+    assertEquals(Map.of("NOKV_PARENT_OPTION_0", "resp.requirepass=a=b c"), options.variablesForChildren());
   }
 }

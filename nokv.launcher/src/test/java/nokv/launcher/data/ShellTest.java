@@ -161,7 +161,8 @@ final class ShellTest {
         2""", run(node.store(), "begin\nput a 1\npu b 2\ncommit\n"));
     assertEquals("nokv: the open transaction was rolled back; end it with commit\n1",
         run(node.store(), "begin\nput a 1"));
-    assertEquals("nokv: line 1 has a quote that does not end; it and the lines after it were not run\n2", run(node.store(), "put a 'x\ny"));
+    assertEquals("nokv: line 1 has a quote that does not end; it and the lines after it were not run\n2",
+        run(node.store(), "put a 'x\ny"));
     assertEquals("nokv: there is no transaction; start one with begin\nnokv: stopped at line 1\n2",
         run(node.store(), "commit"));
     assertEquals("0\n0", run(node.store(), "count"));
