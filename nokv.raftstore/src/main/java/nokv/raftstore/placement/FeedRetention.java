@@ -38,6 +38,11 @@ final class FeedRetention {
     floor.accumulateAndGet(version, Math::max);
   }
 
+  /** Returns the version since which a store has applied more than its limit; 0 = none has. */
+  long floor() {
+    return floor.get();
+  }
+
   /** Tells a store the oldest position and the number of ended feeds, if they are known. */
   void describe(StoreReportResult.Builder result) {
     List<Long> found = positions;

@@ -9,7 +9,7 @@ import nokv.raftstore.store.RegionErrors;
 final class ReadTimestampLeases {
   private static final int MAX_CLIENTS = 1 << 16;
 
-  private record Lease(long oldest, long endNanos) {}
+  private record Lease(long oldest, long oldestUnlimited, long endNanos) {}
 
   private final long leaseNanos;
   private final Map<Long, Lease> leases = new HashMap<>();
@@ -26,14 +26,21 @@ final class ReadTimestampLeases {
             + "snapshots of this client are not protected");
       }
     }
-    leases.put(report.getClientId(), new Lease(report.getOldest(), nowNanos + leaseNanos));
+    long unlimited = Math.max(report.getOldest(), report.getOldestUnlimited());
+    leases.put(report.getClientId(), new Lease(report.getOldest(), unlimited, nowNanos + leaseNanos));
   }
 
-  /** Returns the oldest timestamp that a client with a valid lease reads at, at most {@code limit}. */
-  synchronized long oldestTimestamp(long limit, long nowNanos) {
+  /**
+   * Returns the oldest timestamp that a client with a valid lease reads at, at most {@code limit}.
+   *
+   * @param floor streams of changes keep no older versions
+   */
+  synchronized long oldestTimestamp(long limit, long floor, long nowNanos) {
     dropExpired(nowNanos);
     long oldest = limit;
-    for (Lease lease : leases.values()) oldest = Math.min(oldest, lease.oldest);
+    for (Lease lease : leases.values()) {
+      oldest = Math.min(oldest, Math.clamp(floor, lease.oldest, lease.oldestUnlimited));
+    }
     return oldest;
   }
 

@@ -14,6 +14,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.Feed;
 import nokv.api.FeedEndedException;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.placement.PlacementOptions;
@@ -67,15 +68,37 @@ final class FeedHistoryTest {
     return Long.valueOf(0).equals(get(feeds.heldAsync()).get(name));
   }
 
-  /** All stores lose power halfway, so that neither they nor placement remember anything in memory. */
-  @Test
-  void aFeedEndsWhenTooMuchWasWrittenSinceItsPositionAlsoOverRestarts() {
+  private void start() {
     cluster.start();
     var environment = cluster.world.start().environment();
     var router = new Router(environment, cluster.network.of(99), cluster.topology,
         Router.Settings.of(cluster.topology));
     store = new RaftStore(environment, router, cluster.oracle, 1 << 20, PLACEMENT.lease());
     feeds = new Feeds(SteppingStore.of(store, this::get), new ClusterChangeSource(store), environment);
+  }
+
+  @Test
+  void aStreamThatIsNotReadKeepsOnlyTheHistoryWithinTheLimit() {
+    start();
+    try (Feed reader = feeds.open("reading", FAMILY, KeyRange.ALL, ChangeOption.ONLY_NEW)) {
+      long first = write(1, reader);
+      try (var _ = feeds.changes(FAMILY, KeyRange.ALL, first + Timestamp.of(2_500, 0))) {
+        long early = write(3, reader);
+        for (SimulatedStore each : cluster.stores) assertTrue(each.store.safePoint().get() < early);
+        long recent = write(12, reader);
+        write(3, reader);
+        for (SimulatedStore each : cluster.stores) {
+          assertTrue(each.store.safePoint().get() > early);
+          assertTrue(each.store.safePoint().get() < recent);
+        }
+      }
+    }
+  }
+
+  /** All stores lose power halfway, so that neither they nor placement remember anything in memory. */
+  @Test
+  void aFeedEndsWhenTooMuchWasWrittenSinceItsPositionAlsoOverRestarts() {
+    start();
     feeds.open("away", FAMILY, KeyRange.ALL, ChangeOption.ONLY_NEW).close();
     try (Feed reader = feeds.open("reading", FAMILY, KeyRange.ALL, ChangeOption.ONLY_NEW)) {
       write(7, reader);

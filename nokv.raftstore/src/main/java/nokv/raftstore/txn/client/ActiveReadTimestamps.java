@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.Timestamp;
+import nokv.raftstore.proto.ClientReport;
 
 /*
  * A reader acquires the newest pin before it asks the oracle, so its timestamp is above the pin's bound. Each report to
@@ -20,6 +21,8 @@ final class ActiveReadTimestamps {
   static final class Pin {
     private final long bound;
     private final AtomicInteger references;
+    /** True if it keeps no more history than a feed may. Guarded by the list of pins. */
+    private boolean limited;
 
     private Pin(long bound, int holders) {
       this.bound = bound;
@@ -53,6 +56,13 @@ final class ActiveReadTimestamps {
     return pin;
   }
 
+  /** Like {@link #acquireAt}, for a pin that keeps no more history than a feed may. */
+  synchronized Pin acquireLimitedAt(long timestamp) {
+    Pin pin = acquireAt(timestamp);
+    pin.limited = true;
+    return pin;
+  }
+
   /**
    * Returns the pin to keep for a long-lived reader once its timestamp is known. Replaces {@code pin} if its bound is
    * far below the timestamp.
@@ -70,18 +80,22 @@ final class ActiveReadTimestamps {
   }
 
   /**
-   * Returns the lower bound of all timestamps that are or will be read at, and starts a new pin.
+   * Returns the lower bounds of all timestamps that are or will be read at, and starts a new pin.
    *
    * @param fresh a timestamp that the oracle has just returned
    */
-  synchronized long oldest(long fresh) {
+  synchronized ClientReport.Builder report(long fresh) {
     var next = new Pin(fresh, 0);
     pins.add(next);
     newest = next;
     // The value -1 prevents a concurrent reader from acquiring a pin that is being dropped.
     pins.removeIf(pin -> pin != next && pin.references.compareAndSet(0, -1));
     long oldest = fresh;
-    for (Pin pin : pins) oldest = Math.min(oldest, pin.bound);
-    return oldest;
+    long unlimited = fresh;
+    for (Pin pin : pins) {
+      oldest = Math.min(oldest, pin.bound);
+      if (!pin.limited) unlimited = Math.min(unlimited, pin.bound);
+    }
+    return ClientReport.newBuilder().setOldest(oldest).setOldestUnlimited(unlimited);
   }
 }

@@ -342,10 +342,10 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
             (timestamp, pin) -> new RaftSnapshot(this, timestamp, pin)));
   }
 
-  /** Returns a snapshot at an earlier timestamp. Its reads fail if versions that they need may have been dropped. */
+  /** Returns a snapshot for a stream of changes. Its reads fail if versions that they need may have been dropped. */
   Snapshot snapshotAt(long timestamp) {
     check();
-    return new RaftSnapshot(this, timestamp, activeTimestamps.acquireAt(timestamp));
+    return new RaftSnapshot(this, timestamp, activeTimestamps.acquireLimitedAt(timestamp));
   }
 
   @Override

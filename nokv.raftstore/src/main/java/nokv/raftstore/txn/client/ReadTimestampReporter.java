@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.key.PlacementKey;
-import nokv.raftstore.proto.ClientReport;
 import nokv.raftstore.proto.Request;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
@@ -51,8 +50,7 @@ final class ReadTimestampReporter {
         .thenCompose(
             fresh -> router.send(
                 PlacementKey.bytes(), Request.newBuilder()
-                    .setClientReport(
-                        ClientReport.newBuilder().setClientId(clientId).setOldest(activeTimestamps.oldest(fresh)))))
+                    .setClientReport(activeTimestamps.report(fresh).setClientId(clientId))))
         .whenComplete((answer, error) -> {
           if (error != null) LOG.debug("the oldest read timestamp could not be reported to placement", error);
           scheduleReport(interval);
