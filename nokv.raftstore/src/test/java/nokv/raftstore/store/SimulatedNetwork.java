@@ -49,6 +49,8 @@ final class SimulatedNetwork {
   private final Map<Long, Long> pausedUntil = new HashMap<>();
   /** Stores that run a release without identities. */
   final Set<Long> withoutIdentities = new HashSet<>();
+  /** True = stores read prewrites as releases do that do not know the reads in them. */
+  boolean ignoresPrewriteReads;
   /** Selects further messages that a script drops; null if none. */
   @Nullable
   MessageFilter filter;
@@ -106,7 +108,7 @@ final class SimulatedNetwork {
         carrier.schedule(timeout, () -> answer.completeExceptionally(new OutcomeUnknownException("store " + to
             + " has not answered")));
         if (isDropped(from, to, request)) return answer;
-        Request sent = withoutIdentities.contains(from) ? withoutIdentity(request) : request;
+        Request sent = withoutIdentities.contains(from) ? withoutIdentity(request) : asRead(request);
         carrier.schedule(delay(), () -> {
           StoreEndpoint receiver = findReceiver(from, to);
           if (receiver == null) {
@@ -188,6 +190,12 @@ final class SimulatedNetwork {
     if (!request.hasStoreReport()) return request;
     return request.toBuilder().setStoreReport(request.getStoreReport().toBuilder().clearIdentity().clearMember())
         .build();
+  }
+
+  private Request asRead(Request request) {
+    return ignoresPrewriteReads && request.hasPrewrite()
+        ? request.toBuilder().setPrewrite(request.getPrewrite().toBuilder().clearReads()).build()
+        : request;
   }
 
   /** Delivers a response or loses it. To the caller, a lost response looks like a lost request. */

@@ -13,6 +13,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
+import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Request;
@@ -20,6 +22,8 @@ import nokv.raftstore.proto.Response;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Goal: a client learns the correct outcome of its transaction, and no reader sees a part of it, for every kind of
@@ -77,7 +81,7 @@ class TransactionCommitTest {
   void nothingIsCommittedIfALockIsMissing() {
     var script = new ScriptedCluster(3, 3, "m");
     script.cluster.network.filter = (from, to, said) -> isPrewriteOfZ(said);
-    var transaction = script.get(script.client.beginAsync(nokv.api.TransactionOptions.READ_WRITE));
+    var transaction = script.get(script.client.beginAsync(TransactionOptions.READ_WRITE));
     transaction.put(FAMILY, A, ONE);
     transaction.put(FAMILY, Z, ONE);
     var failed = assertThrows(CompletionException.class, () -> script.get(transaction.commitAsync()));
@@ -104,6 +108,35 @@ class TransactionCommitTest {
     for (byte[] key : List.of(A, Z)) {
       assertEquals(version, Objects.requireNonNull(script.get(script.client.getEntryAsync(FAMILY, key))).version());
     }
+    script.settle();
+  }
+
+  /** @param oldStores true = the stores do not know the reads in a prewrite */
+  @ParameterizedTest
+  @CsvSource({"b, false, false", "z, false, true", "b, true, true"})
+  void serializableCommitsTakeOnePhaseWithinARegionAndNeverSkipTheirReads(String read, boolean oldStores,
+      boolean twoPhases) {
+    var script = new ScriptedCluster(6, 3, "m");
+    script.cluster.network.ignoresPrewriteReads = oldStores;
+    var commits = new AtomicInteger();
+    script.cluster.network.filter = (from, to, said) -> said instanceof Request request && request.hasCommit()
+        && commits.incrementAndGet() < 0;
+    byte[] key = {(byte) read.charAt(0)};
+    for (boolean changed : new boolean[] {true, false}) {
+      var transaction = script.get(script.client.beginAsync(TransactionOptions.SERIALIZABLE));
+      script.get(transaction.getAsync(FAMILY, key));
+      transaction.put(FAMILY, A, ONE);
+      if (changed) {
+        script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, key, ONE)));
+        var failed = assertThrows(CompletionException.class, () -> script.get(transaction.commitAsync()));
+        assertTrue(failed.getCause() instanceof ConflictException, failed::toString);
+        assertNull(read(script).getFirst());
+      } else {
+        script.get(transaction.commitAsync());
+        assertArrayEquals(ONE, read(script).getFirst());
+      }
+    }
+    assertEquals(twoPhases, commits.get() > 0);
     script.settle();
   }
 

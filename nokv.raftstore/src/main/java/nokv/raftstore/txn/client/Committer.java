@@ -17,6 +17,7 @@ import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.PrewriteResult;
+import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.TxnHeartBeat;
 import nokv.raftstore.proto.TxnStatus;
@@ -30,11 +31,13 @@ import org.jspecify.annotations.Nullable;
  * the start version, or another transaction's lock. The commit then takes one of three forms:
  *
  *   one phase     All keys belong to one region: the prewrite is the commit, and the leader chooses the version.
+ *                 The leader also validates the reads of a serializable transaction, if they belong to that region.
  *   asynchronous  The transaction is committed as soon as all locks exist, after a single round. Its version is the
  *                 greatest of the minimum versions that the leaders gave to the locks. The primary's lock lists all
  *                 secondaries, so that any client that meets a lock reaches the same result (see {@code LockResolver}).
- *   two phases    Used if the version must be known in advance (to validate reads, or because the caller provides it),
- *                 or if the list of secondaries would be too large. Once all locks exist, the committer gets the
+ *   two phases    Used if the version must be known in advance (to validate reads in other regions, or because the
+ *                 caller provides it), or if the list of secondaries would be too large.
+ *                 Once all locks exist, the committer gets the
  *                 version from the oracle. The transaction is committed when the primary's lock becomes a version.
  *
  * The remaining locks become versions in the background, or when another client meets them.
@@ -66,39 +69,47 @@ final class Committer {
   private final List<Mutation> mutations;
   private final long start;
   private final Key primary;
-  private final boolean blind;
+  private final @Nullable ReadValidation reads;
+  private final long givenVersion;
   private final boolean asyncCommit;
   private final AtomicBoolean finished = new AtomicBoolean();
   private long startNanos;
   /** Age of the transaction when the commit started. */
   private long ageMillis;
+  private boolean blind;
+  /** True as long as a region that has all keys is asked to commit at once. */
   private boolean onePhase;
+  /** True if a prewrite has asked for that. A delayed copy of it may commit until a key is locked or rolled back. */
+  private volatile boolean sentOnePhase;
   /** The greatest minimum version that a leader has given to the locks. */
   private long minCommitVersion;
   /** True if a prewrite was refused because of a lock. A delayed copy of that prewrite may still succeed. */
   private boolean metLocks;
 
-  /** Checks that the reads of a serializable transaction are still valid at its commit version. */
-  @FunctionalInterface
-  interface Validation {
-    CompletionStage<@Nullable Void> validate(long commitVersion);
-  }
-
   /**
    * @param operation the call that this commit belongs to
    * @param mutations in key order, at least one
-   * @param leadersChoose true if the leaders of the regions may choose the commit version: one phase, or asynchronous
-   * @param blind true to overwrite newer versions without a conflict
+   * @param reads null = none have to be validated
+   * @param givenVersion the commit version; 0 = taken from the oracle or the leaders
    */
-  Committer(Operation operation, List<Mutation> mutations, long start, boolean leadersChoose, boolean blind) {
+  Committer(Operation operation, List<Mutation> mutations, long start, @Nullable ReadValidation reads,
+      long givenVersion) {
     this.operation = operation;
     prewriting = operation.beforeEnding();
     this.mutations = mutations;
     this.start = start;
-    this.blind = blind;
-    onePhase = leadersChoose;
-    asyncCommit = leadersChoose && fitInPrimaryLock(mutations);
+    this.reads = reads;
+    this.givenVersion = givenVersion;
+    onePhase = givenVersion == 0;
+    asyncCommit = onePhase && reads == null && fitInPrimaryLock(mutations);
     primary = mutations.getFirst().getKey();
+  }
+
+  /** Returns the committer of a write outside a transaction, which overwrites newer versions without a conflict. */
+  static Committer blind(Operation operation, List<Mutation> mutations, long start) {
+    var committer = new Committer(operation, mutations, start, null, 0);
+    committer.blind = true;
+    return committer;
   }
 
   private static boolean fitInPrimaryLock(List<Mutation> mutations) {
@@ -108,26 +119,22 @@ final class Committer {
     return bytes <= MAX_SECONDARY_BYTES;
   }
 
-  /**
-   * Completes with the commit version.
-   *
-   * @param givenVersion the commit version; 0 = taken from the oracle or the leaders
-   */
-  CompletionStage<Long> commit(@Nullable Validation validation, long givenVersion) {
+  /** Completes with the commit version. */
+  CompletionStage<Long> commit() {
     // A write outside a transaction has a fresh start version.
     long now = blind ? Timestamp.physicalMillis(start) : operation.parts.oracle().tryNow();
-    if (now != 0) return commit(validation, givenVersion, now);
-    return operation.parts.oracle().now().thenCompose(millis -> commit(validation, givenVersion, millis));
+    if (now != 0) return commit(now);
+    return operation.parts.oracle().now().thenCompose(this::commit);
   }
 
-  private CompletionStage<Long> commit(@Nullable Validation validation, long givenVersion, long now) {
+  private CompletionStage<Long> commit(long now) {
     startNanos = operation.parts.environment().clock().nanos();
     ageMillis = Math.max(0, now - Timestamp.physicalMillis(start));
     if (mutations.size() > 1) keepAlive();
     return prewrite(mutations).handle((version, error) -> {
       if (error != null) return handlePrewriteFailure(Stages.cause(error));
       if (version != 0) return CompletableFuture.completedFuture(version);
-      if (!asyncCommit) return afterPrewrite(validation, givenVersion);
+      if (!asyncCommit) return afterPrewrite();
       commitLocksInBackground(mutations, minCommitVersion);
       return CompletableFuture.completedFuture(minCommitVersion);
     }).thenCompose(stage -> stage).whenComplete((version, error) -> finished.set(true));
@@ -141,7 +148,7 @@ final class Committer {
    */
   private CompletionStage<Long> prewrite(List<Mutation> part) {
     return prewriting.router.sendEach(part, mutation -> mutation.getKey().getKey().toByteArray(),
-        (region, group) -> request(group)).thenCompose(answers -> {
+        this::request).thenCompose(answers -> {
           var unfinished = new ArrayList<Mutation>();
           KeyError locked = null;
           for (var answer : answers) {
@@ -152,18 +159,20 @@ final class Committer {
                 commitLocksInBackground(mutations, result.getCommitVersion());
               return CompletableFuture.completedFuture(result.getCommitVersion());
             }
+            boolean inOnePhase = isOnePhase(answer.region(), answer.items());
+            // An invalid request with reads: the store runs a release that does not validate them in one phase.
+            if (inOnePhase && (result.getErrorsCount() == 0
+                || reads != null && result.getErrorsList().stream().anyMatch(KeyError::hasInvalid))) {
+              // The region could not commit in one phase. Repeat the prewrite, now with locks.
+              onePhase = false;
+              return prewrite(mutations);
+            }
             for (KeyError error : result.getErrorsList()) {
               if (!error.hasLocked()) return CompletableFuture.failedFuture(ProtoConversions.toException(error));
               locked = error;
             }
             if (result.getErrorsCount() > 0) unfinished.addAll(answer.items());
-            else if (onePhase && answer.items().size() == mutations.size()) {
-              // The region could not commit in one phase. Repeat the prewrite, now with locks.
-              onePhase = false;
-              unfinished.addAll(answer.items());
-            } else {
-              minCommitVersion = Math.max(minCommitVersion, result.getMinCommitVersion());
-            }
+            else minCommitVersion = Math.max(minCommitVersion, result.getMinCommitVersion());
           }
           if (unfinished.isEmpty()) return CompletableFuture.completedFuture(0L);
           if (locked == null) return prewrite(unfinished);
@@ -173,13 +182,24 @@ final class Committer {
         });
   }
 
-  private Request.Builder request(List<Mutation> group) {
-    boolean inOnePhase = onePhase && group.size() == mutations.size();
+  private boolean isOnePhase(Region region, List<Mutation> group) {
+    return onePhase && group.size() == mutations.size() && (reads == null || reads.isWithin(region));
+  }
+
+  private Request.Builder request(Region region, List<Mutation> group) {
+    boolean inOnePhase = isOnePhase(region, group);
+    if (inOnePhase) sentOnePhase = true;
     var prewrite = Prewrite.newBuilder().addAllMutations(group).setPrimary(primary).setStartVersion(start)
         .setLockTtlMillis(timeToLiveMillis())
         .setOnePhase(inOnePhase).setBlind(blind && inOnePhase).setAsyncCommit(asyncCommit && !inOnePhase);
     if (asyncCommit && !inOnePhase && group.getFirst().getKey().equals(primary))
       for (Mutation other : secondaries()) prewrite.addSecondaries(other.getKey());
+    if (inOnePhase && reads != null) {
+      // Makes stores that would ignore the reads refuse the request.
+      prewrite.setReads(reads.all())
+          .addMutations(
+              Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(primary).setValue(primary.getKey()));
+    }
     return Request.newBuilder().setPrewrite(prewrite);
   }
 
@@ -210,21 +230,20 @@ final class Committer {
 
   // Commit
 
-  private CompletableFuture<Long> afterPrewrite(@Nullable Validation validation, long givenVersion) {
+  private CompletableFuture<Long> afterPrewrite() {
     var version = givenVersion != 0 ? CompletableFuture.completedFuture(givenVersion) : operation.timestamp();
     return version.thenCompose(
-        commitVersion -> (validation == null
+        commitVersion -> (reads == null
             ? CompletableFuture.<@Nullable Void>completedFuture(null)
-            : validation.validate(commitVersion))
+            : reads.validate(operation, commitVersion))
             .thenApply(ignored -> commitVersion))
         .handle((commitVersion, error) -> error == null
-            ? commitPrimary(commitVersion, validation, givenVersion)
+            ? commitPrimary(commitVersion)
             : rollBack(error))
         .thenCompose(stage -> stage).toCompletableFuture();
   }
 
-  private CompletableFuture<Long> commitPrimary(
-      long commitVersion, @Nullable Validation validation, long givenVersion) {
+  private CompletableFuture<Long> commitPrimary(long commitVersion) {
     return commit(List.of(primary), commitVersion).handle((error, failure) -> {
       if (failure != null)
         return Stages.cause(failure) instanceof OutcomeUnknownException unknown
@@ -239,7 +258,7 @@ final class Committer {
             new OutcomeUnknownException(
                 "the transaction is older than raft.max_snapshot_age; its outcome is no longer recorded"));
       // A reader that met the lock has raised its minimum version. Retry with a newer commit version.
-      if (error.hasCommitVersionTooOld() && givenVersion == 0) return afterPrewrite(validation, givenVersion);
+      if (error.hasCommitVersionTooOld() && givenVersion == 0) return afterPrewrite();
       return rollBack(ProtoConversions.toException(error));
     }).thenCompose(stage -> stage).toCompletableFuture();
   }
@@ -270,7 +289,7 @@ final class Committer {
 
   /** Handles a failure that occurred before all locks were known to exist. */
   private CompletableFuture<Long> handlePrewriteFailure(Throwable error) {
-    boolean mayBeCommitted = (onePhase || asyncCommit) && !(error instanceof ConflictException)
+    boolean mayBeCommitted = (sentOnePhase || asyncCommit) && !(error instanceof ConflictException)
         && (metLocks || error instanceof OutcomeUnknownException);
     return mayBeCommitted ? resolveOutcome(error) : rollBack(error);
   }

@@ -25,7 +25,6 @@ import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
-import nokv.api.NoKVException;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
@@ -36,12 +35,10 @@ import nokv.raftstore.client.Router;
 import nokv.raftstore.client.StoreChanges;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.BatchRollback;
-import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.RangeSize;
-import nokv.raftstore.proto.Refresh;
 import nokv.raftstore.proto.Request;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
@@ -50,7 +47,6 @@ import nokv.spi.feed.Feeds;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
-import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -268,7 +264,7 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
    * repeated, which is safe because no reader has seen it.
    */
   private CompletionStage<Long> writeBlind(Operation operation, List<Mutation> mutations, int attempts) {
-    return atVersion(operation, start -> new Committer(operation, mutations, start, true, true).commit(null, 0))
+    return atVersion(operation, start -> Committer.blind(operation, mutations, start).commit())
         .handle((version, error) -> {
           if (error == null) return CompletableFuture.completedFuture(version);
           boolean retry = Stages.cause(error) instanceof ConflictException
@@ -370,62 +366,6 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
         .whenComplete((done, error) -> {
           if (error != null) pin.release();
         });
-  }
-
-  /**
-   * Returns a validation that asks every region to confirm that the reads at {@code start} are unchanged at the commit
-   * version, and to refuse later commits below it (the read refresh of CockroachDB: Taft et al., SIGMOD 2020).
-   */
-  Committer.Validation validation(Operation operation, ReadSet read, long start) {
-    return commitVersion -> {
-      var work = new ArrayList<CompletionStage<@Nullable Void>>();
-      var keys = new ArrayList<Key>();
-      for (FamilyKey key : read.keys()) keys.add(ProtoConversions.key(key));
-      if (!keys.isEmpty()) work.add(refreshKeys(operation, keys, start, commitVersion));
-      for (ReadSet.Passed passed : read.ranges()) {
-        KeyRange range = passed.range();
-        if (range != null && !range.isEmpty())
-          work.add(refreshRange(operation, passed.family(), range, start, commitVersion));
-      }
-      return CompletableFuture.allOf(
-          work.stream().map(CompletionStage::toCompletableFuture).toArray(CompletableFuture[]::new));
-    };
-  }
-
-  private CompletionStage<@Nullable Void> refreshKeys(Operation operation, List<Key> keys, long start,
-      long to) {
-    return operation.router.sendEach(keys, key -> key.getKey().toByteArray(), (region, group) -> Request.newBuilder()
-        .setRefresh(Refresh.newBuilder().addAllKeys(group).setFrom(start).setTo(to).setStartVersion(start)))
-        .thenApply(answers -> {
-          for (var answer : answers)
-            if (answer.response().getRefresh().hasError())
-              throw refreshFailure(answer.response().getRefresh().getError(), start);
-          return null;
-        });
-  }
-
-  private CompletionStage<@Nullable Void> refreshRange(Operation operation, int family, KeyRange range,
-      long start, long to) {
-    return operation.router.sendEach(List.of(range.start()), key -> key, (region, one) -> {
-      KeyRange part = RegionRange.clip(range, region);
-      var piece = Refresh.Range.newBuilder().setFamily(family).setStartKey(ProtoConversions.bytes(part.start()))
-          .setEndKey(ProtoConversions.end(part.end()));
-      return Request.newBuilder().setRefresh(
-          Refresh.newBuilder().addRanges(piece).setFrom(start).setTo(to).setStartVersion(start));
-    }).thenCompose(answers -> {
-      if (answers.getFirst().response().getRefresh().hasError())
-        throw refreshFailure(answers.getFirst().response().getRefresh().getError(), start);
-      byte[] end = RegionRange.clip(range, answers.getFirst().region()).end();
-      return end == null || ClusterReader.isAtOrAbove(end, range.end())
-          ? CompletableFuture.<@Nullable Void>completedFuture(null)
-          : refreshRange(operation, family, new KeyRange(end, range.end()), start, to);
-    });
-  }
-
-  private static NoKVException refreshFailure(KeyError error, long start) {
-    if (error.hasSnapshotTooOld()) return ProtoConversions.toException(error);
-    return new ConflictException(
-        "data that the transaction has read was modified after its start at " + start + "; run it again");
   }
 
   // Changes

@@ -186,13 +186,9 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
     if (writes.isEmpty()) return CompletableFuture.completedFuture(start);
     var mutations = new ArrayList<Mutation>(writes.size());
     writes.all().forEach((key, write) -> mutations.add(mutation(key, write)));
-    ReadSet readSet = footprint.reads();
-    Operation operation = store.operationParts.begin();
-    Committer.Validation validation = readSet == null || readsOnlyWhatItWrites(readSet)
-        ? null
-        : store.validation(operation, readSet, start);
-    return new Committer(operation, mutations, start, validation == null && givenVersion == 0, false)
-        .commit(validation, givenVersion).whenComplete((version, error) -> {
+    ReadValidation reads = ReadValidation.of(footprint.reads(), writes, start);
+    return new Committer(store.operationParts.begin(), mutations, start, reads, givenVersion).commit()
+        .whenComplete((version, error) -> {
           if (error == null) store.committed.inc();
           else if (Stages.cause(error) instanceof ConflictException) store.conflicts.inc();
         });
@@ -205,13 +201,6 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
         ? mutation.setOp(Mutation.Op.DELETE).build()
         : mutation.setOp(Mutation.Op.PUT).setValue(ProtoConversions.bytes(value)).setExpiryMillis(write.expiryMillis())
             .build();
-  }
-
-  /** Returns true if every read key is also written. The conflict check of the writes then covers the reads. */
-  private boolean readsOnlyWhatItWrites(ReadSet read) {
-    if (read.ranges().stream().anyMatch(passed -> passed.range() != null)) return false;
-    for (FamilyKey key : read.keys()) if (writes.get(key.family(), key.key()) == null) return false;
-    return true;
   }
 
   @Override

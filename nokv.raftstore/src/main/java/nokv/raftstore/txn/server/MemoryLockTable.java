@@ -3,6 +3,7 @@ package nokv.raftstore.txn.server;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -101,14 +102,24 @@ final class MemoryLockTable {
   /** Returns the lock that a reader of a range has to wait for, or null. */
   @Nullable
   MemoryLock findBlocking(Range range, long readVersion) {
-    var from = new RegionOrderedKey(0, range.start());
-    var end = range.end();
-    var inside = end == null ? keys.tailMap(from, true) : keys.subMap(from, true, new RegionOrderedKey(0, end), false);
-    for (var entry : inside.entrySet())
+    for (var entry : inside(range).entrySet())
       if (range.includesFamily(entry.getKey().family()) && entry.getValue().blocks(readVersion))
         return entry.getValue();
     for (MemoryLock delete : ranges)
       if (delete.blocks(readVersion) && delete.ranges.stream().anyMatch(range::overlaps)) return delete;
     return null;
+  }
+
+  /** Returns true if another command than the given one is writing a key of a range. */
+  boolean hasOtherKeys(Range range, MemoryLock own) {
+    return inside(range).entrySet().stream()
+        .anyMatch(entry -> range.includesFamily(entry.getKey().family()) && !entry.getValue().equals(own));
+  }
+
+  /** Returns the locks between the bounds of a range, in all column families. */
+  private Map<RegionOrderedKey, MemoryLock> inside(Range range) {
+    var from = new RegionOrderedKey(0, range.start());
+    var end = range.end();
+    return end == null ? keys.tailMap(from, true) : keys.subMap(from, true, new RegionOrderedKey(0, end), false);
   }
 }

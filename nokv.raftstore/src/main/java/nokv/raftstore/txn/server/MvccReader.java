@@ -27,6 +27,7 @@ import nokv.raftstore.proto.ScanLocks;
 import nokv.raftstore.proto.ScanLocksResult;
 import nokv.raftstore.proto.ScanResult;
 import nokv.raftstore.store.RecentWrites;
+import nokv.raftstore.store.RegionErrors;
 import nokv.raftstore.store.SafePoint;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
@@ -304,6 +305,25 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   KeyResult refresh(Refresh refresh, Region region) {
     KeyResult result = findConflict(refresh, region);
     return isTooOld(refresh.getFrom()) ? KeyResult.newBuilder().setError(snapshotTooOld(safePoint)).build() : result;
+  }
+
+  /**
+   * Validates the reads of a commit in one phase. Returns the error for a version above its start or for a lock, or
+   * null.
+   *
+   * @param own the memory lock of that commit
+   */
+  @Nullable
+  KeyError findChange(Refresh reads, Region region, MemoryLockTable.MemoryLock own) {
+    // Memory first: a write leaves it only when it is in the engine. The writers of single keys wait for the latches.
+    for (Refresh.Range range : reads.getRangesList()) {
+      if (memoryLocks.hasOtherKeys(new MemoryLockTable.Range(range.getFamily(), range.getStartKey().toByteArray(),
+          RegionRange.end(range.getEndKey())), own)) {
+        throw RegionErrors.busy("a commit in a range that the transaction has read is not applied yet");
+      }
+    }
+    KeyResult result = findConflict(reads.toBuilder().setTo(Timestamp.MAX).build(), region);
+    return result.hasError() ? result.getError() : null;
   }
 
   private KeyResult findConflict(Refresh refresh, Region region) {

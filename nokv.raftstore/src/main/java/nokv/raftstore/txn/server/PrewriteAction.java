@@ -3,13 +3,14 @@ package nokv.raftstore.txn.server;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.KeyError;
-import nokv.raftstore.proto.Mutation.Op;
 import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.proto.Mutation.Op;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.PrewriteResult;
 import nokv.raftstore.proto.Region;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * instead. May block on file reads.
  */
 final class PrewriteAction {
+  private final MvccReader reader;
   private final MvccRecords records;
   private final MaxReadTimestamp timestamps;
   private final Prewrite request;
@@ -42,13 +44,13 @@ final class PrewriteAction {
    * @param pending the keys' memory locks, published before; null unless the leader chooses the commit version
    *     (one-phase or asynchronous commit)
    */
-  PrewriteAction(MvccRecords records, MaxReadTimestamp timestamps, SafePoint safePoint, Prewrite request,
-      boolean retried,
-      Region region, MemoryLockTable.@Nullable MemoryLock pending) {
-    this.records = records;
-    this.timestamps = timestamps;
+  PrewriteAction(MvccReader reader, Prewrite request, boolean retried, Region region,
+      MemoryLockTable.@Nullable MemoryLock pending) {
+    this.reader = reader;
+    this.records = reader.records();
+    this.timestamps = reader.maxReadTimestamp();
     this.request = request;
-    this.safePoint = safePoint;
+    this.safePoint = reader.safePoint();
     this.retried = retried;
     this.region = region;
     this.memoryLock = pending;
@@ -67,6 +69,8 @@ final class PrewriteAction {
       if (request.getOnePhase()) commit();
       else lock();
     }
+    // The check of the reads came after the first look at the safe point.
+    if (request.hasReads() && request.getStartVersion() < safePoint.get()) return tooOld();
     return new WriteResult(writes, response());
   }
 
@@ -162,6 +166,11 @@ final class PrewriteAction {
   private void commit() {
     long version = chooseCommitVersion();
     long start = request.getStartVersion();
+    if (request.hasReads() && reader.findChange(request.getReads(), region,
+        Objects.requireNonNull(memoryLock)) instanceof KeyError changed) {
+      result.addErrors(changed);
+      return;
+    }
     for (Mutation mutation : request.getMutationsList()) {
       var key = RegionOrderedKey.of(mutation.getKey());
       if (mutation.getOp() == Op.DELETE_RANGE) {

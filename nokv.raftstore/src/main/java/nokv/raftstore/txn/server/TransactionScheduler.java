@@ -1,14 +1,15 @@
 package nokv.raftstore.txn.server;
 
 import java.util.ArrayList;
-import java.util.function.ToLongFunction;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
-import java.util.TreeMap;
+import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
@@ -59,6 +60,10 @@ import org.jspecify.annotations.Nullable;
  * If the leader chooses the commit version (one-phase and asynchronous commit), the command first publishes its keys in
  * {@code MemoryLockTable} and then takes the greatest read timestamp. An earlier reader has a timestamp below the
  * version. A later reader finds the published keys and waits until the write is applied or abandoned.
+ *
+ * A one-phase commit validates its reads after it has published its keys and chosen its version. Of two commits that
+ * each write what the other has read, at least one therefore sees the other; and a write that comes after the check gets
+ * no lower version. The keys that it has read are latched too.
  */
 /**
  * Executes client commands: acquires latches, evaluates, and proposes the resulting writes. Thread-safe; never blocks
@@ -164,7 +169,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       case READ_INDEX ->
         read(request, (lead, now) -> Response.newBuilder()
             .setReadIndex(ReadIndexResult.newBuilder().setIndex(lead.applied())).build());
-      case PREWRITE -> prewrite(request, request.getPrewrite());
+      case PREWRITE -> prewrite(request.getContext(), withoutGuard(request.getPrewrite()));
       case COMMIT -> write(request, lead -> transactionActions.commit(request.getCommit()));
       case BATCH_ROLLBACK -> write(request, lead -> transactionActions.rollback(request.getBatchRollback()));
       case RESOLVE_LOCK -> write(request, lead -> transactionActions.resolveLocks(request.getResolveLock()));
@@ -187,8 +192,6 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       case SCAN -> List.of(new RegionOrderedKey(0, request.getScan().getStartKey().toByteArray()));
       case RANGE_SIZE -> List.of(new RegionOrderedKey(0, request.getRangeSize().getStartKey().toByteArray()));
       case REFRESH -> keys(request.getRefresh().getKeysList());
-      case PREWRITE -> request.getPrewrite().getMutationsList().stream()
-          .map(mutation -> RegionOrderedKey.of(mutation.getKey())).toList();
       case COMMIT -> keys(request.getCommit().getKeysList());
       case BATCH_ROLLBACK -> keys(request.getBatchRollback().getKeysList());
       case RESOLVE_LOCK -> keys(request.getResolveLock().getKeysList());
@@ -351,25 +354,36 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     }
   }
 
-  private CompletionStage<Response> prewrite(Request request, Prewrite prewrite) {
-    var keys = keys(request);
-    loadStats.recordWrite(request.getContext().getRegionId(), keys);
+  /** Removes the mutation that makes stores of earlier releases refuse a prewrite with reads. */
+  private static Prewrite withoutGuard(Prewrite prewrite) {
+    if (!prewrite.hasReads()) return prewrite;
+    int last = prewrite.getMutationsCount() - 1;
+    if (!prewrite.getOnePhase() || last < 1 || prewrite.getMutations(last).getOp() != Mutation.Op.DELETE_RANGE)
+      throw RegionErrors.invalid("a prewrite with reads must have one phase, and end with a range delete");
+    return prewrite.toBuilder().removeMutations(last).build();
+  }
+
+  private CompletionStage<Response> prewrite(Context context, Prewrite prewrite) {
+    var keys = prewrite.getMutationsList().stream().map(mutation -> RegionOrderedKey.of(mutation.getKey())).toList();
+    loadStats.recordWrite(context.getRegionId(), keys);
     boolean hasRangeDelete = prewrite.getMutationsList().stream()
         .anyMatch(mutation -> mutation.getOp() == Mutation.Op.DELETE_RANGE);
     boolean leaderChoosesVersion = prewrite.getOnePhase() || prewrite.getAsyncCommit();
-    return withLatches(keys, hasRangeDelete, () -> leading(request.getContext()).thenCompose(lead -> {
-      checkKeysInRegion(lead.region(), keys);
+    List<RegionOrderedKey> latched = prewrite.hasReads()
+        ? Stream.concat(keys.stream(), keys(prewrite.getReads().getKeysList()).stream()).toList()
+        : keys;
+    boolean brief = !hasRangeDelete && latched.size() <= MAX_INLINE_KEYS && prewrite.getReads().getRangesCount() == 0;
+    return withLatches(latched, hasRangeDelete, () -> leading(context).thenCompose(lead -> {
+      checkKeysInRegion(lead.region(), latched);
       if (leaderChoosesVersion && !maxReadTimestamp.isKnown(lead))
         throw RegionErrors.busy("new leader: the greatest read timestamp of this region is not known yet");
       maxReadTimestamp.raise(prewrite.getStartVersion());
       var published = leaderChoosesVersion
           ? memoryLocks.publish(keys, hasRangeDelete ? ranges(prewrite, lead.region()) : List.of())
           : null;
-      var done = evaluate(!hasRangeDelete && keys.size() <= MAX_INLINE_KEYS,
-          () -> new PrewriteAction(records, maxReadTimestamp, safePoint, prewrite, request.getContext().getAgain(),
-              lead.region(),
-              published).run())
-          .thenCompose(effect -> propose(request.getContext(), lead, effect));
+      var done = evaluate(brief,
+          () -> new PrewriteAction(mvccReader, prewrite, context.getAgain(), lead.region(), published).run())
+          .thenCompose(effect -> propose(context, lead, effect));
       return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
     }));
   }

@@ -13,10 +13,11 @@ import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Get;
 import nokv.raftstore.proto.GetResult;
 import nokv.raftstore.proto.Key;
-import nokv.raftstore.proto.Mutation.Op;
 import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.proto.Mutation.Op;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.PrewriteResult;
+import nokv.raftstore.proto.Refresh;
 import nokv.raftstore.proto.RegisterAccess;
 import nokv.raftstore.proto.RegisterResult;
 import nokv.raftstore.proto.Request;
@@ -27,6 +28,8 @@ import nokv.raftstore.proto.TxnStatus;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class TransactionSchedulerTest {
@@ -108,6 +111,45 @@ class TransactionSchedulerTest {
     long again = put("a", "2");
     assertTrue(again > first, again + " over " + first);
     assertEquals("2", value("a", store.timestamp()));
+  }
+
+  /** Returns a commit in one phase that has read a key, or all keys that begin with it. */
+  private static Prewrite.Builder withRead(long start, String written, String read, boolean range) {
+    var reads = Refresh.newBuilder().setFrom(start).setStartVersion(start);
+    if (range) reads.addRangesBuilder().setStartKey(key(read).getKey()).setEndKey(key(read + "~").getKey());
+    else reads.addKeys(key(read));
+    return prewrite(start, "v", written).setOnePhase(true).setReads(reads).addMutations(
+        Mutation.newBuilder().setOp(Op.DELETE_RANGE).setKey(key(written)).setValue(key(written).getKey()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aOnePhaseCommitFailsIfItsReadsAreChangedOrLocked(boolean range) {
+    store.lead();
+    long start = store.timestamp();
+    put("b", "1");
+    assertTrue(ask(withRead(start, "a", "b", range)).getErrors(0).hasConflict());
+    ask(prewrite(store.timestamp(), "2", "c"));
+    assertTrue(ask(withRead(store.timestamp(), "a", "c", range)).getErrors(0).hasLocked());
+    assertEquals("", value("a", 0));
+    assertTrue(ask(withRead(store.timestamp(), "a", "b", range)).getCommitVersion() > 0);
+    assertEquals("v", value("a", 0));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void ofTwoOnePhaseCommitsThatReadEachOthersWritesOneFails(boolean range) throws InterruptedException {
+    store.lead();
+    var second = Request.newBuilder().setPrewrite(withRead(store.timestamp(), "b", "a", range));
+    store.hold();
+    var first = store.send(Request.newBuilder().setPrewrite(withRead(store.timestamp(), "a", "b", range)));
+    store.awaitHeld();
+    var early = store.send(second);
+    // A range has no latch to wait for: the request is refused until the first commit is applied.
+    if (range) assertTrue(early.join().getRegionError().hasServerIsBusy());
+    store.releaseHeld();
+    assertTrue(first.join().getPrewrite().getCommitVersion() > 0);
+    assertTrue((range ? store.ask(second) : early.join()).getPrewrite().getErrors(0).hasConflict());
   }
 
   @Test
