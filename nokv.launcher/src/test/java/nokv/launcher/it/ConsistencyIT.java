@@ -7,21 +7,25 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.history.History;
+import nokv.history.HotKeyWorkload;
 import nokv.history.TimestampChecker;
 import nokv.history.Workload;
 import nokv.history.WorkloadClient;
 import nokv.launcher.InProcessLauncher;
+import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -39,23 +43,24 @@ final class ConsistencyIT {
   private static final int STORE_CLIENTS = 4;
   private static final int REDIS_CLIENTS = 3;
   private static final int TIMESTAMP_CLIENTS = 2;
+  private static final List<String> GATEWAYS = List.of("gateway", "gateway-2");
 
   @TempDir
   Path directory;
 
   @Test
   void clientsSeeOneStoreWhileRegionsChangeAndPartsFail() throws Exception {
-    run(Duration.ofSeconds(20));
+    run(Duration.ofSeconds(20), 8);
   }
 
   @Tag("long")
   @Test
   void clientsSeeOneStoreForALongTime() throws Exception {
-    run(Duration.ofMinutes(LONG_MINUTES));
+    run(Duration.ofMinutes(LONG_MINUTES), 50);
   }
 
-  private void run(Duration faults) throws Exception {
-    try (var machines = new TestCluster(directory, TestCluster.REPLICAS, true)) {
+  private void run(Duration faults, int hotKeyClients) throws Exception {
+    try (var machines = new TestCluster(directory, TestCluster.REPLICAS, true, GATEWAYS)) {
       machines.startAll();
       try (KvStore store = NoKV.fromConfig(machines.file(TestCluster.CLIENT)); var clients = new ClientThreads()) {
         var workload = new Workload(false);
@@ -71,6 +76,11 @@ final class ConsistencyIT {
           });
         }
         for (int i = 0; i < REDIS_CLIENTS; i++) clients.add(redis.new Client(random.split())::step);
+        HotKeyWorkload hotKeys;
+        try (RawClient client = connect(machines, 0)) {
+          hotKeys = new HotKeyWorkload(client::call);
+        }
+        for (int i = 0; i < hotKeyClients; i++) clients.add(hotKeyClient(machines, i, hotKeys, random.split()));
         for (int i = 0; i < TIMESTAMP_CLIENTS; i++) {
           var servers = random.split();
           clients.add(() -> timestamp(
@@ -93,8 +103,29 @@ final class ConsistencyIT {
         assertNull(redis.violation(), how);
         assertNull(TimestampChecker.violation(timestamps.calls()), how);
         assertTrue(workload.size().least() > 50, how);
+        try (RawClient client = connect(machines, 0)) {
+          assertNull(hotKeys.violation(client::call), how);
+        }
+        assertTrue(hotKeys.least() > 10, how);
       }
     }
+  }
+
+  private static RawClient connect(TestCluster machines, int client) throws IOException {
+    return new RawClient(new InetSocketAddress(machines.gatewayPort(GATEWAYS.get(client % GATEWAYS.size()))));
+  }
+
+  /** Returns the step of a client, which does several operations on one connection. */
+  private static Callable<Boolean> hotKeyClient(TestCluster machines, int number, HotKeyWorkload workload,
+      SplittableRandom random) {
+    return () -> {
+      try (RawClient client = connect(machines, number)) {
+        for (int i = 0; i < 5; i++) workload.step(client::call, random);
+        return true;
+      } catch (IOException e) {
+        return false;
+      }
+    };
   }
 
   private static CompletableFuture<Void> shortDelay() {

@@ -32,7 +32,7 @@ final class TestCluster implements AutoCloseable {
   final FakeWallClocks clocks;
   private final Path directory;
   private final boolean wired;
-  private final int gatewayPort = FreePorts.free();
+  private final Map<String, Integer> gatewayPorts = new HashMap<>();
   private final Map<String, Integer> ports = new HashMap<>();
   private final Map<String, ServerProcess> running = new ConcurrentHashMap<>();
 
@@ -41,9 +41,15 @@ final class TestCluster implements AutoCloseable {
    * @param wired true if the network can be cut and clocks can be set; this has a cost that measurements should avoid
    */
   TestCluster(Path directory, int count, boolean wired) throws IOException {
+    this(directory, count, wired, List.of("gateway"));
+  }
+
+  /** @param gateways their names, which begin with {@code gateway} */
+  TestCluster(Path directory, int count, boolean wired, List<String> gateways) throws IOException {
     this.directory = directory;
     stores = IntStream.rangeClosed(1, count).mapToObj(id -> "store-" + id).toList();
-    processNames = Stream.concat(stores.stream(), Stream.of("tso", "gateway")).toList();
+    processNames = Stream.of(stores, List.of("tso"), gateways).flatMap(List::stream).toList();
+    for (String gateway : gateways) gatewayPorts.put(gateway, FreePorts.free());
     this.wired = wired;
     clocks = new FakeWallClocks(directory);
     for (String store : stores) ports.put(store, FreePorts.free());
@@ -106,9 +112,9 @@ final class TestCluster implements AutoCloseable {
 
   void start(String name, String... more) throws IOException {
     var arguments = new ArrayList<String>();
-    switch (name) {
+    switch (name.split("-", -1)[0]) {
       case "tso" -> arguments.add("tso");
-      case "gateway" -> arguments.addAll(List.of("gateway", "-Dresp.listen_addr=127.0.0.1:" + gatewayPort));
+      case "gateway" -> arguments.addAll(List.of("gateway", "-Dresp.listen_addr=127.0.0.1:" + gatewayPort(name)));
       default -> arguments.addAll(
           List.of("serve", "--store-id", name.substring(6), "--workdir", directory.resolve(name).toString()));
     }
@@ -125,7 +131,11 @@ final class TestCluster implements AutoCloseable {
 
   /** Returns the port of the gateway's Redis frontend, which stays the same after a restart. */
   int gatewayPort() {
-    return gatewayPort;
+    return gatewayPort("gateway");
+  }
+
+  int gatewayPort(String name) {
+    return gatewayPorts.get(name);
   }
 
   @Override

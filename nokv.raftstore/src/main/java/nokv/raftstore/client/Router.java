@@ -266,6 +266,12 @@ public final class Router {
         });
   }
 
+  /** Returns the ID of a key's region from the cache; 0 = it is not known. */
+  public long cachedRegionId(byte[] key) {
+    var route = cache.find(key);
+    return route == null ? 0 : route.region.getId();
+  }
+
   /** Returns the region of a key from the cache, or asks the stores if it is unknown. */
   public CompletionStage<Region> region(byte[] key) {
     return region(new RetryState(deadlineNanos(), null, randomIndex()), key);

@@ -2,6 +2,7 @@ package nokv.spi.txn;
 
 import java.time.Duration;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import nokv.api.BusyException;
 import nokv.api.ConflictException;
 import nokv.api.OutcomeUnknownException;
@@ -39,11 +40,42 @@ public final class RequestDeadline {
   /** Part of the store's limit that the present request has. */
   private double share = 1;
 
-  private RequestDeadline(Clock clock, long maxNanos) {
+  private RequestDeadline(Clock clock, long maxNanos, long startNanos) {
     this.clock = clock;
     this.maxNanos = maxNanos;
-    startNanos = clock.nanos();
+    this.startNanos = startNanos;
     countedNanos = startNanos;
+  }
+
+  /**
+   * Returns the deadline of a request that has waited before its execution; see {@link #call}. Preview.
+   *
+   * @param clock the clock of the store
+   * @param startNanos when the request began, in terms of {@link Clock#nanos}
+   * @return the deadline
+   */
+  public static RequestDeadline since(Clock clock, long startNanos) {
+    return new RequestDeadline(clock, Long.MAX_VALUE, startNanos);
+  }
+
+  /**
+   * Executes requests in the scope of this deadline. Preview.
+   *
+   * @param requests calls the store
+   * @param <T> type of the result
+   * @return the result of {@code requests}
+   */
+  public <T> T call(Supplier<T> requests) {
+    return ScopedValue.where(CURRENT, this).call(requests::get);
+  }
+
+  /**
+   * Returns true if a request has failed for lack of time, so that the following ones get less. Preview.
+   *
+   * @return true if the next request has only a part of the store's limit
+   */
+  public synchronized boolean isShortened() {
+    return share < 1;
   }
 
   /**
@@ -53,7 +85,7 @@ public final class RequestDeadline {
    * @param requests calls the store
    */
   public static void run(Clock clock, Runnable requests) {
-    ScopedValue.where(CURRENT, new RequestDeadline(clock, Long.MAX_VALUE)).run(requests);
+    ScopedValue.where(CURRENT, since(clock, clock.nanos())).run(requests);
   }
 
   /**
@@ -64,7 +96,7 @@ public final class RequestDeadline {
    * @param request calls the store
    */
   public static void run(Clock clock, Duration limit, Runnable request) {
-    ScopedValue.where(CURRENT, new RequestDeadline(clock, limit.toNanos())).run(request);
+    ScopedValue.where(CURRENT, new RequestDeadline(clock, limit.toNanos(), clock.nanos())).run(request);
   }
 
   /**

@@ -27,6 +27,7 @@ import nokv.protocol.resp.commands.changes.KeyChanges;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.CommitListener;
 import nokv.protocol.resp.commands.data.DataSize;
+import nokv.protocol.resp.commands.data.ElementCache;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.OrphanCollector;
 import nokv.protocol.resp.commands.data.PrimaryExpiry;
@@ -55,12 +56,10 @@ import nokv.protocol.resp.server.execution.ClientPause;
 import nokv.protocol.resp.server.execution.CommandBatch;
 import nokv.protocol.resp.server.execution.CommandPreprocessor;
 import nokv.protocol.resp.server.execution.CommandRunner;
-import nokv.protocol.resp.server.execution.LatchedWriteExecutor;
 import nokv.protocol.resp.server.execution.OperatorQueries;
 import nokv.protocol.resp.server.execution.PipelineExecutor;
 import nokv.protocol.resp.server.execution.ReadExecutor;
 import nokv.protocol.resp.server.execution.ScriptCommandRunner;
-import nokv.protocol.resp.server.execution.SerialWriteExecutor;
 import nokv.protocol.resp.server.execution.WriteExecutor;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
@@ -80,6 +79,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Timer;
 import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.RegionLookup;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -182,12 +182,16 @@ public final class RespFrontend implements ProtocolFrontend {
           replication.onFieldsExpired(database, key, fields);
         });
     CommitListener expiredFields = changes -> metrics.expiredFields.inc(changes.expiredFields());
+    ElementCache elements = local ? null : new ElementCache();
     Supplier<CommandBatch> batches = () -> new CommandBatch(context, store,
-        writers.apply(List.of(replication.newFeed(), expiredFields, evictor, reclaim)), !local, blocked, runner, memory,
+        writers.apply(List.of(replication.newFeed(), expiredFields, evictor, reclaim)), elements, blocked, runner,
+        memory,
         metrics);
-    this.writes = local
-        ? new SerialWriteExecutor(environment.io(), blocked, batches.get(), evictor::lags)
-        : new LatchedWriteExecutor(environment, blocked, links.turns(), batches, evictor::lags);
+    RegionLookup regions = (standby == null ? store : standby.unguarded()) instanceof RegionLookup lookup
+        ? lookup
+        : key -> 0;
+    this.writes = new WriteExecutor(environment, blocked, links.turns(), local ? null : regions, batches,
+        evictor::lags);
     this.executor = new PipelineExecutor(context, direct, keyspaces, pause, new ReadExecutor(runner, memory), writes,
         local);
 
@@ -297,6 +301,11 @@ public final class RespFrontend implements ProtocolFrontend {
   /** For tests. */
   GatewayLinks links() {
     return components.links();
+  }
+
+  /** For tests. */
+  int waitingWrites() {
+    return writes.waiting();
   }
 
   /** For tests. */

@@ -4,30 +4,21 @@ import static nokv.protocol.resp.server.GatewayLinksTest.links;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
-import nokv.api.Transaction;
 import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Test;
 
 /** Two gateways write one key, and one of them takes longer for each transaction. */
 final class ContendedKeyTest {
-  private static <T> T withSlowCommits(Class<T> type, T wrapped) {
-    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, args) -> {
-      if (method.getName().equals("commitAsync")) Thread.sleep(100);
-      try {
-        Object result = method.invoke(wrapped, args);
-        return result instanceof Transaction begun ? withSlowCommits(Transaction.class, begun) : result;
-      } catch (InvocationTargetException e) {
-        throw e.getCause();
-      }
-    }));
+  private static KvStore withSlowCommits(KvStore store) {
+    return InterceptedStore.of(store, (target, method, arguments) -> {
+      if (method.equals("commitAsync")) Thread.sleep(100);
+    });
   }
 
   @Test
@@ -35,7 +26,7 @@ final class ContendedKeyTest {
     KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
     var stop = new AtomicBoolean();
     try (var fast = TestServer.gateway(store);
-        var slow = fast.startAnother(same -> withSlowCommits(KvStore.class, same));
+        var slow = fast.startAnother(ContendedKeyTest::withSlowCommits);
         var client = slow.client();
         var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (TestServer each : new TestServer[] {fast, slow}) {

@@ -1,8 +1,11 @@
 package nokv.raftstore.txn.client;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.Entry;
 import nokv.api.KvStore;
@@ -12,12 +15,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads keys at one version. Announced keys are fetched together, with one request per region. Their results are kept
- * until other keys are announced. Thread-safe.
+ * until other keys are announced, and all results as long as they fit in {@value #MAX_BYTES} bytes, so that a key is
+ * read once. Thread-safe.
  */
 final class PrefetchedReads {
+  private static final long MAX_BYTES = 1 << 20;
+  private static final int OVERHEAD_BYTES = 128;
+
   private final ClusterReader reads;
   private final long version;
   private volatile Map<FamilyKey, CompletionStage<@Nullable Entry>> prefetched = Map.of();
+  /** Empty = the key does not exist. */
+  private final Map<FamilyKey, Optional<Entry>> results = new HashMap<>();
+  private long resultBytes;
 
   PrefetchedReads(ClusterReader reads, long version) {
     this.reads = reads;
@@ -28,21 +38,61 @@ final class PrefetchedReads {
   void prefetch(int family, List<byte[]> keys) {
     List<FamilyKey> distinct = keys.stream().filter(key -> key.length <= KvStore.MAX_KEY_BYTES)
         .map(key -> new FamilyKey(family, key.clone())).distinct().toList();
-    CompletionStage<List<@Nullable Entry>> all = reads.prefetch(family, distinct.stream().map(FamilyKey::key).toList(),
-        version);
     var coming = new HashMap<FamilyKey, CompletionStage<@Nullable Entry>>();
-    for (int i = 0; i < distinct.size(); i++) {
+    var unread = new ArrayList<FamilyKey>();
+    for (FamilyKey key : distinct) {
+      if (result(key) instanceof Optional<Entry> known)
+        coming.put(key, CompletableFuture.completedFuture(known.orElse(null)));
+      else
+        unread.add(key);
+    }
+    CompletionStage<List<@Nullable Entry>> all = reads.prefetch(family, unread.stream().map(FamilyKey::key).toList(),
+        version).thenApply(entries -> {
+          for (int i = 0; i < unread.size(); i++) keep(unread.get(i), entries.get(i));
+          return entries;
+        });
+    for (int i = 0; i < unread.size(); i++) {
       int at = i;
-      coming.put(distinct.get(i), all.thenApply(entries -> entries.get(at)));
+      coming.put(unread.get(i), all.thenApply(entries -> entries.get(at)));
     }
     prefetched = coming;
   }
 
-  CompletionStage<@Nullable Entry> get(int family, byte[] key) {
-    CompletionStage<@Nullable Entry> coming = prefetched.get(new FamilyKey(family, key));
-    if (coming == null) return reads.get(family, key, version);
+  CompletionStage<@Nullable Entry> get(int family, byte[] given) {
+    var key = new FamilyKey(family, given.clone());
+    if (result(key) instanceof Optional<Entry> known)
+      return CompletableFuture.completedFuture(copy(known.orElse(null)));
+    CompletionStage<@Nullable Entry> coming = prefetched.get(key);
     // The combined request fails if one region is unavailable; a separate read of this key may still succeed.
-    byte[] keyCopy = key.clone();
-    return coming.exceptionallyCompose(RequestDeadline.inherit(failure -> reads.get(family, keyCopy, version)));
+    return coming == null
+        ? read(key)
+        : coming.thenApply(PrefetchedReads::copy).exceptionallyCompose(RequestDeadline.inherit(failure -> read(key)));
+  }
+
+  private CompletionStage<@Nullable Entry> read(FamilyKey key) {
+    return reads.get(key.family(), key.key(), version).thenApply(entry -> keep(key, entry) ? copy(entry) : entry);
+  }
+
+  /** The caller may change the arrays of what it reads. */
+  private static @Nullable Entry copy(@Nullable Entry entry) {
+    return entry == null
+        ? null
+        : new Entry(entry.key().clone(), entry.value().clone(), entry.version(), entry.expiryMillis());
+  }
+
+  private synchronized @Nullable Optional<Entry> result(FamilyKey key) {
+    return results.get(key);
+  }
+
+  /** Returns false if the entry is too large to be kept. */
+  private synchronized boolean keep(FamilyKey key, @Nullable Entry entry) {
+    long bytes = OVERHEAD_BYTES + key.key().length + (entry == null ? 0L : entry.value().length);
+    if (bytes > MAX_BYTES / 4) return false;
+    if (resultBytes + bytes > MAX_BYTES) {
+      results.clear();
+      resultBytes = 0;
+    }
+    if (results.put(key, Optional.ofNullable(entry)) == null) resultBytes += bytes;
+    return true;
   }
 }

@@ -47,6 +47,7 @@ import nokv.spi.feed.Feeds;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.RegionLookup;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  * committed state. Reads of several keys use a timestamp of the oracle. A write outside a transaction overwrites newer
  * versions: in one phase if its keys belong to one region, otherwise as a transaction that is repeated on a conflict.
  */
-public final class RaftStore extends AbstractAsyncReader implements KvStore {
+public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup {
   private static final int BLIND_ATTEMPTS = 32;
   /** Stands for a version in reads of the newest committed state. */
   private static final long NEWEST = 0;
@@ -187,6 +188,11 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore {
       start = RegionRange.end(answer.region().getEndKey());
     }
     return bytes;
+  }
+
+  @Override
+  public long regionOf(byte[] key) {
+    return router.cachedRegionId(key);
   }
 
   // Writes

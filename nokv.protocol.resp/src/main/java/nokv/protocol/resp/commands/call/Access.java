@@ -2,7 +2,7 @@ package nokv.protocol.resp.commands.call;
 
 /**
  * How a command accesses the store. This decides where it is executed and in which batch. In ascending order of
- * requirements, see {@code SerialWriteExecutor}.
+ * requirements, see {@code WriteExecutor}.
  */
 public enum Access {
   /** No access: PING. */

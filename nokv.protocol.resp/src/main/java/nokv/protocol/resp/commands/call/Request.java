@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.call;
 
+import java.util.function.ObjIntConsumer;
 import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +47,18 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     long bytes = OWN_BYTES + (transaction == null ? 0 : transaction.requestBytes());
     for (byte[] argument : args) bytes += RequestParser.ARGUMENT_BYTES + argument.length;
     return bytes;
+  }
+
+  /** Passes each key that the request declares to an action, with its database; for EXEC, those of its commands. */
+  public void forEachKey(ObjIntConsumer<byte[]> action) {
+    if (command == null) return;
+    for (int position : command.keys(args)) action.accept(args[position], db);
+    if (transaction != null) for (Request each : transaction.requests) each.forEachKey(action);
+  }
+
+  /** Returns true if the request writes whole databases. */
+  public boolean sweeps() {
+    return access == Access.SWEEP || transaction != null && transaction.requests.stream().anyMatch(Request::sweeps);
   }
 
   public Request asMuted() {

@@ -47,7 +47,7 @@ public final class DatabaseOperations {
         if (database >= 0 && RedisKey.db(encoded, RedisKey.terminator(encoded)) != database) continue;
         keys.changes.addDeletedBytes(encoded.length + cursor.valueView().byteSize());
         if (writes == null) {
-          Objects.requireNonNull(keys.view.transaction).delete(Keyspace.REDIS, encoded);
+          keys.view.write(Keyspace.REDIS, encoded, null, 0);
           continue;
         }
         writes.delete(Keyspace.REDIS, encoded);

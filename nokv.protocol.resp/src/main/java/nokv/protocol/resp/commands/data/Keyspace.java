@@ -70,6 +70,19 @@ public final class Keyspace {
   }
 
   /**
+   * Like {@link #useTransaction(Transaction)}, but reads the elements of collections through a cache.
+   *
+   * @param cache null = none
+   * @return commits the transaction; null if there is no cache
+   */
+  public @Nullable ElementReader useTransaction(Transaction transaction, @Nullable ElementCache cache) {
+    begin();
+    ElementReader reader = cache == null ? null : new ElementReader(transaction, cache);
+    view.use(reader == null ? transaction : reader, transaction, null);
+    return reader;
+  }
+
+  /**
    * Collects writes in a batch. Reads go to the store and do not see them.
    *
    * @param shared true if other threads write to the store at the same time

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.data;
 
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
@@ -59,13 +60,20 @@ public final class RedisKey {
 
   /** Returns the offset of the terminator in an encoded key. */
   public static int terminator(byte[] encoded) {
+    int terminator = findTerminator(encoded);
+    if (terminator >= 0) return terminator;
+    throw new IllegalArgumentException("not an encoded Redis key: " + java.util.HexFormat.of().formatHex(encoded));
+  }
+
+  /** Returns the offset of the terminator; -1 = the bytes are only the start of an encoded key. */
+  static int findTerminator(byte[] encoded) {
     for (int i = 0; i + 1 < encoded.length; i++) {
       if (encoded[i] == 0) {
         if (encoded[i + 1] == TERMINATOR) return i;
         i++;
       }
     }
-    throw new IllegalArgumentException("not an encoded Redis key: " + java.util.HexFormat.of().formatHex(encoded));
+    return -1;
   }
 
   public static byte[] userKey(byte[] encoded, int terminator) {
@@ -95,6 +103,13 @@ public final class RedisKey {
     byte[] key = Arrays.copyOf(encoded, terminator + TAIL_BYTES);
     key[terminator + 3] = KIND_METADATA;
     return key;
+  }
+
+  /** Returns the key of an element of the collection that a metadata record describes. */
+  public static byte[] element(byte[] metadataKey, byte[] record, byte kind, byte[] element) {
+    return ByteBuffer.allocate(metadataKey.length + Long.BYTES + element.length).put(metadataKey)
+        .put(record, Metadata.ELEMENT_VERSION_OFFSET, Long.BYTES).put(element).put(metadataKey.length - 1, kind)
+        .array();
   }
 
   /** Returns the position after all records of this key in this database. */

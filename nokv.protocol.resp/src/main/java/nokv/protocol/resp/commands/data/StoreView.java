@@ -50,7 +50,9 @@ public final class StoreView {
 
   /** @param value null = delete the record */
   void write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
-    if (transaction == null) {
+    if (reader instanceof ElementReader elements) {
+      elements.write(family, key, value, expiryMillis);
+    } else if (transaction == null) {
       WriteBatch writes = Objects.requireNonNull(batch);
       if (value == null) writes.delete(family, key);
       else writes.put(family, key, value, expiryMillis);

@@ -2,6 +2,7 @@ package nokv.protocol.resp.server.execution;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -17,8 +18,12 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandContext;
+import nokv.protocol.resp.commands.call.Prefetch;
+import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.ChangeSet;
+import nokv.protocol.resp.commands.data.ElementCache;
 import nokv.protocol.resp.commands.data.ElementLimit;
+import nokv.protocol.resp.commands.data.ElementReader;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
@@ -37,14 +42,15 @@ import org.jspecify.annotations.Nullable;
  * command sees the writes of those before it: sixteen INCRs of one key are one write.
  *
  * After a conflict nothing has been written. Commands depend only on their request and the store, so the replies are
- * rewound and the whole batch is executed again. After any other failure (disk full, too large) the requests are
- * executed one by one, so that each gets its own reply. If the outcome is unknown, all requests get that error and
- * nothing is retried.
+ * rewound and the whole batch is executed again. After any other failure (disk full, too large) the slices go back to
+ * the executor, and the requests of a single slice are executed one by one, so that each gets its own reply. If the
+ * outcome is unknown, all requests get that error and nothing is retried.
  *
  * The transaction is serializable if a command writes depending on values it read from other keys. On a shared store it
- * is also serializable if the batch touches more than one key: otherwise two batches that each write one key and read
- * the other's could both see the old state, which no serial order explains. With a single key, snapshot isolation
- * already detects the conflict.
+ * is also serializable if one connection reads and touches several keys: otherwise two connections that each write one
+ * key and read the other's could both see the old state, which no serial order explains. Requests of different
+ * connections have no order, so snapshot isolation is enough for any number of slices with one key each: a request on a
+ * key that the batch writes takes effect at the commit, any other at the start.
  *
  * A batch has two phases, `beginOnLoop` and `settle`, with the commit in between. Meanwhile the thread
  * may do other work, but must not begin another batch. `execute` combines the phases with a blocking wait and
@@ -59,10 +65,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CommandBatch {
   private static final CompletionStage<Long> NOTHING_WRITTEN = CompletableFuture.completedStage(0L);
-  /** Number of conflicts after which the requests are executed one by one. */
-  private static final int MAX_BATCH_CONFLICTS = 3;
-  /** Number of conflicts after which a single request fails. */
-  private static final int MAX_REQUEST_CONFLICTS = 100;
+  /** Number of conflicts after which a batch fails. */
+  private static final int MAX_CONFLICTS = 100;
   /**
    * A batch with scripts or transactions starts no further request after this time, so that the first replies are not
    * delayed by all others.
@@ -97,6 +101,10 @@ public final class CommandBatch {
       this.mark = pipeline.reply.mark();
       this.to = end;
     }
+
+    List<Request> requests() {
+      return pipeline.requests.subList(from, end);
+    }
   }
 
   private final CommandContext context;
@@ -106,6 +114,7 @@ public final class CommandBatch {
   private final KvStore store;
   private final Keyspace keys;
   private final BlockedClients blocked;
+  private final @Nullable ElementCache elements;
   private final boolean sharedStore;
   private final Call call;
   private final List<BlockedClients.Waiter> parkedWaiters = new ArrayList<>();
@@ -114,14 +123,15 @@ public final class CommandBatch {
   private int servedChanges;
   /** Bytes that the served waiters have written. */
   private long servedBytes;
-  /** True if the current batch is a write batch, which does not serve blocked requests. */
-  private boolean usesWriteBatch;
+  /** True if the current batch writes whole databases, and so does not serve blocked requests. */
+  private boolean sweeps;
   private boolean limitsTime;
   private long startNanos;
   private Runnable onConflict = () -> {};
 
-  /** @param shared true if other gateways write to the store too */
-  public CommandBatch(CommandContext context, KvStore store, Keyspace keys, boolean shared, BlockedClients blocked,
+  /** @param elements for a store to which other gateways write too; null = it belongs to this frontend alone */
+  public CommandBatch(CommandContext context, KvStore store, Keyspace keys, @Nullable ElementCache elements,
+      BlockedClients blocked,
       CommandRunner runner, ClientMemoryLimiter memory, ServerMetrics metrics) {
     this.context = context;
     this.runner = runner;
@@ -130,20 +140,21 @@ public final class CommandBatch {
     this.store = store;
     this.keys = keys;
     this.blocked = blocked;
-    this.sharedStore = shared;
+    this.elements = elements;
+    this.sharedStore = elements != null;
     this.call = new Call(context, keys);
   }
 
-  /** Executes the slices and commits their writes. Updates the progress of each slice. Blocks. */
-  void execute(List<PipelineSlice> slices) {
-    Throwable failure = tryExecute(slices);
-    if (failure != null) recover(slices, failure);
-  }
-
-  /** @param beforeRetry runs after each conflict; it may block */
-  void execute(List<PipelineSlice> slices, Runnable beforeRetry) {
+  /**
+   * Executes the slices and commits their writes. Updates the progress of each slice. Blocks.
+   *
+   * @param beforeRetry runs after each conflict; it may block
+   * @return false if several slices have failed together, without an effect or a reply
+   */
+  boolean execute(List<PipelineSlice> slices, Runnable beforeRetry) {
     onConflict = beforeRetry;
-    execute(slices);
+    Throwable failure = tryExecute(slices);
+    return failure == null || recover(slices, failure);
   }
 
   private @Nullable Throwable tryExecute(List<PipelineSlice> slices) {
@@ -156,26 +167,30 @@ public final class CommandBatch {
     return null;
   }
 
-  /** Handles a failed batch: retries as long as that may help, otherwise replies the error. Blocks. */
-  void recover(List<PipelineSlice> slices, Throwable first) {
-    boolean single = slices.size() == 1 && slices.getFirst().end - slices.getFirst().from == 1;
+  /**
+   * Handles a failed batch: retries as long as that may help, otherwise replies the error. Blocks.
+   *
+   * @return as {@link #execute}
+   */
+  boolean recover(List<PipelineSlice> slices, Throwable first) {
     Throwable failure = first;
     for (int conflicts = 1; failure != null; conflicts++) {
       if (failure instanceof OutcomeUnknownException unknown) failServed(unknown);
       rewind(slices);
+      call.clear();
       RequestDeadline.onFailure(failure);
       boolean conflict = failure instanceof ConflictException || failure instanceof BusyException;
-      boolean tooLong = failure instanceof ElementLimit.ExceededException;
       if (conflict) metrics.conflicts.inc();
-      if (!conflict && !tooLong || conflicts >= (single ? MAX_REQUEST_CONFLICTS : MAX_BATCH_CONFLICTS)) {
-        replyFailure(slices, single, failure instanceof NoKVException known ? known : runner.toInternalError(failure));
-        call.clear();
-        return;
+      if (!conflict && !(failure instanceof ElementLimit.ExceededException) || conflicts >= MAX_CONFLICTS) {
+        if (slices.size() > 1 && !(failure instanceof OutcomeUnknownException)) return false;
+        replyFailure(slices, failure instanceof NoKVException known ? known : runner.toInternalError(failure));
+        return true;
       }
-      if (sharedStore && conflict || failure instanceof BusyException) backOff(conflicts);
       if (conflict) onConflict.run();
+      if (sharedStore && conflict || failure instanceof BusyException) backOff(conflicts);
       failure = tryExecute(slices);
     }
+    return true;
   }
 
   /** Ends the waits that this batch may have served: their items may be gone, so they must not go on waiting. */
@@ -185,23 +200,22 @@ public final class CommandBatch {
     servedWaiters.clear();
   }
 
-  private void replyFailure(List<PipelineSlice> slices, boolean single, NoKVException failure) {
+  private void replyFailure(List<PipelineSlice> slices, NoKVException failure) {
     // A flush may consist of several writes, of which some have succeeded.
-    Access first = slices.getFirst().pipeline.requests.get(slices.getFirst().from).access();
-    if (failure instanceof OutcomeUnknownException || first == Access.SWEEP) keys.changes.outcomeUnknown();
-    if (single || failure instanceof OutcomeUnknownException) {
-      for (PipelineSlice slice : slices) {
-        for (int i = slice.from; i < slice.end; i++) runner.replyFailure(slice.pipeline.reply, failure);
-      }
-    } else {
-      for (PipelineSlice slice : slices) executeSingly(slice);
+    if (failure instanceof OutcomeUnknownException || sweeps) keys.changes.outcomeUnknown();
+    if (!(failure instanceof OutcomeUnknownException) && slices.getFirst().requests().size() > 1) {
+      executeSingly(slices.getFirst());
+      return;
+    }
+    for (PipelineSlice slice : slices) {
+      for (int i = slice.from; i < slice.end; i++) runner.replyFailure(slice.pipeline.reply, failure);
     }
   }
 
   private void executeSingly(PipelineSlice slice) {
     for (int i = slice.from; i < slice.end && !slice.pipeline.isStopped(); i++) {
       var each = new PipelineSlice(slice.pipeline, i, i + 1);
-      execute(List.of(each));
+      execute(List.of(each), onConflict);
       slice.to = each.to;
       slice.waiter = each.waiter;
       if (each.waiter != null) return;
@@ -247,13 +261,15 @@ public final class CommandBatch {
         reads |= each == Access.READ;
       }
     }
-    usesWriteBatch = access.compareTo(Access.BLIND) <= 0 && !reads && blocked.isEmpty() || access == Access.SWEEP;
+    sweeps = access == Access.SWEEP;
     limitsTime = access.compareTo(Access.SERIAL) >= 0;
-    if (usesWriteBatch) {
+    boolean serves = !blocked.isEmpty()
+        && (!sharedStore || limitsTime || slices.stream().anyMatch(this::hasAwaitedKey));
+    if (access.compareTo(Access.BLIND) <= 0 && !reads && !serves || sweeps) {
       var batch = new WriteBatch();
       keys.useBatch(batch, sharedStore);
       try {
-        runSlices(slices);
+        runSlices(slices, false);
         keys.changes.complete(keys);
       } finally {
         keys.useStore();
@@ -261,16 +277,16 @@ public final class CommandBatch {
       return batch.isEmpty() ? NOTHING_WRITTEN : store.writeAsync(batch);
     }
     boolean serializable = access.compareTo(Access.SERIAL) >= 0
-        || sharedStore && (!blocked.isEmpty() || !LatchedWriteExecutor.accessSingleKey(slices));
+        || sharedStore && (serves || !slices.stream().allMatch(CommandBatch::hasOneKey));
     Transaction transaction = store.begin(
         serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE);
+    ElementReader reader;
     boolean performed = false;
     try {
-      keys.useTransaction(transaction);
+      reader = keys.useTransaction(transaction, elements);
       keys.limit.set(onLoop);
-      if (sharedStore)
-        for (PipelineSlice slice : slices) call.prefetch(slice.pipeline.requests.subList(slice.from, slice.end));
-      runSlices(slices);
+      if (reader != null) Prefetch.read(slices.stream().flatMap(slice -> slice.requests().stream()).toList(), reader);
+      runSlices(slices, serves);
       keys.limit.set(false);
       keys.changes.complete(keys);
       performed = true;
@@ -278,7 +294,30 @@ public final class CommandBatch {
       keys.useStore();
       if (!performed) transaction.rollback();
     }
-    return transaction.commitAsync();
+    return reader == null ? transaction.commitAsync() : reader.commit();
+  }
+
+  /** The batch owns these keys, so no request begins to wait for one of them meanwhile. */
+  private boolean hasAwaitedKey(PipelineSlice slice) {
+    var encoded = new ArrayList<ByteString>();
+    for (Request request : slice.requests()) {
+      request.forEachKey((key, database) -> encoded.add(new ByteString(RedisKey.metadata(key, database))));
+    }
+    return encoded.stream().anyMatch(blocked::isAwaited);
+  }
+
+  /** Returns true if the requests access one key of one database, and nothing else. */
+  private static boolean hasOneKey(PipelineSlice slice) {
+    var encoded = new ArrayList<byte[]>(1);
+    for (Request request : slice.requests()) {
+      if (request.access().compareTo(Access.READ) < 0) continue;
+      int before = encoded.size();
+      request.forEachKey((key, database) -> encoded.add(RedisKey.metadata(key, database)));
+      if (request.transaction() != null || encoded.size() != before + 1
+          || !Arrays.equals(encoded.getFirst(), encoded.getLast()))
+        return false;
+    }
+    return true;
   }
 
   /** Completes the batch that {@link #beginOnLoop} has started, after its commit. */
@@ -287,10 +326,12 @@ public final class CommandBatch {
     blocked.resumeServed(servedWaiters);
     call.clear();
     RequestDeadline.nextRequest();
-    if (usesWriteBatch && !blocked.isEmpty()) blocked.retryAll();
+    if (sweeps && !blocked.isEmpty()) blocked.retryAll();
   }
 
-  private void runSlices(List<PipelineSlice> slices) {
+  /** @param serves true = the requests that wait for the written keys are executed too */
+  private void runSlices(List<PipelineSlice> slices, boolean serves) {
+    keys.changes.recordKeys(serves);
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
     try {
@@ -301,7 +342,6 @@ public final class CommandBatch {
   }
 
   private void runRequests(List<PipelineSlice> slices, ClientMemoryLimiter.ReadReservation values) {
-    keys.changes.recordKeys(!blocked.isEmpty());
     servedChanges = 0;
     servedBytes = 0;
     for (PipelineSlice slice : slices) {
@@ -392,19 +432,19 @@ public final class CommandBatch {
    * @param beforeRetry runs after each conflict; it may block
    */
   void serveWaitersOf(ByteString key, Runnable beforeRetry) {
-    for (int conflicts = 0; conflicts < MAX_REQUEST_CONFLICTS; conflicts++) {
+    for (int conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       parkedWaiters.clear();
       servedWaiters.clear();
       blocked.beginRetry(key);
       try (Transaction transaction = store.begin(TransactionOptions.SERIALIZABLE)) {
-        keys.useTransaction(transaction);
+        ElementReader reader = keys.useTransaction(transaction, elements);
         keys.changes.recordKeys(true);
         servedChanges = 0;
         servedBytes = 0;
         serveBlocked(key);
         serveBlocked();
         keys.changes.complete(keys);
-        transaction.commit();
+        Stages.await(reader == null ? transaction.commitAsync() : reader.commit());
         keys.changes.committed();
         blocked.resumeServed(servedWaiters);
         return;
@@ -424,8 +464,8 @@ public final class CommandBatch {
         keys.useStore();
         call.clear();
       }
-      backOff(conflicts);
       beforeRetry.run();
+      backOff(conflicts);
     }
     blocked.retryLater(key);
   }

@@ -704,5 +704,6 @@ public final class GatewayLinks implements ChangeListener {
       for (Peer peer : peers.values()) links.addAll(peer.links());
     }
     for (GatewayLink link : links) link.close();
+    turns.close();
   }
 }

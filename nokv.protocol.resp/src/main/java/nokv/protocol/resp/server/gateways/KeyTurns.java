@@ -9,10 +9,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Environment;
-import nokv.spi.txn.RequestDeadline;
+import nokv.spi.Timer;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -22,29 +23,39 @@ import org.jspecify.annotations.Nullable;
  * A gateway whose clients write a key without a pause wins every conflict: its next transaction always begins before
  * the retry of another gateway. The commands there would fail at their deadline, although the cluster works.
  *
- * So a command that still has conflicts after a second claims its keys at the other gateways. Their commands on these
- * keys wait before each attempt until the claim ends, unless they have an older claim themselves. The order of the
- * claims excludes deadlocks. A claim that is not renewed ends by itself, because its gateway may have crashed.
+ * So a batch of commands claims its keys at the other gateways from its first conflict on. Their batches on these keys
+ * wait before each attempt until the claim ends, unless they have an older claim themselves. The order of the claims
+ * excludes deadlocks. A claim that is not renewed ends by itself, because its gateway may have crashed.
+ *
+ * A batch that has to wait claims its keys too, and for a second so does every batch on a key that was waited for,
+ * before its first attempt. A new claim is younger than all that its gateway has seen, whatever the clocks say. Gateways
+ * that keep writing a key therefore alternate batch by batch, without conflicts.
  *
  * Claims only change who goes first. Transactions make the commands atomic, also when a message is lost.
  */
 
-/** Lets commands that keep losing conflicts go before those of other gateways. Thread-safe. */
+/** Lets the gateways that write a key take turns. Thread-safe. */
 public final class KeyTurns {
-  private static final long PATIENCE_MILLIS = 1000;
   /** Half of the default time limit of a command, so that those that wait can still succeed. */
   private static final Duration CLAIM_LIFETIME = Duration.ofSeconds(5);
+  private static final long CONTENDED_NANOS = 1_000_000_000;
+  private static final long MIN_PAUSE_NANOS = 1_000_000;
   private static final long MAX_PAUSE_NANOS = 50_000_000;
   private static final int MAX_CLAIMS = 1000;
   private static final int MAX_CLAIMED_KEYS = 1000;
+  private static final int MAX_CONTENDED_KEYS = 10_000;
 
-  /** @param sinceMillis when its command began, by the wall clock of its gateway */
-  private record Claim(long id, long sinceMillis, Set<Integer> hashes, CompletableFuture<@Nullable Void> ended) {}
+  /** @param since orders the claims: milliseconds of the wall clock, or more */
+  private record Claim(long id, long since, Set<Integer> hashes, CompletableFuture<@Nullable Void> ended) {}
 
   private final Environment environment;
   private final Consumer<LinkMessage> send;
   /** The claims of other gateways, by their IDs. */
   private final Map<Long, Claim> claims = new ConcurrentHashMap<>();
+  /** The greatest {@link Claim#since} that has arrived. */
+  private final AtomicLong youngest = new AtomicLong();
+  /** When a batch last had to wait for a key, by the hash of the key. */
+  private final Map<Integer, Long> contended = new ConcurrentHashMap<>();
 
   /** @param send sends a message to all other gateways */
   KeyTurns(Environment environment, Consumer<LinkMessage> send) {
@@ -52,69 +63,93 @@ public final class KeyTurns {
     this.send = send;
   }
 
-  /** Waits while another gateway claims one of these keys. Close the result after the last attempt of the command. */
+  /** Waits while another gateway claims one of these keys. Close the result after the last attempt of the batch. */
   public Turn await(Collection<ByteString> keys) {
     var turn = new Turn(keys);
+    if (!contended.isEmpty() && keys.stream().anyMatch(this::isContended)) turn.claim();
     turn.awaitOlderClaims();
     return turn;
   }
 
-  /** The attempts of one command, or of those that are committed together. Belongs to one thread. */
+  private boolean isContended(ByteString key) {
+    Long waitedNanos = contended.get(key.hashCode());
+    if (waitedNanos == null) return false;
+    if (environment.clock().nanos() - waitedNanos < CONTENDED_NANOS) return true;
+    contended.remove(key.hashCode(), waitedNanos);
+    return false;
+  }
+
+  /** The attempts of one batch. Belongs to one thread. */
   public final class Turn implements AutoCloseable {
     private final Collection<ByteString> keys;
-    private final long startNanos = environment.clock().nanos();
+    private long attemptStartNanos;
     private long id;
     /** The greatest value = there is no claim. */
-    private long sinceMillis = Long.MAX_VALUE;
+    private long since = Long.MAX_VALUE;
+    private boolean hasWaited;
 
     private Turn(Collection<ByteString> keys) {
       this.keys = keys;
     }
 
-    /** Claims the keys if the command has taken long, and waits for older claims. */
+    public boolean hasWaited() {
+      return hasWaited;
+    }
+
+    /** Claims the keys, and waits for older claims. */
     public void onConflict() {
-      long elapsedMillis = RequestDeadline.elapsedMillis();
-      boolean begins = sinceMillis == Long.MAX_VALUE && elapsedMillis >= PATIENCE_MILLIS;
-      if (begins) {
-        id = environment.random().getAsLong();
-        sinceMillis = environment.clock().millis() - elapsedMillis;
+      claim();
+      // Lets the commits end that are under way when the claim arrives. That is worth it if attempts take long.
+      long nanos = Math.min(MAX_PAUSE_NANOS, (environment.clock().nanos() - attemptStartNanos) / 10);
+      if (nanos >= MIN_PAUSE_NANOS) {
+        Stages.await(environment.timer().completeAfter(Duration.ofNanos(nanos)).exceptionally(closed -> null));
       }
-      if (sinceMillis != Long.MAX_VALUE) {
-        var words = new ArrayList<Object>(List.of(id, sinceMillis));
-        keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
-        send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
-      }
-      if (begins) pause();
       awaitOlderClaims();
     }
 
-    /** Lets the commits end that are under way when the claim arrives. That is worth it if attempts take long. */
-    private void pause() {
-      long nanos = Math.min(MAX_PAUSE_NANOS, (environment.clock().nanos() - startNanos) / 10);
-      Stages.await(environment.timer().completeAfter(Duration.ofNanos(nanos)).exceptionally(closed -> null));
+    /** Begins or renews the claim. */
+    private void claim() {
+      if (keys.isEmpty()) return;
+      if (since == Long.MAX_VALUE) {
+        id = environment.random().getAsLong();
+        since = Math.max(environment.clock().millis(), youngest.get() + 1);
+      }
+      var words = new ArrayList<Object>(List.of(id, since));
+      keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
+      send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
     }
 
     private void awaitOlderClaims() {
       Claim older = claims.isEmpty() ? null : olderClaim();
-      if (older == null) return;
-      CompletableFuture<?> timeUp = environment.timer().completeAfter(CLAIM_LIFETIME).exceptionally(closed -> null)
-          .toCompletableFuture();
-      for (; older != null && !timeUp.isDone(); older = olderClaim()) {
-        CompletableFuture.anyOf(older.ended, timeUp).join();
+      if (older != null) {
+        hasWaited = true;
+        if (since == Long.MAX_VALUE) claim();
+        var timeUp = new CompletableFuture<@Nullable Void>();
+        Timer.Cancellable limit = environment.timer().schedule(CLAIM_LIFETIME, () -> timeUp.complete(null));
+        for (; older != null && !timeUp.isDone(); older = olderClaim()) {
+          CompletableFuture.anyOf(older.ended, timeUp).join();
+        }
+        limit.cancel();
       }
+      attemptStartNanos = environment.clock().nanos();
     }
 
     private @Nullable Claim olderClaim() {
       for (Claim claim : claims.values()) {
-        if (claim.sinceMillis > sinceMillis || claim.sinceMillis == sinceMillis && claim.id > id) continue;
-        for (ByteString key : keys) if (claim.hashes.contains(key.hashCode())) return claim;
+        if (claim.since > since || claim.since == since && claim.id > id) continue;
+        for (ByteString key : keys) {
+          if (!claim.hashes.contains(key.hashCode())) continue;
+          if (contended.size() >= MAX_CONTENDED_KEYS) contended.clear();
+          contended.put(key.hashCode(), environment.clock().nanos());
+          return claim;
+        }
       }
       return null;
     }
 
     @Override
     public void close() {
-      if (sinceMillis != Long.MAX_VALUE) send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, id, sinceMillis));
+      if (since != Long.MAX_VALUE) send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, id, since));
     }
   }
 
@@ -123,13 +158,20 @@ public final class KeyTurns {
     var hashes = new HashSet<Integer>();
     for (int i = 3; i < message.count(); i++) hashes.add(message.integer(i));
     var claim = new Claim(message.number(1), message.number(2), hashes, new CompletableFuture<>());
+    youngest.accumulateAndGet(claim.since, Math::max);
     boolean kept = !hashes.isEmpty() && claims.size() < MAX_CLAIMS;
     Claim before = kept ? claims.put(claim.id, claim) : claims.remove(claim.id);
     if (before != null) before.ended.complete(null);
     if (!kept) return;
-    environment.timer().completeAfter(CLAIM_LIFETIME).whenComplete((done, closed) -> {
+    Timer.Cancellable expiry = environment.timer().schedule(CLAIM_LIFETIME, () -> {
       claims.remove(claim.id, claim);
       claim.ended.complete(null);
     });
+    claim.ended.thenRun(expiry::cancel);
+  }
+
+  /** Ends all waits, because the server is closing. */
+  void close() {
+    for (Long id : claims.keySet()) if (claims.remove(id) instanceof Claim claim) claim.ended.complete(null);
   }
 }

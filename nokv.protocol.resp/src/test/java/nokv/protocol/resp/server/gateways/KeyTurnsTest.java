@@ -5,10 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import nokv.protocol.resp.wire.ByteString;
-import nokv.spi.txn.RequestDeadline;
 import nokv.testkit.Await;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
@@ -20,7 +19,7 @@ final class KeyTurnsTest {
   private static final ByteString KEY = new ByteString("key".getBytes(US_ASCII));
 
   private final ManualClock clock = new ManualClock();
-  private final List<LinkMessage> sent = new ArrayList<>();
+  private final List<LinkMessage> sent = new CopyOnWriteArrayList<>();
   private final KeyTurns turns = new KeyTurns(clock.environment(), sent::add);
 
   private void claimElsewhere(long sinceMillis) {
@@ -34,33 +33,33 @@ final class KeyTurnsTest {
     return thread;
   }
 
-  /** Reports a conflict, and lets the time pass that a new claim leaves to the commits under way. */
-  private void beginClaim(KeyTurns.Turn turn) {
-    int timers = clock.waitingTimers();
-    Thread.ofPlatform().daemon().start(() -> {
-      Await.until("the command pauses", () -> clock.waitingTimers() > timers);
-      clock.advance(Duration.ofMillis(50));
-    });
-    turn.onConflict();
+  @Test
+  void aBatchClaimsItsKeysFromItsFirstConflictToItsEnd() {
+    try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
+      assertEquals(List.of(), sent);
+      turn.onConflict();
+    }
+    assertEquals(2, sent.size());
+    var other = new KeyTurns(clock.environment(), message -> {});
+    other.onClaim(sent.getFirst());
+    Thread waiting = startWaiting(() -> other.await(List.of(KEY)).close());
+    other.await(List.of(new ByteString("other".getBytes(US_ASCII)))).close();
+    other.onClaim(sent.getLast());
+    Await.until("the command runs", () -> !waiting.isAlive());
   }
 
   @Test
-  void aCommandClaimsItsKeysOnlyAfterASecondOfConflicts() {
-    RequestDeadline.run(clock, () -> {
-      try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
-        clock.advance(Duration.ofMillis(900));
-        turn.onConflict();
-        assertEquals(List.of(), sent);
-        clock.advance(Duration.ofMillis(200));
-        beginClaim(turn);
-      }
-    });
-    assertEquals(2, sent.size());
-    turns.onClaim(sent.getFirst());
+  void aKeyThatWasWaitedForIsClaimedInAdvanceForASecond() {
+    claimElsewhere(clock.millis());
     Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
-    turns.await(List.of(new ByteString("other".getBytes(US_ASCII)))).close();
-    turns.onClaim(sent.getLast());
+    turns.onClaim(LinkMessage.of(LinkMessage.Type.CLAIM, 7, clock.millis()));
     Await.until("the command runs", () -> !waiting.isAlive());
+    sent.clear();
+    turns.await(List.of(KEY)).close();
+    assertEquals(2, sent.size());
+    clock.advance(Duration.ofSeconds(1));
+    turns.await(List.of(KEY)).close();
+    assertEquals(2, sent.size());
   }
 
   @Test
@@ -84,17 +83,22 @@ final class KeyTurnsTest {
 
   @Test
   void ofTwoClaimsTheOlderGoesFirst() {
-    long start = clock.millis();
-    RequestDeadline.run(clock, () -> {
-      try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
-        clock.advance(Duration.ofMillis(1500));
-        claimElsewhere(start + 100);
-        beginClaim(turn);
-        claimElsewhere(start - 100);
-        Thread waiting = startWaiting(turn::onConflict);
-        clock.advance(Duration.ofSeconds(5));
-        Await.until("the command runs", () -> !waiting.isAlive());
-      }
-    });
+    try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
+      turn.onConflict();
+      claimElsewhere(clock.millis() + 100);
+      turn.onConflict();
+      claimElsewhere(clock.millis() - 100);
+      Thread waiting = startWaiting(turn::onConflict);
+      clock.advance(Duration.ofSeconds(5));
+      Await.until("the command runs", () -> !waiting.isAlive());
+    }
+  }
+
+  @Test
+  void aNewClaimDoesNotOvertakeThatOfAGatewayWhoseClockIsAhead() {
+    claimElsewhere(clock.millis() + 60_000);
+    Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+    turns.close();
+    Await.until("the command runs", () -> !waiting.isAlive());
   }
 }

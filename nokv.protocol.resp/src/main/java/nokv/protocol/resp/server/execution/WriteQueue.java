@@ -1,0 +1,206 @@
+package nokv.protocol.resp.server.execution;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.Clock;
+import nokv.spi.Environment;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How waiting jobs become batches
+ *
+ * A running batch owns the keys of its jobs. A job starts a batch when its keys are free and no batch of its group is
+ * on its way. So the jobs of a group gather during a commit, and the next batch takes them together (`fill`). A batch
+ * that takes long, because of a lock or a slow script, holds its group for GATHER only; from then on just the jobs on
+ * its keys wait. A job that takes all keys runs alone, and later jobs wait behind it: on a node every job does.
+ *
+ * A job that has to wait reserves its keys against later ones, so a command on several busy keys gets its turn.
+ *
+ * Invariants:
+ * - A key belongs to one batch at a time.
+ * - While room must be made for data, only tasks start.
+ */
+/** Decides which jobs run when, and which share a commit. Thread-safe. */
+final class WriteQueue {
+  static final Duration GATHER = Duration.ofMillis(5);
+  /** A batch has the deadline of its first job. Jobs that came this much later wait for the next one. */
+  private static final long MAX_SPREAD_NANOS = 1_000_000_000;
+
+  /** Jobs that run together, with their keys; null = all keys. */
+  static final class Batch {
+    final List<WriteJob> jobs = new ArrayList<>();
+    final @Nullable Set<ByteString> keys;
+    /** The group that gathers behind this batch, and since when; null = none does. */
+    private @Nullable Object group;
+    private long startNanos;
+
+    private Batch(@Nullable Set<ByteString> keys) {
+      this.keys = keys;
+    }
+
+    WriteJob first() {
+      return jobs.getFirst();
+    }
+  }
+
+  private final Environment environment;
+  private final Clock clock;
+  private final Consumer<Batch> execute;
+  private final BooleanSupplier mustWait;
+  private final long maxBatchBytes;
+  private final ArrayDeque<WriteJob> waiting = new ArrayDeque<>();
+  private final Set<ByteString> owned = new HashSet<>();
+  /** Keys of the jobs that a pass over the queue has left waiting so far. */
+  private final Set<ByteString> reserved = new HashSet<>();
+  /** The last running batch of each group. */
+  private final Map<Object, Batch> newest = new HashMap<>();
+  private int running;
+  private boolean allOwned;
+  private boolean timerSet;
+
+  /**
+   * @param mustWait returns true while room must be made before more data are written
+   * @param maxBatchBytes a batch takes no further jobs beyond this size
+   * @param execute takes the batches that start because time has passed; must not block
+   */
+  WriteQueue(Environment environment, BooleanSupplier mustWait, long maxBatchBytes, Consumer<Batch> execute) {
+    this.environment = environment;
+    this.clock = environment.clock();
+    this.execute = execute;
+    this.mustWait = mustWait;
+    this.maxBatchBytes = maxBatchBytes;
+  }
+
+  /** Adds a job, and returns the batches that start now. */
+  synchronized List<Batch> add(WriteJob job) {
+    waiting.add(job);
+    boolean waits = allOwned || job.keys != null && !isFree(job.keys, Set.of()) || isGathering(job);
+    return waits ? List.of() : start();
+  }
+
+  /**
+   * Ends a batch, and returns those that start now.
+   *
+   * @param unexecuted jobs that keep their place
+   * @param following jobs for the rest of its pipelines
+   */
+  synchronized List<Batch> finish(Batch batch, List<WriteJob> unexecuted, List<WriteJob> following) {
+    running--;
+    if (batch.keys == null) allOwned = false;
+    else batch.keys.forEach(owned::remove);
+    if (batch.group != null) newest.remove(batch.group, batch);
+    for (int i = unexecuted.size() - 1; i >= 0; i--) waiting.addFirst(unexecuted.get(i));
+    waiting.addAll(following);
+    return start();
+  }
+
+  synchronized int size() {
+    return waiting.size();
+  }
+
+  /** Looks at the queue again after {@link #GATHER}, because a job may be able to start by then. */
+  private void startLater() {
+    if (timerSet) return;
+    timerSet = true;
+    environment.timer().completeAfter(GATHER).thenRun(() -> {
+      List<Batch> started;
+      synchronized (this) {
+        timerSet = false;
+        started = start();
+      }
+      started.forEach(execute);
+    });
+  }
+
+  /** Returns the batches that start now, each with its first job. */
+  private List<Batch> start() {
+    if (allOwned || waiting.isEmpty()) return List.of();
+    boolean paused = mustWait.getAsBoolean();
+    if (!paused && waiting.getFirst().keys == null) return running > 0 ? List.of() : List.of(begin(waiting.remove()));
+    if (paused) startLater();
+    var started = new ArrayList<Batch>();
+    boolean behindSweep = false;
+    for (int left = waiting.size(); left > 0; left--) {
+      WriteJob job = waiting.remove();
+      if (paused && job.pipeline != null) {
+        job.sinceNanos = clock.nanos(); // the store is not to blame for this wait
+        waiting.add(job);
+        continue;
+      }
+      if (!behindSweep && (job.keys == null ? running == 0 : isFree(job.keys, Set.of()) && !isGathering(job))) {
+        started.add(begin(job));
+      } else {
+        keep(job);
+      }
+      behindSweep |= job.keys == null;
+    }
+    reserved.clear();
+    return started;
+  }
+
+  private Batch begin(WriteJob job) {
+    var batch = new Batch(job.keys == null ? null : new HashSet<>());
+    running++;
+    allOwned = job.keys == null;
+    if (!allOwned && job.group != null) {
+      batch.group = job.group;
+      batch.startNanos = clock.nanos();
+      newest.put(job.group, batch);
+    }
+    join(batch, job);
+    return batch;
+  }
+
+  /** Adds waiting jobs of its group to a batch that has not begun to execute. */
+  synchronized void fill(Batch batch, Predicate<WriteJob> admits) {
+    WriteJob first = batch.first();
+    if (first.group == null) return;
+    long bytes = 0;
+    for (WriteJob job : batch.jobs) bytes += job.bytes;
+    for (int left = waiting.size(); left > 0; left--) {
+      WriteJob job = waiting.remove();
+      if (bytes < maxBatchBytes && first.group.equals(job.group) && job.sinceNanos - first.sinceNanos < MAX_SPREAD_NANOS
+          && (batch.keys == null || job.keys != null && isFree(job.keys, batch.keys)) && admits.test(job)) {
+        join(batch, job);
+        bytes += job.bytes;
+      } else {
+        keep(job);
+      }
+    }
+    reserved.clear();
+  }
+
+  private void join(Batch batch, WriteJob job) {
+    batch.jobs.add(job);
+    if (batch.keys == null || job.keys == null) return;
+    batch.keys.addAll(job.keys);
+    owned.addAll(job.keys);
+  }
+
+  private void keep(WriteJob job) {
+    waiting.add(job);
+    if (job.keys != null) reserved.addAll(job.keys);
+  }
+
+  private boolean isFree(Set<ByteString> keys, Set<ByteString> own) {
+    for (ByteString key : keys) if ((owned.contains(key) || reserved.contains(key)) && !own.contains(key)) return false;
+    return true;
+  }
+
+  private boolean isGathering(WriteJob job) {
+    Batch last = job.group == null ? null : newest.get(job.group);
+    boolean gathers = last != null && clock.nanos() - last.startNanos < GATHER.toNanos();
+    if (gathers) startLater();
+    return gathers;
+  }
+}

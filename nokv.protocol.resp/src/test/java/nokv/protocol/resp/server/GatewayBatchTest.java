@@ -1,0 +1,161 @@
+package nokv.protocol.resp.server;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.api.ColumnFamily;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.api.Transaction;
+import nokv.api.UnavailableException;
+import nokv.history.HotKeyWorkload;
+import nokv.protocol.resp.TestServer;
+import nokv.testkit.Await;
+import nokv.testkit.RawClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Goal: the connections of a gateway share commits, and still get their own results. Method: a store that holds the
+ * transactions that write a key beginning with {@code s}, until the test releases them.
+ */
+final class GatewayBatchTest {
+  private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+  private final CountDownLatch held = new CountDownLatch(1);
+  private final CountDownLatch released = new CountDownLatch(1);
+  private final Set<Object> writers = ConcurrentHashMap.newKeySet();
+  private final List<RawClient> clients = new ArrayList<>();
+  private final TestServer gateway = TestServer.gatewayOn(InterceptedStore.of(store, (target, method, arguments) -> {
+    if (!(target instanceof Transaction) || !method.equals("put") || !arguments[0].equals(ColumnFamily.REDIS)) return;
+    byte[] key = (byte[]) arguments[1];
+    if (key[0] == 's' && key[1] == '!') throw new UnavailableException("no answer for this key");
+    writers.add(target);
+    if (key[0] != 's' || key[1] == '2') return;
+    held.countDown();
+    released.await();
+  }));
+
+  @AfterEach
+  void close() throws IOException {
+    released.countDown();
+    for (RawClient client : clients) client.close();
+    gateway.close();
+    store.close();
+  }
+
+  /** Sends a command from a new client, and returns when the gateway has queued it. */
+  private RawClient send(String command) throws IOException {
+    RawClient client = gateway.client();
+    clients.add(client);
+    client.send(command + "\r\n");
+    Await.until("the command waits", () -> ((RespFrontend) gateway.frontend()).waitingWrites() == clients.size() - 1);
+    return client;
+  }
+
+  private String call(String command) throws IOException {
+    try (RawClient client = gateway.client()) {
+      return client.call(command);
+    }
+  }
+
+  @Test
+  void commandsThatWaitForAKeyShareTheNextCommit() throws Exception {
+    send("INCR s");
+    held.await();
+    for (int i = 0; i < 20; i++) send("INCR s");
+    released.countDown();
+    var replies = new HashSet<String>();
+    for (RawClient client : clients) replies.add(client.reply());
+    assertEquals(21, replies.size());
+    assertEquals("$2\r\n21\r\n", call("GET s"));
+    assertEquals(2, writers.size());
+  }
+
+  @Test
+  void aCommitThatHangsStallsOnlyItsKeys() throws Exception {
+    send("INCR s");
+    held.await();
+    send("MSETNX s 1 a 1");
+    assertEquals(":1\r\n", call("INCR other-region"));
+    assertEquals(":1\r\n", call("INCR s2-in-the-same-region"));
+  }
+
+  @Test
+  void aCommandOnSeveralKeysIsNotOvertaken() throws Exception {
+    send("INCR s");
+    held.await();
+    RawClient both = send("MSET s 10 a 10");
+    RawClient later = send("INCR a");
+    released.countDown();
+    assertEquals("+OK\r\n", both.reply());
+    assertEquals(":11\r\n", later.reply());
+  }
+
+  @Test
+  void theFailureOfOneCommandDoesNotFailTheOthersOfItsBatch() throws Exception {
+    send("INCR s");
+    held.await();
+    RawClient before = send("INCR s");
+    RawClient failing = send("RENAME s s!");
+    RawClient after = send("INCR s");
+    released.countDown();
+    assertEquals(":2\r\n", before.reply());
+    String error = failing.reply();
+    assertTrue(error.startsWith("-CLUSTERDOWN "), error);
+    assertEquals(":3\r\n", after.reply());
+  }
+
+  @Test
+  void aFlushWaitsForTheCommitsUnderWay() throws Exception {
+    send("INCR s");
+    held.await();
+    RawClient flush = send("FLUSHALL");
+    RawClient later = send("INCR a");
+    released.countDown();
+    assertEquals("+OK\r\n", flush.reply());
+    assertEquals(":1\r\n", later.reply());
+    assertEquals(List.of(":0\r\n", ":1\r\n"), List.of(call("EXISTS s"), call("EXISTS a")));
+  }
+
+  @Test
+  void fiftyClientsOfTwoGatewaysSeeOneServer() throws Exception {
+    long seed = System.nanoTime();
+    KvStore slow = InterceptedStore.of(store, (target, method, arguments) -> {
+      boolean remote = method.equals("begin") || method.equals("commitAsync") || method.equals("writeAsync");
+      if (remote) Thread.sleep(Duration.ofNanos(ThreadLocalRandom.current().nextInt(1_000_000)));
+    });
+    try (var one = TestServer.gatewayOn(slow);
+        var other = one.startAnother();
+        var checker = one.client();
+        var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      var workload = new HotKeyWorkload(checker::call);
+      var number = new AtomicInteger();
+      Callable<Void> steps = () -> {
+        int own = number.incrementAndGet();
+        var random = new SplittableRandom(seed + own);
+        try (var client = (own % 2 == 0 ? one : other).client()) {
+          for (int i = 0; i < 60; i++) workload.step(client::call, random);
+        }
+        return null;
+      };
+      for (var done : threads.invokeAll(Collections.nCopies(50, steps))) done.get();
+      assertNull(workload.violation(checker::call), "seed " + seed);
+      assertTrue(workload.least() > 200, "seed " + seed);
+    }
+  }
+}
