@@ -21,6 +21,8 @@ final class NoKvCluster implements Cluster {
   private static final int PEERS_BEGIN = 100;
 
   private final ServerProcesses servers;
+  private final Path home;
+  private final Path file;
   private final KvStore store;
   private final @Nullable FeedFollower follower;
 
@@ -36,12 +38,13 @@ final class NoKvCluster implements Cluster {
   NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed)
       throws IOException, InterruptedException {
     servers = new ServerProcesses(directory);
-    Path file = Files.writeString(Files.createDirectories(directory).resolve("raft_config.json"),
+    this.home = home;
+    file = Files.writeString(Files.createDirectories(directory).resolve("raft_config.json"),
         config(firstPort, regions));
     try {
-      start(home, directory, file, "tso", "-Xmx128m", firstPort, "tso");
+      start("tso", "-Xmx128m", firstPort + STORES + 1, "tso");
       for (int id = 1; id <= STORES; id++) {
-        start(home, directory, file, "store-" + id, "-Xmx1g", firstPort + id, "serve", "--store-id",
+        start("store-" + id, "-Xmx1g", firstPort + STORES + 1 + id, "serve", "--store-id",
             Integer.toString(id), "--workdir", directory.resolve("store-" + id).toString());
       }
       for (int id = 1; id <= STORES; id++) servers.await("store-" + id, "nokv: ready");
@@ -54,14 +57,19 @@ final class NoKvCluster implements Cluster {
     }
   }
 
-  private void start(Path home, Path directory, Path file, String name, String jvm, int adminPort,
-      String... arguments) throws IOException {
+  /** Starts a gateway for Redis clients, and waits until it is ready. */
+  void startGateway(int port) throws IOException, InterruptedException {
+    start("gateway-" + port, "-Xmx1g", 0, "gateway", "-Dresp.listen_addr=127.0.0.1:" + port);
+    servers.await("gateway-" + port, "nokv: ready");
+  }
+
+  private void start(String name, String jvm, int adminPort, String... arguments) throws IOException {
     var command = new ArrayList<String>();
     command.add(home.resolve("bin/nokv-launcher").toString());
     command.addAll(java.util.List.of(arguments));
     command.addAll(
-        java.util.List.of("--config", file.toString(), "-Dmetrics.listen_addr=127.0.0.1:" + (adminPort + STORES + 1)));
-    var builder = new ProcessBuilder(command).directory(directory.toFile());
+        java.util.List.of("--config", file.toString(), "-Dmetrics.listen_addr=127.0.0.1:" + adminPort));
+    var builder = new ProcessBuilder(command).directory(file.resolveSibling(".").toFile());
     builder.environment().merge("JAVA_OPTS", jvm, (own, added) -> added + " " + own);
     servers.start(name, builder);
   }

@@ -39,13 +39,6 @@ final class RedisBench implements Callable<Integer> {
   /** The JIT compilers count as idle below this share of the time. */
   private static final double IDLE_COMPILER_SHARE = 0.05;
   private static final int MAX_IDLE_WAIT_MILLIS = 3_000;
-  /**
-   * Columns in a line of redis-benchmark, counted from the end: requests per second, then average, minimum, p50, p95,
-   * p99 and maximum latency in milliseconds.
-   */
-  private static final int RATE_FROM_END = 7;
-  private static final int P50_FROM_END = 4;
-  private static final int P99_FROM_END = 2;
 
   @Option(names = "--sync", split = ",", defaultValue = "none,interval,always",
       description = "none, compared with appendonly no; interval, with appendfsync everysec; always, with "
@@ -136,10 +129,10 @@ final class RedisBench implements Callable<Integer> {
 
   /** Runs a row for the warm-up time. Returns the last rate. */
   private double warmUp(String engine, String row) throws IOException, InterruptedException {
-    double rate = metric(benchmark(engine, row, CALIBRATION_REQUESTS), RATE_FROM_END);
+    double rate = benchmark(engine, row, CALIBRATION_REQUESTS).rate();
     for (double left = warmUp; left > MIN_RUN_SECONDS;) {
       int requests = (int) (rate * Math.min(left, 1)) + 1;
-      rate = metric(benchmark(engine, row, requests), RATE_FROM_END);
+      rate = benchmark(engine, row, requests).rate();
       left -= requests / rate;
     }
     return rate;
@@ -149,10 +142,10 @@ final class RedisBench implements Callable<Integer> {
       throws IOException,
       InterruptedException {
     double before = server.processes.cpuSeconds();
-    String[] figures = benchmark(server.engine, row, requests);
+    RedisBenchmark figures = benchmark(server.engine, row, requests);
     awaitIdle(servers);
-    return Map.of("opsPerSecond", metric(figures, RATE_FROM_END), "p50Micros", 1e3 * metric(figures, P50_FROM_END),
-        "p99Micros", 1e3 * metric(figures, P99_FROM_END),
+    return Map.of("opsPerSecond", figures.rate(), "p50Micros", figures.p50Micros(),
+        "p99Micros", figures.p99Micros(),
         "cpuMicrosPerOp", 1e6 * (server.processes.cpuSeconds() - before) / requests, "peakRssBytes",
         server.processes.residentBytes());
   }
@@ -176,36 +169,19 @@ final class RedisBench implements Callable<Integer> {
   }
 
   private ServerProcesses start(String engine, String policy, Path work) throws IOException, InterruptedException {
-    return RedisServers.start(engine, policy, runs.home, runs.redis, port + ENGINES.indexOf(engine), work);
+    return RedisServers.start(engine, policy, runs.home, runs.redis, port(engine), work);
   }
 
-  private String port(String engine) {
-    return Integer.toString(port + ENGINES.indexOf(engine));
+  private int port(String engine) {
+    return port + ENGINES.indexOf(engine);
   }
 
-  private static double metric(String[] figures, int fromEnd) {
-    return Double.parseDouble(figures[figures.length - fromEnd]);
-  }
-
-  /** Runs a number of requests of a row. Returns the columns of the last line that redis-benchmark prints. */
-  private String[] benchmark(String engine, String row, int requests) throws IOException, InterruptedException {
+  private RedisBenchmark benchmark(String engine, String row, int requests) throws IOException, InterruptedException {
     String[] words = row.split(":");
     if (words.length != 2)
       throw new IllegalStateException("no row named " + row + "; available: COMMAND:P and " + CONNECTIONS + "N");
-    Process process = new ProcessBuilder("redis-benchmark", "-p", port(engine), "-c", "50", "-d", "100", "-r",
-        Integer.toString(keys),
-        "-n", Integer.toString(requests),
-        "-P", words[1], "-t", words[0], "--csv").redirectError(ProcessBuilder.Redirect.DISCARD).start();
-    String last = "";
-    try (var lines = process.inputReader()) {
-      for (String line; (line = lines.readLine()) != null;) if (!line.isBlank()) last = line;
-    }
-    String[] columns = last.replace("\"", "").split(",");
-    if (process.waitFor() != 0 || columns.length <= RATE_FROM_END
-        || columns[columns.length - RATE_FROM_END].equals("rps")) {
-      throw new IllegalStateException("redis-benchmark of " + row + " against " + engine + " failed: " + last);
-    }
-    return columns;
+    return RedisBenchmark.run(port(engine), 50, requests,
+        List.of("-d", "100", "-r", Integer.toString(keys), "-P", words[1], "-t", words[0]));
   }
 
   /** Measures the memory that a new server needs for a number of connections, each of which has sent one command. */
@@ -215,7 +191,7 @@ final class RedisBench implements Callable<Integer> {
     var open = new ArrayList<SocketChannel>();
     try (var server = start(engine, "none", work.resolve(engine))) {
       double before = server.residentBytes();
-      var address = new InetSocketAddress("127.0.0.1", Integer.parseInt(port(engine)));
+      var address = new InetSocketAddress("127.0.0.1", port(engine));
       var pong = ByteBuffer.allocate(64);
       for (int i = 0; i < count; i++) {
         var channel = SocketChannel.open(address);

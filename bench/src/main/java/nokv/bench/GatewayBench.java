@@ -1,0 +1,132 @@
+package nokv.bench;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/**
+ * Compares what Redis clients get from a cluster, from one node and from redis-server, all of which sync every write.
+ * All run during all rows, and short slices alternate.
+ */
+@Command(name = "redis", mixinStandardHelpOptions = true, sortOptions = false,
+    description = "Compares a gateway of three stores with one node and with redis-server: redis-benchmark with 50 "
+        + "clients and 100,000 keys, every write synced. Needs redis-server and redis-benchmark.")
+final class GatewayBench implements Callable<Integer> {
+  private static final List<String> ENGINES = List.of("cluster", "node", "redis");
+  private static final String TWO_GATEWAYS = "two-gateways";
+  private static final int CLIENTS = 50;
+  /** A multiple of the requests that all clients have in flight, so that exactly the given number is sent. */
+  private static final int LEAST_REQUESTS = 800;
+  private static final int NODE_WARM_UP_ROUNDS = 3;
+  private static final String JOB = "local id = redis.call('INCR', KEYS[1]) redis.call('HSET', KEYS[2], id % 1000, "
+      + "ARGV[1]) redis.call('ZADD', KEYS[3], id, id) return redis.call('ZPOPMIN', KEYS[3])";
+
+  @Option(names = "--rows", split = ",",
+      defaultValue = "set,get,incr,hset,set:16,hot-incr,hot-lpush,hot-zadd,hot-xadd,job," + TWO_GATEWAYS,
+      description = "hot-* = on one key; job = a script of four commands on three keys; " + TWO_GATEWAYS
+          + " = hot-incr at two gateways, compared with one (default: ${DEFAULT-VALUE})")
+  private List<String> rows = List.of();
+
+  @Option(names = "--rounds", defaultValue = "5", description = "rounds of a second (default: ${DEFAULT-VALUE})")
+  private int rounds;
+
+  @Option(names = "--warm-up", defaultValue = "8",
+      description = "rounds of all rows before the first measurement (default: ${DEFAULT-VALUE})")
+  private int warmUp;
+
+  @Mixin
+  private final ServerBenchOptions runs = new ServerBenchOptions();
+
+  @Option(names = "--port", defaultValue = "21200",
+      description = "the first of twelve ports to use (default: ${DEFAULT-VALUE})")
+  private int port;
+
+  /** The last rate by port and row. */
+  private final Map<String, Double> rates = new LinkedHashMap<>();
+
+  private static List<String> arguments(String row) {
+    if (row.equals("job")) return List.of("eval", JOB, "3", "{q}id", "{q}jobs", "{q}wait", "v");
+    return List.of(("-r 100000 " + switch (row) {
+      case "set" -> "set k:__rand_int__ v";
+      case "set:16" -> "-P 16 set k:__rand_int__ v";
+      case "get" -> "get k:__rand_int__";
+      case "incr" -> "incr n:__rand_int__";
+      case "hset" -> "hset h:__rand_int__ f v";
+      case "hot-incr" -> "incr hot";
+      case "hot-lpush" -> "lpush list v";
+      case "hot-zadd" -> "zadd z __rand_int__ __rand_int__";
+      case "hot-xadd" -> "xadd x maxlen ~ 1000 * f v";
+      default -> throw new IllegalStateException("no row named " + row + "; see --help");
+    }).split(" "));
+  }
+
+  @Override
+  public Integer call() throws Exception {
+    return runs.run(ENGINES, this::measure);
+  }
+
+  private void measure(Path work, Report report) throws Exception {
+    List<String> compared = rows.stream().filter(row -> !row.equals(TWO_GATEWAYS)).toList();
+    try (var cluster = new NoKvCluster(runs.home.toAbsolutePath(), work.resolve("cluster"), port + 4, 1, false);
+        var _ = RedisServers.start("nokv", "always", runs.home, runs.redis, port + 1, work.resolve("node"));
+        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("redis"))) {
+      cluster.startGateway(port);
+      for (int round = 0; round < warmUp; round++) {
+        for (String row : compared) {
+          slice(port, row, 1.5);
+          if (round < NODE_WARM_UP_ROUNDS) slice(port + 1, row, 1);
+        }
+      }
+      for (String row : compared) {
+        for (int round = 0; round < rounds; round++) {
+          for (String engine : round % 2 == 0 ? ENGINES : ENGINES.reversed()) {
+            RedisBenchmark result = slice(port + ENGINES.indexOf(engine), row, 1);
+            report.add(row, engine,
+                Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros", result.p99Micros()));
+          }
+        }
+        System.out.println(report.text(row));
+      }
+      if (rows.contains(TWO_GATEWAYS)) measureTwoGateways(cluster, report);
+    }
+  }
+
+  private RedisBenchmark slice(int server, String row, double seconds) throws IOException, InterruptedException {
+    long requests = Math.max(1, (long) (rates.getOrDefault(server + row, 0.0) * seconds / LEAST_REQUESTS)) * LEAST_REQUESTS;
+    RedisBenchmark result = RedisBenchmark.run(server, CLIENTS, requests, arguments(row));
+    rates.put(server + row, result.rate());
+    return result;
+  }
+
+  /** Both gateways get the same number of requests, so the slower one finishes alone. */
+  private void measureTwoGateways(NoKvCluster cluster, Report report) throws Exception {
+    int second = port + 3;
+    cluster.startGateway(second);
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (int round = -3 * warmUp; round < rounds; round++) {
+        double alone = slice(round % 2 == 0 ? port : second, "hot-incr", 1).rate();
+        long each = (long) alone / 2 + LEAST_REQUESTS;
+        var other = threads.submit(() -> RedisBenchmark.run(second, CLIENTS / 2, each, arguments("hot-incr")).rate());
+        double first = RedisBenchmark.run(port, CLIENTS / 2, each, arguments("hot-incr")).rate();
+        double slower = Math.min(first, other.get());
+        double faster = Math.max(first, other.get());
+        if (round < 0) continue;
+        // While both ran, the faster one did all its requests. The rest of the other took as long as at one gateway.
+        double rest = Math.min(each, (each / slower - each / faster) * alone);
+        report.add(TWO_GATEWAYS, "cluster", Map.of(Report.RATE, 2 * slower, "ofOneGateway", 2 * slower / alone,
+            "smallerShare", (each - rest) / (2 * each - rest)));
+      }
+    }
+    System.out.printf(Locale.ROOT, "%-17s  %.0f/s together, %.2f of one gateway; the slower one has at least %.2f of it%n",
+        TWO_GATEWAYS, report.median(TWO_GATEWAYS, "cluster", Report.RATE),
+        report.median(TWO_GATEWAYS, "cluster", "ofOneGateway"), report.median(TWO_GATEWAYS, "cluster", "smallerShare"));
+  }
+}
