@@ -26,8 +26,8 @@ public final class MetricsOptions {
       Option.of("jmx", Type.BOOLEAN, "false", "Publishes every metric as a JMX bean in the domain nokv."),
       Option.of("csv_dir", Type.TEXT, "",
           "Directory for CSV files, one per metric; unset = none. It is created if missing."),
-      Option.of("csv_interval", Type.DURATION, "10s", "Interval at which a line is appended to each CSV file.")
-          .within("1ms", ""),
+      Option.of("csv_interval", Type.DURATION, "10s",
+          "Interval at which a line is appended to each CSV file; 0s = no files."),
       Option.of("log_interval", Type.DURATION, "0s",
           "Interval at which all metrics are written to the log; 0s = never."));
 
