@@ -100,7 +100,8 @@ final class GatewayBench implements Callable<Integer> {
   }
 
   private RedisBenchmark slice(int server, String row, double seconds) throws IOException, InterruptedException {
-    long requests = Math.max(1, (long) (rates.getOrDefault(server + row, 0.0) * seconds / LEAST_REQUESTS)) * LEAST_REQUESTS;
+    long requests = Math.max(1, (long) (rates.getOrDefault(server + row, 0.0) * seconds / LEAST_REQUESTS))
+        * LEAST_REQUESTS;
     RedisBenchmark result = RedisBenchmark.run(server, CLIENTS, requests, arguments(row));
     rates.put(server + row, result.rate());
     return result;
@@ -125,7 +126,8 @@ final class GatewayBench implements Callable<Integer> {
             "smallerShare", (each - rest) / (2 * each - rest)));
       }
     }
-    System.out.printf(Locale.ROOT, "%-17s  %.0f/s together, %.2f of one gateway; the slower one has at least %.2f of it%n",
+    System.out.printf(Locale.ROOT,
+        "%-17s  %.0f/s together, %.2f of one gateway; the slower one has at least %.2f of it%n",
         TWO_GATEWAYS, report.median(TWO_GATEWAYS, "cluster", Report.RATE),
         report.median(TWO_GATEWAYS, "cluster", "ofOneGateway"), report.median(TWO_GATEWAYS, "cluster", "smallerShare"));
   }

@@ -44,7 +44,7 @@ final class TestCluster implements AutoCloseable {
     this(directory, count, wired, List.of("gateway"));
   }
 
-  /** @param gateways their names, which begin with {@code gateway} */
+  /** @param gateways their names, each of which begins with "gateway" */
   TestCluster(Path directory, int count, boolean wired, List<String> gateways) throws IOException {
     this.directory = directory;
     stores = IntStream.rangeClosed(1, count).mapToObj(id -> "store-" + id).toList();

@@ -11,7 +11,7 @@ final class InterceptedStore {
   /** Runs before each call; it may wait or throw. */
   @FunctionalInterface
   interface Interceptor {
-    /** @param target the store or a transaction */
+    /** The target is the store or a transaction. */
     void before(Object target, String method, Object[] arguments) throws Exception;
   }
 

@@ -74,7 +74,6 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private final Executor io;
   private final InlineExecutor inlineExecutor;
   private final RegionAccess regions;
-  private final SafePoint safePoint;
   private final RecentWrites recentWrites;
   private final MvccRecords records;
   private final MaxReadTimestamp maxReadTimestamp;
@@ -100,7 +99,6 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     io = environment.io();
     inlineExecutor = new InlineExecutor(tasks, io);
     this.regions = regions;
-    this.safePoint = safePoint;
     this.recentWrites = recentWrites;
     memory = environment.memory().claim("commands", bytes);
     records = new MvccRecords(engine);

@@ -167,7 +167,7 @@ public final class KeyTurns {
       claims.remove(claim.id, claim);
       claim.ended.complete(null);
     });
-    claim.ended.thenRun(expiry::cancel);
+    var _ = claim.ended.thenRun(expiry::cancel);
   }
 
   /** Ends all waits, because the server is closing. */
