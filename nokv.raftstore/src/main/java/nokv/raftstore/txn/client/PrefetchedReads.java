@@ -15,21 +15,23 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads keys at one version. Announced keys are fetched together, with one request per region. Their results are kept
- * until other keys are announced, and all results as long as they fit in {@value #MAX_BYTES} bytes, so that a key is
+ * until other keys are announced, and all results as far as there is room for them, so that a key is
  * read once. Thread-safe.
  */
 final class PrefetchedReads {
-  private static final long MAX_BYTES = 1 << 20;
   private static final int OVERHEAD_BYTES = 128;
 
   private final ClusterReader reads;
   private final long version;
+  private final long maxBytes;
   private volatile Map<FamilyKey, CompletionStage<@Nullable Entry>> prefetched = Map.of();
   /** Empty = the key does not exist. */
   private final Map<FamilyKey, Optional<Entry>> results = new HashMap<>();
   private long resultBytes;
 
-  PrefetchedReads(ClusterReader reads, long version) {
+  /** @param maxBytes room for results beyond the last announcement; 0 = none are kept */
+  PrefetchedReads(ClusterReader reads, long version, long maxBytes) {
+    this.maxBytes = maxBytes;
     this.reads = reads;
     this.version = version;
   }
@@ -87,8 +89,8 @@ final class PrefetchedReads {
   /** Returns false if the entry is too large to be kept. */
   private synchronized boolean keep(FamilyKey key, @Nullable Entry entry) {
     long bytes = OVERHEAD_BYTES + key.key().length + (entry == null ? 0L : entry.value().length);
-    if (bytes > MAX_BYTES / 4) return false;
-    if (resultBytes + bytes > MAX_BYTES) {
+    if (bytes > maxBytes / 4) return false;
+    if (resultBytes + bytes > maxBytes) {
       results.clear();
       resultBytes = 0;
     }

@@ -41,7 +41,7 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
     this.timestamp = timestamp;
     this.pin = pin;
     this.closed = closed;
-    this.prefetchedReads = new PrefetchedReads(reads, timestamp);
+    this.prefetchedReads = new PrefetchedReads(reads, timestamp, 0);
   }
 
   @Override

@@ -31,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * {@link Committer} commits it.
  */
 final class RaftTransaction extends AbstractAsyncReader implements Transaction {
+  private static final long KEPT_READ_BYTES = 1 << 20;
+
   private final RaftStore store;
   private final long start;
   private final TransactionOptions options;
@@ -46,7 +48,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
     this.start = start;
     this.options = options;
     this.pin = pin;
-    prefetchedReads = new PrefetchedReads(clusterReader, start);
+    prefetchedReads = new PrefetchedReads(clusterReader, start, KEPT_READ_BYTES);
     footprint = new Footprint(options, store.maxTransactionBytes);
     writes = footprint.writes();
   }
