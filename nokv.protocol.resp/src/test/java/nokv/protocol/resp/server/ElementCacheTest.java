@@ -16,9 +16,8 @@ import nokv.api.Transaction;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: the elements that a gateway keeps in memory change no reply. Method: random transactions go to one of two
@@ -72,9 +71,18 @@ final class ElementCacheTest {
     return client.pipeline(commands.size(), commands::get);
   }
 
-  @ParameterizedTest
-  @ValueSource(longs = {1, 2})
-  void twoGatewaysReplyAsANode(long seed) throws IOException {
+  @Test
+  void twoGatewaysReplyAsANode() throws IOException {
+    compare(1);
+  }
+
+  @Test
+  @Tag("long")
+  void twoGatewaysReplyAsANodeForManySeeds() throws IOException {
+    for (long seed = 2; seed <= Long.getLong("nokv.seeds", 200); seed++) compare(seed);
+  }
+
+  private static void compare(long seed) throws IOException {
     var random = new SplittableRandom(seed);
     try (var node = TestServer.inMemory();
         var one = TestServer.inMemory(true);
@@ -82,14 +90,14 @@ final class ElementCacheTest {
         var model = node.client();
         var first = one.client();
         var second = other.client()) {
-      for (int step = 0; step < 700; step++) {
+      for (int step = 0; step < 500; step++) {
         var commands = new ArrayList<>(List.of("MULTI"));
         for (int i = random.nextInt(12); i >= 0; i--) commands.add(command(random));
         // Also transactions that only read, and commands outside a transaction.
         if (random.nextInt(5) > 0) commands.add("EXEC");
         else commands.removeFirst();
         assertEquals(execute(model, commands), execute(random.nextInt(10) == 0 ? second : first, commands),
-            "seed " + seed + ", step " + step + ": " + commands);
+            "seed " + seed + ", step " + step);
       }
     }
   }

@@ -121,6 +121,19 @@ final class GatewayBatchTest {
   }
 
   @Test
+  void aBlockingCommandDoesNotInheritTheWaitOfAnOlderOneInItsBatch() throws Exception {
+    send("INCR s");
+    held.await();
+    send("DEL s");
+    Thread.sleep(400);
+    long start = System.nanoTime();
+    RawClient blocking = send("BLPOP s 0.4");
+    released.countDown();
+    assertEquals("*-1\r\n", blocking.reply());
+    assertTrue(System.nanoTime() - start >= Duration.ofMillis(399).toNanos());
+  }
+
+  @Test
   void aFlushWaitsForTheCommitsUnderWay() throws Exception {
     send("INCR s");
     held.await();

@@ -113,7 +113,7 @@ final class CommandReference {
         commits together can share it.
       - IDs grow with the time of the commit, so `1766355600000` also serves as a start. `$` means from now on, `0` the
         oldest changes that are left.
-      - A client needs access to the stream's name, and gets only the changes of keys that it may read.
+      - A client needs [permissions](../guide/security.md#redis-users), and gets only the changes of keys that it may GET.
       - Without a group, a client has to come back within five minutes, and before the server is restarted. An ID whose
         changes are gone gets an error that names the oldest possible one. Before the first reader, none are kept.
         However often a client comes back, no more is kept for it than `feed_history_size`.

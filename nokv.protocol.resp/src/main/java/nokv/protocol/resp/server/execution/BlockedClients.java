@@ -71,7 +71,7 @@ public final class BlockedClients {
     final List<ByteString> keys;
     private final long timeoutMillis;
     /** Time that the command had taken when it blocked, which is part of its timeout. */
-    private final long elapsedMillis = RequestDeadline.elapsedMillis();
+    private final long elapsedMillis;
     private final long retryMillis;
     private final Consumer<ReplyWriter> timeoutReply;
     private final int index;
@@ -84,7 +84,8 @@ public final class BlockedClients {
     private @Nullable Consumer<ReplyWriter> pendingEnd;
     private Timer.@Nullable Cancellable timer;
 
-    private Waiter(Pipeline pipeline, int index, Request request, Call.BlockingRequest wish) {
+    private Waiter(Pipeline pipeline, int index, Request request, Call.BlockingRequest wish, long elapsedMillis) {
+      this.elapsedMillis = elapsedMillis;
       this.pipeline = pipeline;
       this.index = index;
       this.request = request;
@@ -179,10 +180,13 @@ public final class BlockedClients {
 
   // Methods for the executing thread
 
-  /** Adds request {@code index} of a pipeline to the lists. The caller holds the new waiter. */
-  Waiter park(Pipeline pipeline, int index, Request request, Call.BlockingRequest wish) {
-    var waiter = new Waiter(pipeline, index,
-        wish.retryArguments() == null ? request : request.withArguments(wish.retryArguments()), wish);
+  /** Adds request {@code index} of a slice to the lists. The caller holds the new waiter. */
+  Waiter park(CommandBatch.PipelineSlice slice, int index, Request request, Call.BlockingRequest wish) {
+    // The deadline may be that of an older request of the batch.
+    long elapsedMillis = Math.min(RequestDeadline.elapsedMillis(),
+        Math.max(0, environment.clock().nanos() - slice.sinceNanos) / 1_000_000);
+    var waiter = new Waiter(slice.pipeline, index,
+        wish.retryArguments() == null ? request : request.withArguments(wish.retryArguments()), wish, elapsedMillis);
     synchronized (this) {
       for (ByteString key : waiter.keys) {
         waiters.computeIfAbsent(key, none -> new LinkedHashSet<>()).add(waiter);

@@ -88,13 +88,16 @@ public final class CommandBatch {
     final Pipeline pipeline;
     final int from;
     final int end;
+    /** When its requests began to wait for their execution. */
+    final long sinceNanos;
     /** Start of its replies. */
     private final long mark;
     int to;
     /** Set if request {@code to} is blocked. */
     BlockedClients.@Nullable Waiter waiter;
 
-    PipelineSlice(Pipeline pipeline, int from, int end) {
+    PipelineSlice(Pipeline pipeline, int from, int end, long sinceNanos) {
+      this.sinceNanos = sinceNanos;
       this.pipeline = pipeline;
       this.from = from;
       this.end = end;
@@ -214,7 +217,7 @@ public final class CommandBatch {
 
   private void executeSingly(PipelineSlice slice) {
     for (int i = slice.from; i < slice.end && !slice.pipeline.isStopped(); i++) {
-      var each = new PipelineSlice(slice.pipeline, i, i + 1);
+      var each = new PipelineSlice(slice.pipeline, i, i + 1, slice.sinceNanos);
       execute(List.of(each), onConflict);
       slice.to = each.to;
       slice.waiter = each.waiter;
@@ -363,7 +366,7 @@ public final class CommandBatch {
         }
         keys.changes.recordKeys(true);
         servedChanges = keys.changes.changedKeys().size();
-        slice.waiter = blocked.park(slice.pipeline, i, call.request(), wish);
+        slice.waiter = blocked.park(slice, i, call.request(), wish);
         slice.to = i;
         parkedWaiters.add(slice.waiter);
         break;

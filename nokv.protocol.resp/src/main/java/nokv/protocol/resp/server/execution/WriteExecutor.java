@@ -140,7 +140,7 @@ public final class WriteExecutor {
     var slices = new ArrayList<PipelineSlice>(batch.jobs.size());
     for (WriteJob job : batch.jobs) {
       Pipeline pipeline = Objects.requireNonNull(job.pipeline);
-      slices.add(new PipelineSlice(pipeline, pipeline.next, job.end));
+      slices.add(new PipelineSlice(pipeline, pipeline.next, job.end, job.sinceNanos));
     }
     return slices;
   }
