@@ -91,9 +91,12 @@ final class BackupCommand implements Callable<Integer> {
       return withNode(config, cluster -> follow(config, cluster.store(), cluster,
           (directory, previous) -> copy(cluster, 0, directory, previous)));
     }
-    AdminClient running = access.run(false, stopped -> {
-      throw new ConfigException("--follow needs a running node; start it first");
-    }, node -> node).answer();
+    AdminClient running = access.run(false, directory -> withNode(directory.withReadOnly(true), node -> {
+      // If a node has the directory open, this fails, and the node is asked.
+      if (node.vfs().exists(directory.directory())) node.engine();
+      throw new ConfigException("--follow needs a running node, but none has " + directory.directory()
+          + " open; start it first, or name it with -Dmetrics.listen_addr=HOST:PORT");
+    }), node -> node).answer();
     return withNode(config.withDirectory(to.toString()).withReadOnly(true), files -> follow(config,
         new AdminStore(running), files, (directory, previous) -> copyNode(config, running, directory, previous)));
   }

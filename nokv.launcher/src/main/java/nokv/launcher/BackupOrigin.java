@@ -35,14 +35,14 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
    * Returns the version at which the next backup of a node begins.
    *
    * @param previous the directory of the backup that it continues; null = none
-   * @throws InvalidArgumentException if that is of another store
+   * @throws InvalidArgumentException if that is of another store, or of a state that the store has lost
    */
   static long nextVersion(Node node, @Nullable String previous) {
     if (previous == null) return 0;
     Backup backup = Backup.read(node.vfs(), previous);
     if (isOfAnotherStore(node, backup, previous)) {
-      throw new InvalidArgumentException(previous + " is a backup of another store, such as the source of a promoted "
-          + "standby; take a full backup");
+      throw new InvalidArgumentException("the store lacks entries of " + previous + ": it has gone back to an "
+          + "earlier state, or is another store, such as a promoted standby; take a full backup");
     }
     return backup.to();
   }
@@ -63,7 +63,8 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
     }
   }
 
-  private static boolean has(KvStore store, EngineBatch.Entry sample, long end) {
+  /** Returns true if a version was the newest of its key at the end of a backup. */
+  static boolean has(KvStore store, EngineBatch.Entry sample, long end) {
     return store.getAt(new ColumnFamily(sample.family(), "sample"), sample.key(), end) instanceof Entry stored
         && stored.version() == sample.version();
   }

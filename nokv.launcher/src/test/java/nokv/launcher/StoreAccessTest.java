@@ -51,6 +51,37 @@ final class StoreAccessTest {
     assertFalse(Files.exists(Path.of("nokv-data")));
   }
 
+  /** A series is refused in a directory with other files, but only after the node was found. */
+  @Test
+  void backupFollowFindsTheNodeThatHasTheDirectoryOpen() throws IOException {
+    Path file = directory.resolve("node.conf");
+    List<String> follow = List.of("backup", "--follow", "--to", directory.toString(), "--config", file.toString());
+    try (var node = new RunningNode(directory.resolve("data"))) {
+      Files.writeString(file, "workdir = \"" + path("data").replace('\\', '/') + "\"\nmetrics.listen_addr = \""
+          + node.address() + "\"");
+      for (String[] command : List.of(with(follow), with(follow, "--workdir", path("data")))) {
+        String message = InProcessLauncher.fail(2, command);
+        assertTrue(message.contains("not from backup --follow"), message);
+      }
+      String message = InProcessLauncher.fail(2, with(follow, "--workdir", path("other")));
+      assertTrue(message.contains("needs a running node"), message);
+    }
+    String message = InProcessLauncher.fail(2, with(follow));
+    assertTrue(message.contains("needs a running node"), message);
+  }
+
+  @Test
+  void backupNamesAReturnToACheckpointAsAPossibleCause() {
+    String keep = "-Dtxn.keep_versions=1h";
+    InProcessLauncher.run("put", "k", "old", "--workdir", path("data"), keep);
+    InProcessLauncher.run("checkpoint", "--name", "back", "--workdir", path("data"), keep);
+    InProcessLauncher.run("put", "k", "lost", "--workdir", path("data"), keep);
+    InProcessLauncher.run("backup", "--to", path("full"), "--workdir", path("data"), keep);
+    String message = InProcessLauncher.call("backup", "--after", path("full"), "--to", path("next"), "--workdir",
+        path("data/checkpoints/back"), keep).errors();
+    assertTrue(message.contains("gone back to an earlier state"), message);
+  }
+
   private String restored() {
     InProcessLauncher.run("restore", path("backup"), "--workdir", path("restored"));
     return path("restored");
