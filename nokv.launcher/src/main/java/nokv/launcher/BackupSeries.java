@@ -5,15 +5,18 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.PrintWriter;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.CorruptException;
 import nokv.api.Feed;
 import nokv.api.FeedEndedException;
 import nokv.api.FeedStatus;
@@ -45,7 +48,9 @@ import org.jspecify.annotations.Nullable;
  * backups do not get in between. If the feed is there but has ended, because the process was away for too long or the
  * store was restored, the series continues with a full backup. So it does if its own files are damaged, and if the store
  * has gone back to an earlier state. An embedded store notices that itself, and refuses the incremental backup. That of
- * a cluster shows in the feed's position, which goes back with the data.
+ * a cluster shows in the feed's position, which goes back with the data: it is then before the beginning of the last
+ * backup. So it also is if the process was killed between that backup and its acknowledgement. The feed's record tells
+ * the two apart: it is written just before each backup, and a store that has gone back lacks that version.
  *
  * No backup is ever empty, because the feed's position is written in between. One that has nothing else is replaced by
  * a descriptor without tables. While the store stays idle, this descriptor is extended, and no directory is added.
@@ -188,9 +193,29 @@ final class BackupSeries {
   /** Returns why the last backup cannot be continued, or null. */
   private @Nullable String findBreak(FeedStatus feed, String previous) {
     if (check.findDamage() instanceof String damage) return "it cannot be restored: " + damage;
-    // A cluster's backup ends after the position that was read before it, which is then acknowledged at once.
-    if (cluster && acknowledged == 0) acknowledged = Backup.read(vfs, previous).from() - 1;
-    return feed.acknowledged() < acknowledged ? "the store has gone back to an earlier state" : null;
+    boolean goneBack = cluster && acknowledged == 0
+        ? feed.acknowledged() < Backup.read(vfs, previous).from() - 1 && !hasFeedAsIn(check.lastWithTables())
+        : feed.acknowledged() < acknowledged;
+    return goneBack ? "the store has gone back to an earlier state" : null;
+  }
+
+  /** Returns true if the store's history has the version of the feed's record with which a backup ends. */
+  private boolean hasFeedAsIn(String path) {
+    Backup backup = Backup.read(vfs, path);
+    byte[] key = name.getBytes(UTF_8);
+    var newest = new AtomicReference<EngineBatch.@Nullable Entry>();
+    try {
+      for (String table : backup.paths(vfs, path)) {
+        tables.readTable(vfs, table, version -> {
+          boolean own = version.family() == ColumnFamily.FEED.id() && Arrays.equals(version.key(), key);
+          if (own) newest.compareAndSet(null, version);
+        });
+        if (newest.get() instanceof EngineBatch.Entry saved) return BackupOrigin.has(store, saved, backup.to() - 1);
+      }
+      return false;
+    } catch (SnapshotTooOldException | InvalidArgumentException | CorruptException e) {
+      return false; // In doubt, a full backup follows.
+    }
   }
 
   private void beginAnew(String reason) {

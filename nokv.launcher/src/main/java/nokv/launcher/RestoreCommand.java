@@ -67,8 +67,9 @@ final class RestoreCommand implements Callable<Integer> {
     var result = new LinkedHashMap<String, Object>();
     try (var threads = ProcessEnvironment.ofCommand(config, plugins);
         var node = Node.assemble(config, threads.environment(), plugins)) {
-      BackupChain all = BackupChain.read(node.vfs(), backups);
+      BackupChain all = BackupChain.read(node.vfs(), backups, given);
       long version = versionOf(given, all);
+      if (version != given) all = BackupChain.read(node.vfs(), backups, version);
       BackupChain chain = all.until(version);
       if (cluster) restoreCluster(node, chain, version);
       else restoreDirectory(node, chain, version);

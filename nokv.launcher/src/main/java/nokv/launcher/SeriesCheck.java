@@ -12,6 +12,7 @@ import nokv.spi.BackupChain;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
+import nokv.spi.VfsFile;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,8 @@ final class SeriesCheck {
   String open(String series) {
     for (String backup : BackupChain.numbered(vfs, series).reversed()) {
       if (!vfs.exists(backup + "/" + Backup.DESCRIPTOR)) continue;
+      // An earlier release left the descriptor empty if it was killed at the end of a backup.
+      if (chain.isEmpty() && isEmpty(backup + "/" + Backup.DESCRIPTOR)) continue;
       chain.add(backup);
       try {
         if (Backup.read(vfs, backup).from() == 0) break;
@@ -53,6 +56,18 @@ final class SeriesCheck {
     }
     Collections.reverse(chain);
     return chain.isEmpty() ? null : chain.getLast();
+  }
+
+  private boolean isEmpty(String path) {
+    try (VfsFile file = vfs.open(path, Vfs.Mode.READ)) {
+      return file.size() == 0;
+    }
+  }
+
+  /** Returns the directory of the last backup that has tables, or else of the full one. */
+  String lastWithTables() {
+    return chain.reversed().stream().filter(backup -> !Backup.read(vfs, backup).tables().isEmpty()).findFirst()
+        .orElse(chain.getFirst());
   }
 
   /** Adds a new backup. */
@@ -99,9 +114,9 @@ final class SeriesCheck {
       if (unread.isEmpty()) {
         backups--;
         read = (read + 1) % chain.size();
-        for (Backup.Table table : Backup.read(vfs, chain.get(read)).tables()) {
-          unread.add(new Table(chain.get(read) + "/" + table.name(), table.bytes()));
-        }
+        Backup backup = Backup.read(vfs, chain.get(read));
+        List<String> paths = backup.ownPaths(vfs, chain.get(read), tables);
+        for (int i = 0; i < paths.size(); i++) unread.add(new Table(paths.get(i), backup.tables().get(i).bytes()));
         continue;
       }
       // It stays first if it is damaged, so that the next check finds it again.

@@ -3,14 +3,16 @@ package nokv.launcher;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
 import java.io.PrintWriter;
-import java.io.Writer;
+import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
 import nokv.api.ChangeOption;
 import nokv.api.ColumnFamily;
@@ -18,6 +20,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.NoKVException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.spi.Backup;
@@ -39,6 +42,8 @@ final class BackupSeriesTest {
   private static final byte[] KEY = {1};
 
   private final PluginRegistry plugins = PluginRegistry.installed();
+  private final StringWriter output = new StringWriter();
+  private Runnable afterCopy = () -> {};
   @TempDir
   private Path directory;
 
@@ -50,11 +55,12 @@ final class BackupSeriesTest {
   private BackupSeries open(Node node, boolean cluster) {
     BackupSeries.Copier copier = (to, after) -> {
       node.store().backup(Path.of(to), after == null ? 0 : Backup.read(node.vfs(), after).to(), bytes -> {});
+      afterCopy.run();
       return Backup.read(node.vfs(), to);
     };
     var series = new BackupSeries(node.store(), cluster, node.vfs(), plugins.get(StorageEngineProvider.class, "lsm"),
         series(),
-        copier, new PrintWriter(Writer.nullWriter()));
+        copier, new PrintWriter(output));
     node.vfs().createDirectories(series());
     series.open();
     return series;
@@ -128,22 +134,67 @@ final class BackupSeriesTest {
     assertTrue(between.contains("lack the state"), between);
   }
 
-  @Test
-  void aFeedThatHasGoneBackShowsThatAClusterHas() {
+  /** Leaves a complete backup that was not acknowledged. */
+  private void addBackupAndDie(Node node) {
+    afterCopy = () -> {
+      throw new CancellationException();
+    };
+    assertThrows(CancellationException.class, open(node, true)::addBackup);
+    afterCopy = () -> {};
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFeedThatHasGoneBackShowsThatAClusterHas(boolean killed) {
     with("data", node -> {
-      BackupSeries series = open(node, true);
       node.store().put(KEY, KEY);
-      series.addBackup();
-      byte[] feed = node.store().feeds().getFirst().name().getBytes(UTF_8);
-      byte[] early = node.store().get(ColumnFamily.FEED, feed);
-      for (byte key = 2; key <= 4; key++) {
-        node.store().put(new byte[] {key}, KEY);
-        series.addBackup();
-      }
-      node.store().transact(transaction -> transaction.put(ColumnFamily.FEED, feed, early));
       open(node, true).addBackup();
-      assertEquals(0, BackupChain.read(node.vfs(), List.of(series())).backups().getLast().from());
+      node.store().checkpoint(directory.resolve("back"));
+      node.store().put(new byte[] {2}, KEY);
+      if (killed) addBackupAndDie(node);
+      else open(node, true).addBackup();
     });
+    with("back", node -> open(node, true).addBackup());
+    assertTrue(output.toString().contains("because the store has gone back"), output::toString);
+    assertEquals(List.of(1), restoredKeys());
+  }
+
+  @Test
+  void aKillBeforeTheAcknowledgementIsNotTakenForAClusterThatHasGoneBack() {
+    with("data", node -> {
+      open(node, true).addBackup();
+      for (byte key = 1; key <= 2; key++) {
+        node.store().put(new byte[] {key}, KEY);
+        addBackupAndDie(node);
+      }
+      // The same after a backup without changes.
+      long end = Backup.read(node.vfs(), series() + "/000003").to();
+      Backup.writeEmpty(node.vfs(), series() + "/000004", end, end);
+      open(node, true).addBackup();
+    });
+    assertFalse(output.toString().contains("full backup"), output::toString);
+    assertEquals(List.of(1, 2), restoredKeys());
+  }
+
+  @Test
+  void aSeriesWithAnEmptyLastDescriptorIsRestoredUpToItAndContinuesWithoutAGap() {
+    with("data", node -> {
+      node.store().put(KEY, KEY);
+      open(node).addBackup();
+      long second = node.store().put(new byte[] {2}, KEY);
+      addBackupAndDie(node);
+      StoredFiles.replace(node.vfs(), series() + "/000002/" + Backup.DESCRIPTOR, new byte[0]);
+      long end = Backup.read(node.vfs(), series() + "/000001").to() - 1;
+      String early = directory.resolve("early").toString();
+      String advice = InProcessLauncher.fail(1, "restore", series(), "--workdir", early);
+      assertTrue(advice.contains("interrupted") && advice.contains("--at " + end), advice);
+      assertThrows(NoKVException.class, () -> NoKV.restore(Path.of(early), List.of(Path.of(series())), second));
+      InProcessLauncher.run("restore", series(), "--workdir", early, "--at", String.valueOf(end));
+      assertEquals("1\n", InProcessLauncher.run("count", "--workdir", early));
+      open(node).addBackup();
+    });
+    assertFalse(output.toString().contains("full backup"), output::toString);
+    assertEquals(List.of(1, 2), restoredKeys());
   }
 
   @ParameterizedTest

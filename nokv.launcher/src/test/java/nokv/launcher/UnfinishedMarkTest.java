@@ -28,6 +28,7 @@ import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
+import nokv.spi.Backup;
 import nokv.spi.BackupChain;
 import nokv.spi.Command;
 import nokv.spi.Environment;
@@ -292,6 +293,7 @@ final class UnfinishedMarkTest {
         if (!disk.poweredOff()) break;
         shared.disk = disk.afterPowerLoss(1);
         if (!shared.disk.exists("copy/000001.sst")) continue;
+        if (backup && !shared.disk.exists("copy/UNFINISHED-backup")) Backup.read(shared.disk, "copy");
         try {
           command("ingest", config(TARGET), "from", "copy");
           assertEquals(state("source"), state(TARGET));
@@ -303,6 +305,68 @@ final class UnfinishedMarkTest {
       }
       assertTrue(refused);
       shared.disk = start;
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"tables", "later"})
+  void ingestRefusesADirectoryThatLacksAListedTableButTakesTablesWithoutAList(String from) {
+    shared.disk.rename(from + "/000001.sst", from + "/000002.sst");
+    String message = assertThrows(CorruptException.class, () -> command("ingest", config(TARGET), "from", from))
+        .getMessage();
+    assertTrue(message.contains("000001.sst is missing") && message.contains("directory of their own"), message);
+    assertFalse(shared.disk.exists(TARGET));
+    shared.disk.delete(from + (from.equals("tables") ? "/EXPORT" : "/BACKUP"));
+    assertEquals(1, command("ingest", config(TARGET), "from", from).get("tables"));
+  }
+
+  @Test
+  void ingestRefusesAnExportWithAnotherTableOrADamagedList() {
+    for (String file : List.of("tables/000001.sst", "tables/EXPORT")) {
+      byte[] right = StoredFiles.read(shared.disk, file);
+      StoredFiles.replace(shared.disk, file, StoredFiles.read(shared.disk, "full/000001.sst"));
+      String message = assertThrows(CorruptException.class, () -> command("ingest", config(TARGET), "from", "tables"))
+          .getMessage();
+      assertTrue(message.startsWith(file), message);
+      StoredFiles.replace(shared.disk, file, right);
+    }
+  }
+
+  /** Each backup has one entry, so all tables have the same name and size. */
+  @Test
+  void aTableOfAnotherBackupIsRefused() {
+    for (String series : List.of("a", "b")) {
+      with(config("source-" + series).with("txn", "keep_versions", "1h"), node -> {
+        long next = 0;
+        for (byte i = 0; i < 3; i++) {
+          node.store().put(new byte[] {i}, new byte[1]);
+          next = node.store().backup(Path.of(series + i), next, bytes -> {});
+        }
+        return next;
+      });
+    }
+    for (List<String> swap : List.of(List.of("b1", "b2"), List.of("b2", "b1"), List.of("b1", "b0"),
+        List.of("a0", "b0"))) {
+      String table = swap.getLast() + "/000001.sst";
+      byte[] right = StoredFiles.read(shared.disk, table);
+      StoredFiles.replace(shared.disk, table, StoredFiles.read(shared.disk, swap.getFirst() + "/000001.sst"));
+      for (Runnable use : List.<Runnable>of(() -> restore(TARGET, 0, "b0", "b1", "b2"),
+          () -> command("ingest", config("source"), "from", swap.getLast()))) {
+        String message = assertThrows(CorruptException.class, use::run).getMessage();
+        assertTrue(message.contains("of another backup"), message);
+      }
+      StoredFiles.replace(shared.disk, table, right);
+    }
+    restore(TARGET, 0, "b0", "b1", "b2");
+  }
+
+  @Test
+  void theAdviceForADamagedTableOfABackupIsNotThatForAStore() {
+    for (String backup : List.of("later", "full")) {
+      StoredFiles.flipBit(shared.disk, backup + "/000001.sst", 20);
+      String[] chain = backup.equals("full") ? new String[] {"full"} : new String[] {"full", "later"};
+      String message = assertThrows(CorruptException.class, () -> restore(TARGET, 0, chain)).getMessage();
+      assertTrue(message.startsWith(backup) && message.contains("another copy") && !message.contains("Run "), message);
     }
   }
 

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
@@ -28,8 +29,8 @@ import nokv.spi.standby.StandbyRecord;
 
 /**
  * Backup of a store: a directory of tables that {@link StorageEngine#export} wrote, and the descriptor file
- * {@value #DESCRIPTOR}, which lists the tables and their range of versions. The descriptor is written last, so an
- * incomplete backup has none.
+ * {@value #DESCRIPTOR}, which lists the tables and their range of versions. The descriptor appears last and whole, so
+ * an incomplete backup has none.
  * <pre>
  * NoKV backup 2 from=0 to=471859200001
  * 000001.sst 67108864
@@ -55,6 +56,7 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
    * Name of a restored engine's metadata value: the version at which its backups end (exclusive), 8 bytes, big-endian.
    */
   private static final String RESTORED_TO = "backup.restored_to";
+  private static final String REMEDY = "; use another copy of this backup, or another backup";
   private static final int MAX_BYTES = 16 << 20;
   private static final Pattern HEADER = Pattern.compile("NoKV backup (\\d{1,9}) from=(\\d{1,19}) to=(\\d{1,19})");
   private static final Pattern TABLE_LINE = Pattern.compile("([0-9a-z.?]+) (\\d{1,19})");
@@ -190,8 +192,6 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
       boolean everyVersion) {
     try {
       vfs.syncDirectory(directory);
-      // The tables are complete. Without the descriptor, they are still no backup.
-      new UnfinishedMark(vfs, directory, Operation.BACKUP).clear();
       var tables = new ArrayList<Table>();
       for (String name : files) {
         try (VfsFile file = vfs.open(directory + "/" + name, Vfs.Mode.READ)) {
@@ -199,12 +199,12 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
         }
       }
       var backup = new Backup(from, to, List.copyOf(tables), everyVersion);
-      backup.writeTo(vfs, directory + "/" + DESCRIPTOR);
-      vfs.syncDirectory(directory);
+      new UnfinishedMark(vfs, directory, Operation.BACKUP).replaceBy(DESCRIPTOR, backup.encode());
       vfs.syncDirectory(UnfinishedMark.parent(directory));
       return backup;
     } catch (VfsException e) {
       delete(vfs, directory, files, e);
+      unmarkIfEmpty(vfs, directory, e);
       throw e;
     }
   }
@@ -222,17 +222,13 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
     vfs.createDirectories(directory);
     String next = directory + "/" + DESCRIPTOR + ".new";
     if (vfs.exists(next)) vfs.delete(next);
-    new Backup(from, to, List.of(), true).writeTo(vfs, next);
+    try (VfsFile file = vfs.open(next, Vfs.Mode.CREATE)) {
+      file.write(0, MemorySegment.ofArray(new Backup(from, to, List.of(), true).encode()));
+      file.sync();
+    }
     vfs.rename(next, directory + "/" + DESCRIPTOR);
     vfs.syncDirectory(directory);
     vfs.syncDirectory(UnfinishedMark.parent(directory));
-  }
-
-  private void writeTo(Vfs vfs, String path) {
-    try (VfsFile file = vfs.open(path, Vfs.Mode.CREATE)) {
-      file.write(0, MemorySegment.ofArray(encode()));
-      file.sync();
-    }
   }
 
   /** Deletes a backup that cannot be completed, so that it keeps no space and the next one can use the directory. */
@@ -270,15 +266,18 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
    */
   public static Backup read(Vfs vfs, String directory) {
     String path = directory + "/" + DESCRIPTOR;
-    if (!vfs.exists(path))
-      throw new InvalidArgumentException(
-          directory + " holds no complete backup: it has no " + DESCRIPTOR
-              + ", which is written last. If it has several backups, name each one");
+    if (!vfs.exists(path)) {
+      throw new InvalidArgumentException(directory + " holds no complete backup: it has no " + DESCRIPTOR
+          + ", which is written last. " + (vfs.exists(directory + "/" + Operation.BACKUP.fileName())
+              ? "Unless `backup` is still running, delete the directory and back up again"
+              : "If it has several backups, name each one"));
+    }
     byte[] bytes;
     try (VfsFile file = vfs.open(path, Vfs.Mode.READ)) {
       bytes = new byte[(int) Math.min(file.size(), MAX_BYTES)];
       file.read(0, MemorySegment.ofArray(bytes));
     }
+    if (bytes.length == 0) throw new CorruptException(path + " is empty: its backup was interrupted");
     String text = new String(bytes, StandardCharsets.US_ASCII);
     int checksum = text.lastIndexOf("crc32c=");
     if (checksum < 0 || !text.substring(checksum).equals("crc32c=" + crc(text.substring(0, checksum)) + "\n"))
@@ -340,12 +339,45 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
         size = file.size();
       } catch (VfsException e) {
         throw e.kind() == VfsException.Cause.NOT_FOUND
-            ? new CorruptException(path + " is missing, but " + DESCRIPTOR + " lists it", e)
+            ? new CorruptException(path + " is missing, but " + DESCRIPTOR + " lists it" + REMEDY, e)
             : e;
       }
       if (size != table.bytes)
-        throw new CorruptException(path + " has " + size + " bytes, but " + DESCRIPTOR + " lists " + table.bytes);
+        throw new CorruptException(
+            path + " has " + size + " bytes, but " + DESCRIPTOR + " lists " + table.bytes + REMEDY);
       paths.add(path);
+    }
+    return paths;
+  }
+
+  /**
+   * Like {@link #paths}, and also compares the versions of the tables with those of the backup. This finds a table of a
+   * later backup, and one of an earlier backup in an incremental one. Reads no data blocks. Preview: this method may
+   * change in any release.
+   *
+   * @param vfs the file system of the backup
+   * @param directory the directory of the backup
+   * @param engine reads the tables
+   * @return the paths in key order
+   * @throws CorruptException if a file is missing, has another size, or is of another backup
+   */
+  public List<String> ownPaths(Vfs vfs, String directory, StorageEngineProvider engine) {
+    List<String> paths = paths(vfs, directory);
+    long greatest = -1;
+    for (String path : paths) {
+      OptionalLong known = engine.maxVersion(vfs, path);
+      if (known.isEmpty()) return paths;
+      long version = known.getAsLong();
+      if (version < from || version >= to) {
+        throw new CorruptException(path + " is of another backup: it ends with version " + version + ", but "
+            + DESCRIPTOR + " lists the versions from " + from + " to " + (to - 1) + REMEDY);
+      }
+      greatest = Math.max(greatest, version);
+    }
+    // Only an embedded store writes such a full backup, and it ends with its greatest version.
+    if (from == 0 && everyVersion && !paths.isEmpty() && greatest != to - 1) {
+      throw new CorruptException(directory + " has a table of another backup: none has version " + (to - 1)
+          + ", with which " + DESCRIPTOR + " ends" + REMEDY);
     }
     return paths;
   }

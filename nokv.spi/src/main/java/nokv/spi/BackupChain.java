@@ -35,6 +35,21 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    * @throws InvalidArgumentException if a directory has no complete backup
    */
   public static BackupChain read(Vfs vfs, List<String> directories) {
+    return read(vfs, directories, 0);
+  }
+
+  /**
+   * Reads the descriptors for the restore of one state. Those of later backups may be damaged. Preview: this method may
+   * change in any release.
+   *
+   * @param vfs the file system
+   * @param directories the directories of the backups, in order. One with numbered backups stands for these
+   * @param at the version; 0 = that of the last backup
+   * @return the chain
+   * @throws InvalidArgumentException if a directory has no complete backup
+   * @throws CorruptException if the state needs a backup whose descriptor is damaged
+   */
+  public static BackupChain read(Vfs vfs, List<String> directories, long at) {
     var found = new ArrayList<String>();
     var backups = new ArrayList<Backup>();
     for (String directory : directories) {
@@ -49,7 +64,9 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
           found.add(each);
           if (backups.getLast().from() == 0) damage = null;
         } catch (CorruptException e) {
-          damage = e;
+          boolean needed = at == 0 || backups.isEmpty()
+              || Timestamp.physicalMillis(at) > Timestamp.physicalMillis(backups.getLast().to() - 1);
+          if (needed && damage == null) damage = withAdvice(e, backups);
         }
       }
       if (damage != null) throw damage;
@@ -60,6 +77,15 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
           : String.join(", ", directories) + " holds no complete backup: the first one was interrupted");
     }
     return new BackupChain(vfs, found, List.copyOf(backups), directories.size() == 1 && !found.equals(directories));
+  }
+
+  private static CorruptException withAdvice(CorruptException damage, List<Backup> earlier) {
+    if (earlier.isEmpty()) {
+      return new CorruptException(damage.getMessage() + "; use another copy of this backup, or another backup", damage);
+    }
+    long end = Math.max(0, earlier.getLast().to() - 1);
+    return new CorruptException(damage.getMessage() + ". The backups before it end at " + describe(end)
+        + "; restore that state with --at " + end + ", or use another copy of this backup", damage);
   }
 
   /**
@@ -158,9 +184,11 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
   }
 
   private void readTables(StorageEngineProvider tables, int index) {
-    for (String path : backups.get(index).paths(vfs, directories.get(index))) {
-      tables.readTable(vfs, path, version -> {});
-    }
+    for (String path : ownPaths(tables, index)) tables.readTable(vfs, path, version -> {});
+  }
+
+  private List<String> ownPaths(StorageEngineProvider tables, int index) {
+    return backups.get(index).ownPaths(vfs, directories.get(index), tables);
   }
 
   /**
@@ -175,6 +203,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
   public void restore(StorageEngine engine, StorageEngineProvider tables, long at, LongConsumer progress) {
     BackupChain needed = until(at);
     // The engine takes the first backup as a whole or not at all, so that one need not be read twice.
+    needed.ownPaths(tables, 0);
     needed.verify(tables, 1);
     needed.add(engine, tables, atEnd(at), progress);
   }
@@ -202,6 +231,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
           + "delete the directory and restore again", e);
     }
     if (first.from() > 0) needed.readTables(tables, 0);
+    else needed.ownPaths(tables, 0);
     needed.verify(tables, 1);
     mark.set();
     needed.add(engine, tables, atEnd(at), progress);

@@ -1,5 +1,6 @@
 package nokv.spi;
 
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import nokv.api.InvalidArgumentException;
@@ -49,5 +50,18 @@ public interface StorageEngineProvider extends Provider {
    */
   default void readTable(Vfs vfs, String path, Consumer<EngineBatch.Entry> versions) {
     throw new InvalidArgumentException("engine " + name() + " does not support table exports");
+  }
+
+  /**
+   * Returns the greatest version in an exported table, without reading its entries. Blocks on file reads. Preview: this
+   * method may change in any release.
+   *
+   * @param vfs the file system
+   * @param path the table
+   * @return the version; empty if the tables of this engine do not record it
+   * @throws nokv.api.CorruptException if the table is damaged
+   */
+  default OptionalLong maxVersion(Vfs vfs, String path) {
+    return OptionalLong.empty();
   }
 }

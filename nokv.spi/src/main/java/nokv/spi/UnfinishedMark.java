@@ -1,5 +1,6 @@
 package nokv.spi;
 
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -10,7 +11,7 @@ import nokv.api.Reader;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a directory from being used while an operation fills it, and after that was interrupted. The mark is an empty
+ * Keeps a directory from being used while an operation fills it, and after that was interrupted. The mark is a
  * file, such as {@code UNFINISHED-restore}. It is durable before the operation's first change, and deleted when the
  * last one is durable. Only the same operation may use a marked directory. Not thread-safe.
  *
@@ -168,6 +169,22 @@ public final class UnfinishedMark {
   public void clear() {
     if (!set) return;
     vfs.delete(path());
+    set = false;
+    vfs.syncDirectory(directory);
+  }
+
+  /**
+   * Turns the mark into the last file of the operation, atomically and durably: the directory has either the mark or
+   * the whole file. Call it when all other changes are durable.
+   */
+  void replaceBy(String name, byte[] content) {
+    set();
+    try (VfsFile file = vfs.open(path(), Vfs.Mode.READ_WRITE)) {
+      file.truncate(0);
+      file.write(0, MemorySegment.ofArray(content));
+      file.sync();
+    }
+    vfs.rename(path(), directory + "/" + name);
     set = false;
     vfs.syncDirectory(directory);
   }

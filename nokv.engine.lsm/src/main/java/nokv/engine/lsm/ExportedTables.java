@@ -6,7 +6,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
+import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.table.BlockCache;
@@ -119,7 +121,7 @@ final class ExportedTables implements TableExport {
 
   /** Passes all versions of an exported table to {@code versions}, in order. */
   static void read(Vfs vfs, String path, Consumer<EngineBatch.Entry> versions) {
-    try (TableReader table = open(vfs, path)) {
+    use(vfs, path, table -> {
       InternalIterator iterator = table.uncachedIterator();
       var header = new ValueHeader();
       for (boolean valid = iterator.seekToFirst(); valid; valid = iterator.next()) {
@@ -128,11 +130,24 @@ final class ExportedTables implements TableExport {
         versions.accept(new EngineBatch.Entry(entry.family(), entry.userKey(), entry.version(), header.kind(),
             header.startTimestamp(), header.expiryMillis(), header.value()));
       }
+      return true;
+    });
+  }
+
+  /** Opens a table that must have been exported, and applies a function to it. */
+  static <T> T use(Vfs vfs, String path, Function<TableReader, T> action) {
+    try (TableReader table = open(vfs, path)) {
+      return action.apply(table);
+    } catch (CorruptException e) {
+      // The table belongs to no store that could be checked or repaired.
+      String message = String.valueOf(e.getMessage());
+      if (!message.startsWith(path)) throw e;
+      throw new CorruptException(message.replace(TableReader.REMEDY,
+          "Use another copy of this file, or another backup or export."), e);
     }
   }
 
-  /** Opens a table that must have been exported. */
-  static TableReader open(Vfs vfs, String path) {
+  private static TableReader open(Vfs vfs, String path) {
     TableReader table = TableReader.open(vfs.open(path, Vfs.Mode.READ), new BlockCache(0));
     if (table.properties().references().isEmpty() && table.rangeTombstones().isEmpty()) return table;
     table.close();

@@ -20,7 +20,6 @@ import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.table.InternalIterator;
-import nokv.engine.lsm.table.TableReader;
 import nokv.spi.Environment;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
@@ -103,12 +102,12 @@ final class IngestJob {
   }
 
   private long ingestTable(Vfs vfs, String path, TableEditor.Edit edit) {
-    try (TableReader source = ExportedTables.open(vfs, path)) {
+    return ExportedTables.use(vfs, path, source -> {
       boolean outOfOrder = source.properties().minVersion() <= memtableWriter.maxVersion();
       InternalIterator versions = FilteringIterator.resequenced(source.uncachedIterator(), sequence);
       write(path, versions, outOfOrder, bytes -> {}, edit);
       return source.size();
-    }
+    });
   }
 
   private void write(String name, InternalIterator versions, boolean outOfOrder,

@@ -1,6 +1,7 @@
 package nokv.engine.lsm;
 
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -59,5 +60,10 @@ public final class LsmEngineProvider implements StorageEngineProvider {
   @Override
   public void readTable(Vfs vfs, String path, Consumer<EngineBatch.Entry> versions) {
     ExportedTables.read(vfs, path, versions);
+  }
+
+  @Override
+  public OptionalLong maxVersion(Vfs vfs, String path) {
+    return OptionalLong.of(ExportedTables.use(vfs, path, table -> table.properties().maxVersion()));
   }
 }

@@ -6,11 +6,13 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.CorruptException;
 import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.spi.Backup;
 import nokv.spi.Command;
 import nokv.spi.Keys;
 import nokv.spi.Node;
@@ -63,6 +65,7 @@ final class TableCommands {
       try (StorageEngine.Pin pin = engine.pin()) {
         var exported = engine.export(directory, range, 0, Long.MAX_VALUE, pin, bytes -> context.progress()
             .report(bytes, total));
+        if (!exported.files().isEmpty()) ExportDescriptor.write(vfs, directory, exported.files());
         vfs.syncDirectory(directory);
         mark.clear();
         var result = result(directory, exported.files().size(), exported.bytes());
@@ -86,8 +89,7 @@ final class TableCommands {
     try (Node node = open(context)) {
       Vfs vfs = node.vfs();
       UnfinishedMark.requireNone(vfs, directory);
-      List<String> paths = vfs.list(directory).stream().filter(name -> name.endsWith(".sst"))
-          .map(name -> directory + "/" + name).toList();
+      List<String> paths = tablesIn(vfs, directory);
       if (paths.isEmpty()) {
         throw new InvalidArgumentException(directory + " has no tables; give a directory written by export");
       }
@@ -103,6 +105,22 @@ final class TableCommands {
       }
       mark.clear();
       return result(directory, paths.size(), bytes);
+    }
+  }
+
+  /** Returns all tables of a directory. If it has a descriptor, those that it lists must be among them. */
+  private static List<String> tablesIn(Vfs vfs, String directory) {
+    List<String> found = vfs.list(directory).stream().filter(name -> name.endsWith(".sst"))
+        .map(name -> directory + "/" + name).toList();
+    try {
+      if (vfs.exists(directory + "/" + ExportDescriptor.NAME)) ExportDescriptor.verify(vfs, directory);
+      if (!vfs.exists(directory + "/" + Backup.DESCRIPTOR)) return found;
+      List<String> listed = Backup.read(vfs, directory).ownPaths(vfs, directory, new LsmEngineProvider());
+      // The names of a cluster's tables do not ascend with their keys.
+      return listed.size() == found.size() ? listed : found;
+    } catch (CorruptException e) {
+      throw new CorruptException(String.valueOf(e.getMessage()).replaceFirst("\\.$", "")
+          + ". To ingest only some of the tables, copy them to a directory of their own", e);
     }
   }
 

@@ -122,8 +122,10 @@ class ClusterBackupTest {
     var running = script.client.backupAsync(target, "backup", 0, bytes -> {}).toCompletableFuture();
     script.pass(Duration.ofSeconds(15));
     assertFalse(running.isDone());
+    assertEquals(List.of("UNFINISHED-backup"), disk.list("backup"));
     script.cluster.network.filter = null;
     script.get(running);
+    assertFalse(disk.exists("backup/UNFINISHED-backup"));
     restore(script, engine -> assertArrayEquals(new byte[] {1}, engine.get(0, key(3), Long.MAX_VALUE)));
 
     assertThrows(InvalidArgumentException.class, () -> script.client.backupAsync(target, "backup", 0, bytes -> {}));
@@ -168,7 +170,8 @@ class ClusterBackupTest {
       end = backup.to();
       backups.add(name);
       var written = new AtomicInteger();
-      for (String path : backup.paths(disk, name)) LSM.readTable(disk, path, version -> written.incrementAndGet());
+      for (String path : backup.ownPaths(disk, name, LSM))
+        LSM.readTable(disk, path, version -> written.incrementAndGet());
       assertTrue(written.get() >= 5 && (round == 0 || written.get() < 60), written + " entries in round " + round);
     }
     restore(script, backups, engine -> {
@@ -204,7 +207,7 @@ class ClusterBackupTest {
 
   private List<String> versions(Backup backup, String directory) {
     var versions = new ArrayList<String>();
-    for (String path : backup.paths(disk, directory)) {
+    for (String path : backup.ownPaths(disk, directory, LSM)) {
       LSM.readTable(disk, path, version -> versions.add(new String(version.key(), StandardCharsets.US_ASCII) + " "
           + (version.kind() == Kind.PUT ? version.value().length : "deleted")));
     }

@@ -154,7 +154,7 @@ public final class StoreAssembler {
     NodeConfig restored = buildConfig(plugins);
     try (var threads = startThreads(restored, plugins, null, memory);
         Node node = Node.assemble(restored, threads.environment(), plugins)) {
-      BackupChain.read(node.vfs(), backups.stream().map(StoreAssembler::toVfsPath).toList())
+      BackupChain.read(node.vfs(), backups.stream().map(StoreAssembler::toVfsPath).toList(), at)
           .restore(node, at, bytes -> {});
     }
   }

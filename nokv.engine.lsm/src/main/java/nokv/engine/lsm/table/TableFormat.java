@@ -231,6 +231,6 @@ final class TableFormat {
 
   static NoKVException corrupt(String path, long offset, String what) {
     return new CorruptException(path + " is damaged at offset " + offset + ": " + what
-        + ". Nothing was changed. Run `nokv-launcher check`, then restore the table from a backup or a replica.");
+        + ". Nothing was changed. " + TableReader.REMEDY);
   }
 }

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * wrong, and {@link nokv.spi.VfsException} if the file cannot be read.
  */
 public final class TableReader implements AutoCloseable {
+  /** Ends the message about a damaged table of a store. */
+  public static final String REMEDY = "Run `nokv-launcher check`, then restore the table from a backup or a replica.";
+
   /** Read-ahead is smaller for scans than for compactions, because there may be many scans at once. */
   private static final int SCAN_AHEAD_BYTES = 64 << 10;
   private static final int MERGE_AHEAD_BYTES = 256 << 10;
