@@ -1,7 +1,6 @@
 package nokv.launcher.it;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
@@ -79,8 +78,10 @@ final class BackupIT {
     InProcessLauncher.run("check", "--workdir", directory.resolve("data/checkpoints/before-lunch").toString());
     assertEquals(2, InProcessLauncher.call("restore", later, "--workdir", directory.resolve("wrong").toString()).code(),
         "the full one is missing");
-    InProcessLauncher.run("restore", full, later, "--workdir", directory.resolve("restored").toString());
-    for (String copy : new String[] {"restored", "data/checkpoints/before-lunch"}) {
+    String refusal = InProcessLauncher.call("check", "--workdir", directory.resolve("wrong").toString()).errors();
+    assertTrue(refusal.contains("is incomplete"), "the empty store must not pass for the backup: " + refusal);
+    InProcessLauncher.run("restore", full, later, "--workdir", directory.resolve("wrong").toString());
+    for (String copy : new String[] {"wrong", "data/checkpoints/before-lunch"}) {
       try (var server = ServerProcess.start(directory.resolve(copy)); Jedis client = RedisClients.connect(server)) {
         assertEquals(content, content(client), copy);
         client.set("key1", "goes on");
@@ -88,8 +89,6 @@ final class BackupIT {
       }
     }
     assertTrue(Files.exists(directory.resolve("full/BACKUP")));
-    assertFalse(Files.exists(directory.resolve("wrong/CURRENT"))
-        && InProcessLauncher.call("check", "--workdir", directory.resolve("wrong").toString()).code() != 0);
   }
 
   /** The command is killed after each backup; started again, it continues. */
@@ -123,7 +122,9 @@ final class BackupIT {
     }
     for (var expected : Map.of(moment, Map.of("a", "2", "b", "2"), "", Map.of("a", "3")).entrySet()) {
       Path restored = directory.resolve("restored" + expected.getValue().size());
-      InProcessLauncher.run("restore", series.toString(), "--at", expected.getKey(), "--workdir", restored.toString());
+      var command = new ArrayList<>(List.of("restore", series.toString(), "--workdir", restored.toString()));
+      if (!expected.getKey().isEmpty()) command.addAll(List.of("--at", expected.getKey()));
+      InProcessLauncher.run(command.toArray(String[]::new));
       try (var server = ServerProcess.start(restored); Jedis client = RedisClients.connect(server)) {
         assertEquals(new TreeMap<>(expected.getValue()), content(client));
       }
