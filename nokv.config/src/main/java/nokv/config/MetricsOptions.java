@@ -3,6 +3,7 @@ package nokv.config;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import nokv.api.ConfigException;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Option.Type;
@@ -27,14 +28,19 @@ public final class MetricsOptions {
       Option.of("csv_dir", Type.TEXT, "",
           "Directory for CSV files, one per metric; unset = none. It is created if missing."),
       Option.of("csv_interval", Type.DURATION, "10s",
-          "Interval at which a line is appended to each CSV file; 0s = no files."),
+          "Interval at which a line is appended to each CSV file, at least 1ms if `csv_dir` is set."),
       Option.of("log_interval", Type.DURATION, "0s",
           "Interval at which all metrics are written to the log; 0s = never."));
 
   private MetricsOptions() {}
 
   public static Options of(NodeConfig config) {
-    return Options.parse(config.source() + ": " + BLOCK, ALL, config.blocks().getOrDefault(BLOCK, Map.of()));
+    String where = config.source() + ": " + BLOCK;
+    Options options = Options.parse(where, ALL, config.blocks().getOrDefault(BLOCK, Map.of()));
+    if (options.has("csv_dir") && options.duration("csv_interval").toMillis() < 1) {
+      throw new ConfigException(where + ".csv_interval is below 1ms; raise it, or remove csv_dir to write no files");
+    }
+    return options;
   }
 
   /** Returns the password of the admin endpoint; empty = none. */

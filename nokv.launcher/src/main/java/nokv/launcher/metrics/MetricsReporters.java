@@ -44,7 +44,7 @@ public final class MetricsReporters implements AutoCloseable {
     addJvm(registry);
     Options options = MetricsOptions.of(config);
     if (options.bool("jmx")) startJmx();
-    if (options.has("csv_dir") && options.duration("csv_interval").isPositive()) startCsv(config.source(), options);
+    if (options.has("csv_dir")) startCsv(config.source(), options);
     Duration interval = options.duration("log_interval");
     if (interval.isPositive()) startLog(interval);
   }
@@ -80,7 +80,7 @@ public final class MetricsReporters implements AutoCloseable {
     var reporter = CsvReporter.forRegistry(registry).filter(SINGLE).convertRatesTo(TimeUnit.SECONDS)
         .convertDurationsTo(TimeUnit.MICROSECONDS).build(directory.toFile());
     reporters.push(reporter);
-    reporter.start(Math.max(1, options.duration("csv_interval").toMillis()), TimeUnit.MILLISECONDS);
+    reporter.start(options.duration("csv_interval").toMillis(), TimeUnit.MILLISECONDS);
   }
 
   private void startLog(Duration interval) {
