@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import nokv.api.ColumnFamily;
 import nokv.api.Reader;
@@ -47,6 +48,33 @@ class PrefetchedReadsTest {
     assertArrayEquals(new byte[] {(byte) value}, script.get(reader.getAsync(FAMILY, A)));
     assertArrayEquals(new byte[] {(byte) value}, script.get(reader.getAsync(FAMILY, Z)));
     assertNull(script.get(reader.getEntryAsync(FAMILY, B)));
+  }
+
+  @Test
+  void keysThatDoNotFitInOneAnswerAreReadInSeveral() {
+    var keys = new ArrayList<byte[]>();
+    for (int i = 0; i < 50; i++) {
+      keys.add(new byte[] {'c', (byte) i});
+      if (i % 10 > 0)
+        script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, keys.getLast(), new byte[200_000 + i])));
+    }
+    count();
+    List<byte[]> values = script.get(script.client.multiGetAsync(FAMILY, keys));
+    for (int i = 0; i < 50; i++) assertArrayEquals(i % 10 > 0 ? new byte[200_000 + i] : null, values.get(i));
+    assertEquals(2, asked);
+  }
+
+  @Test
+  void aTransactionReadsAKeyOnceAndKeepsItFromTheCallersChanges() {
+    write(1);
+    try (var transaction = script.get(script.client.beginAsync(TransactionOptions.READ_WRITE))) {
+      count();
+      script.get(transaction.getAsync(FAMILY, A))[0] = 9;
+      script.get(transaction.getAsync(FAMILY, A))[0] = 9;
+      assertReads(transaction, 1);
+      assertReads(transaction, 1);
+      assertEquals(3, asked);
+    }
   }
 
   @Test

@@ -40,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClusterReader {
   private static final int PAGE_BYTES = 1 << 20;
+  /** Limit of one answer with several keys, well below that of a message. */
+  private static final int BATCH_BYTES = 8 << 20;
 
   private final Operation.Parts parts;
   /** Null = read from leaders. */
@@ -104,7 +106,7 @@ final class ClusterReader {
       int family, List<byte[]> keys, long version, Operation operation, Map<ByteBuffer, Entry> found) {
     if (keys.isEmpty()) return CompletableFuture.completedFuture(null);
     return operation.router.sendEach(keys, key -> key, (region, group) -> {
-      var batch = BatchGet.newBuilder().setFamily(family).setVersion(version);
+      var batch = BatchGet.newBuilder().setFamily(family).setVersion(version).setMaxBytes(BATCH_BYTES);
       for (byte[] key : group) batch.addKeys(ProtoConversions.bytes(key));
       return Request.newBuilder().setBatchGet(batch);
     }, followers(operation)).thenCompose(answers -> {
@@ -118,10 +120,11 @@ final class ClusterReader {
         } else {
           for (var entry : result.getEntriesList())
             found.put(ByteBuffer.wrap(entry.getKey().toByteArray()), ProtoConversions.entry(entry));
+          unread.addAll(answer.items().subList(answer.items().size() - result.getUnread(), answer.items().size()));
         }
       }
       return error == null
-          ? CompletableFuture.completedFuture(null)
+          ? multiGet(family, unread, version, operation, found)
           : awaitLock(error, version, operation)
               .thenCompose(ignored -> multiGet(family, unread, version, operation, found));
     });

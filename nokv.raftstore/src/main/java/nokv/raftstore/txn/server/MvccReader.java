@@ -140,12 +140,19 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   /** Reads several keys; parameters and errors as for {@link #get}. */
   BatchGetResult batchGet(BatchGet batch, long now) {
     var result = BatchGetResult.newBuilder();
-    for (var bytes : batch.getKeysList()) {
-      var key = new RegionOrderedKey(batch.getFamily(), bytes.toByteArray());
+    long bytes = 0;
+    for (int i = 0; i < batch.getKeysCount(); i++) {
+      var key = new RegionOrderedKey(batch.getFamily(), batch.getKeys(i).toByteArray());
       KeyError locked = blockingLock(key, batch.getVersion());
       if (locked != null) return BatchGetResult.newBuilder().setError(locked).build();
       Entry entry = findEntry(key, batch.getVersion(), now);
-      if (entry != null) result.addEntries(entry);
+      if (entry == null) continue;
+      bytes += key.key().length + entry.getValue().size() + ENTRY_OVERHEAD_BYTES;
+      if (batch.getMaxBytes() > 0 && bytes > batch.getMaxBytes() && result.getEntriesCount() > 0) {
+        result.setUnread(batch.getKeysCount() - i);
+        break;
+      }
+      result.addEntries(entry);
     }
     return isTooOld(batch.getVersion())
         ? BatchGetResult.newBuilder().setError(snapshotTooOld(safePoint)).build()
