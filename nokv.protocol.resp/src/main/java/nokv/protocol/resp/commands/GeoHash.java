@@ -74,7 +74,8 @@ record GeoHash(long x, long y, int step) {
   /** Returns the neighboring cell in this direction; wraps around the world. */
   GeoHash move(int east, int north) {
     long mask = (1L << step) - 1;
-    return new GeoHash(x + east & mask, y + north & mask, step);
+    // A place on the eastern or northern edge lies beyond the last cell, as in Redis, and so does its score.
+    return new GeoHash(east == 0 ? x : x + east & mask, north == 0 ? y : y + north & mask, step);
   }
 
   double west() {

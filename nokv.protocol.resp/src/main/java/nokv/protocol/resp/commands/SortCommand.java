@@ -93,7 +93,9 @@ final class SortCommand {
     Type type = entry == null ? Type.LIST : Metadata.type(entry.value());
     List<byte[]> values = values(call, entry, type);
     boolean unsorted = options.by != null && indexOf(options.by, '*', 0) < 0;
-    if (unsorted && options.descending && type != Type.SET) java.util.Collections.reverse(values);
+    // Redis sorts a set by its members if the result is stored, which is the order of their records.
+    if (unsorted && options.descending && (type != Type.SET || options.store != null))
+      java.util.Collections.reverse(values);
     if (!unsorted) values = sorted(call, values, options);
     int from = (int) Math.min(Math.max(options.offset, 0), values.size());
     int to = options.limit < 0
