@@ -138,8 +138,8 @@ public final class BlockedClients {
   private final Map<ByteString, Set<Waiter>> waiters = new LinkedHashMap<>();
   private final Map<ByteString, Long> lastVersions = new HashMap<>();
   private final GatewayLinks gateways;
-  /** Keys written at other gateways whose waiters have not been executed again yet. */
-  private final Set<ByteString> writtenElsewhere = new HashSet<>();
+  /** Keys whose waiters are about to be executed again. Each has one task, which writers of the key wait for. */
+  private final Set<ByteString> retried = new HashSet<>();
   private boolean pollScheduled;
   private volatile boolean closed;
   private volatile int count;
@@ -249,7 +249,7 @@ public final class BlockedClients {
     synchronized (this) {
       keys = List.copyOf(waiters.keySet());
     }
-    for (ByteString key : keys) retryBlocked.accept(key);
+    for (ByteString key : keys) retryOnce(key);
   }
 
   /** Returns a waiter that was not served. */
@@ -263,7 +263,7 @@ public final class BlockedClients {
       waiter.state = ending == null ? Waiter.State.WAITING : Waiter.State.OVER;
     }
     if (ending != null) complete(waiter, ending);
-    else if (missed) for (ByteString key : waiter.keys) retryBlocked.accept(key);
+    else if (missed) for (ByteString key : waiter.keys) retryOnce(key);
   }
 
   /** Resumes the pipelines of served waiters, after the commit of the transaction. */
@@ -374,7 +374,7 @@ public final class BlockedClients {
   /** Executes the waiters of a key again, unless that is about to happen. */
   void retryOnce(ByteString key) {
     synchronized (this) {
-      if (closed || !waiters.containsKey(key) || !writtenElsewhere.add(key)) return;
+      if (closed || !waiters.containsKey(key) || !retried.add(key)) return;
     }
     retryBlocked.accept(key);
   }
@@ -384,9 +384,14 @@ public final class BlockedClients {
     environment.timer().schedule(Duration.ofMillis(RETRY_MILLIS), () -> retryOnce(key));
   }
 
-  /** The waiters of a key are executed now: later writes need another execution. */
-  synchronized void beginRetry(ByteString key) {
-    writtenElsewhere.remove(key);
+  /**
+   * The waiters of a key are executed now: later writes need another execution.
+   *
+   * @return false if there are none
+   */
+  synchronized boolean beginRetry(ByteString key) {
+    retried.remove(key);
+    return waiters.containsKey(key);
   }
 
   private synchronized void schedulePoll() {
@@ -422,7 +427,7 @@ public final class BlockedClients {
       Long before = lastVersions.put(key, version);
       if (before == null ? version == 0 : before == version) return;
     }
-    retryBlocked.accept(key);
+    retryOnce(key);
   }
 
   /** Ends all waits without a reply, because the server is closing. */

@@ -438,7 +438,7 @@ public final class CommandBatch {
     for (int conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       parkedWaiters.clear();
       servedWaiters.clear();
-      blocked.beginRetry(key);
+      if (!blocked.beginRetry(key)) return;
       try (Transaction transaction = store.begin(TransactionOptions.SERIALIZABLE)) {
         ElementReader reader = keys.useTransaction(transaction, elements);
         keys.changes.recordKeys(true);
