@@ -5,6 +5,8 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -18,6 +20,7 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +40,7 @@ public final class Keyspace {
   private int db;
   private long writtenBytes;
   private boolean showsExpired;
+  private @Nullable CompletionStage<byte @Nullable []> fetched;
 
   public Keyspace(KvStore store, Clock clock) {
     this(store, clock, new RankIndexCache(), new PrimaryExpiry(), new ChangeSet(new DataSize(), List.of()));
@@ -60,6 +64,7 @@ public final class Keyspace {
   /** Makes reads go to the store. Writes are not allowed. Removes the limit of elements. */
   public void useStore() {
     limit.set(false);
+    fetched = null;
     changes.end();
     view.use(view.store, null, null);
   }
@@ -153,7 +158,27 @@ public final class Keyspace {
     view.reader.prefetch(REDIS, encoded);
   }
 
+  /** Starts to read the metadata record of a key, outside a transaction; see {@link #useFetched}. Does not block. */
+  public CompletionStage<byte @Nullable []> fetch(byte[] key, int database) {
+    return view.store.getAsync(REDIS, RedisKey.metadata(key, database));
+  }
+
+  /**
+   * Makes {@link #record} return the result of a completed {@link #fetch}, or throw its failure, until
+   * {@link #useStore}.
+   *
+   * @return false if that record is not enough to read a string; nothing has changed then
+   */
+  public boolean useFetched(CompletableFuture<byte @Nullable []> record) {
+    byte[] found = record.isCompletedExceptionally() ? null : record.join();
+    boolean inPieces = found != null && found.length > 0 && found[Metadata.VERSION_OFFSET] == Metadata.PIECES_VERSION;
+    if (inPieces || primaryExpiry.exists()) return false;
+    fetched = record;
+    return true;
+  }
+
   public byte @Nullable [] record(byte[] key) {
+    if (fetched != null) return Stages.await(fetched);
     if (primaryExpiry.exists()) return entry(key) instanceof Entry entry ? entry.value() : null;
     return view.reader.get(REDIS, metadataKey(key));
   }
