@@ -134,6 +134,22 @@ final class GatewayBatchTest {
   }
 
   @Test
+  void theWaitersOfAKeyQueueOneTaskHoweverOftenTheyAreWoken() throws Exception {
+    var frontend = (RespFrontend) gateway.frontend();
+    frontend.ready().toCompletableFuture().join();
+    try (RawClient waiting = gateway.client(); RawClient writer = gateway.client()) {
+      waiting.send("BLPOP s 0\r\n");
+      Await.until("the client is blocked", () -> frontend.blocked().count() == 1);
+      writer.send("RPUSH s item\r\n");
+      held.await();
+      for (int i = 0; i < 100; i++) frontend.blocked().retryAll();
+      assertEquals(1, frontend.waitingWrites());
+      released.countDown();
+      assertEquals("*2\r\n$1\r\ns\r\n$4\r\nitem\r\n", waiting.reply());
+    }
+  }
+
+  @Test
   void aFlushWaitsForTheCommitsUnderWay() throws Exception {
     send("INCR s");
     held.await();
@@ -143,6 +159,20 @@ final class GatewayBatchTest {
     assertEquals("+OK\r\n", flush.reply());
     assertEquals(":1\r\n", later.reply());
     assertEquals(List.of(":0\r\n", ":1\r\n"), List.of(call("EXISTS s"), call("EXISTS a")));
+  }
+
+  @Test
+  void aSingleGetHasTheRepliesOfAnyOtherRead() throws Exception {
+    try (var client = gateway.client()) {
+      client.call("SET whole value");
+      client.call("RPUSH list item");
+      client.call("SETRANGE pieces 300000 end");
+      client.call("SETRANGE pieces 0 start");
+      for (String key : List.of("whole", "list", "pieces", "absent", "k".repeat(2000))) {
+        assertEquals(client.pipeline(2, i -> "GET " + key).getFirst(),
+            client.pipeline(1, i -> "GET " + key).getFirst());
+      }
+    }
   }
 
   @Test

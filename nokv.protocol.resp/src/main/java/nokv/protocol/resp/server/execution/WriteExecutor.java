@@ -101,9 +101,12 @@ public final class WriteExecutor {
   /** Executes the commands that wait for a key again, because the key may have been written. */
   public void retryBlocked(ByteString key) {
     List<ByteString> keys = List.of(regions == null ? key : new ByteString(RedisKey.userKey(key.bytes())));
-    runBetweenCommands(keys, () -> RequestDeadline.run(clock, () -> {
+    // Commands wait behind the task, so its time limit must end before theirs.
+    RequestDeadline deadline = RequestDeadline.since(clock, clock.nanos());
+    runBetweenCommands(keys, () -> deadline.call(() -> {
       try (KeyTurns.Turn turn = turns.await(regions == null ? List.of() : keys)) {
         batches.get().serveWaitersOf(key, turn::onConflict);
+        return true;
       }
     }));
   }
@@ -201,6 +204,7 @@ public final class WriteExecutor {
       }
       return queue.finish(batch, List.of(), List.of());
     }
+    queue.awaitReturns(batch);
     queue.fill(batch, job -> true);
     if (regions != null) return executeOnCluster(batch);
     List<PipelineSlice> slices = slices(batch);
@@ -234,6 +238,7 @@ public final class WriteExecutor {
       @Nullable RequestDeadline shortened) {
     var unexecuted = new ArrayList<WriteJob>(0);
     var following = new ArrayList<WriteJob>(0);
+    var answered = new ArrayList<Pipeline>(slices.size());
     for (int i = 0; i < slices.size(); i++) {
       PipelineSlice slice = slices.get(i);
       if (!executed) {
@@ -245,7 +250,7 @@ public final class WriteExecutor {
       if (slice.waiter != null) {
         blocked.startWait(slice.waiter);
       } else if (slice.pipeline.isStopped()) {
-        slice.pipeline.connection.onExecuted(slice.pipeline);
+        answered.add(slice.pipeline);
       } else {
         WriteJob rest = nextJob(slice.pipeline);
         rest.shortenedDeadline = shortened;
@@ -253,6 +258,8 @@ public final class WriteExecutor {
         (slice.to == slice.from ? unexecuted : following).add(rest);
       }
     }
-    return queue.finish(batch, unexecuted, following);
+    List<Batch> started = queue.finish(batch, unexecuted, following);
+    for (Pipeline pipeline : answered) pipeline.connection.onExecuted(pipeline);
+    return started;
   }
 }

@@ -8,6 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -24,6 +25,10 @@ import org.jspecify.annotations.Nullable;
  * that takes long, because of a lock or a slow script, holds its group for GATHER only; from then on just the jobs on
  * its keys wait. A job that takes all keys runs alone, and later jobs wait behind it: on a node every job does.
  *
+ * Clients that wait for their replies would settle into two halves that alternate, and each half would pay for a whole
+ * commit. So on a cluster a batch that follows a large one lets the clients of that one come back first, for at most
+ * half the time that it has taken (`awaitReturns`).
+ *
  * A job that has to wait reserves its keys against later ones, so a command on several busy keys gets its turn.
  *
  * Invariants:
@@ -35,6 +40,8 @@ final class WriteQueue {
   static final Duration GATHER = Duration.ofMillis(5);
   /** A batch has the deadline of its first job. Jobs that came this much later wait for the next one. */
   private static final long MAX_SPREAD_NANOS = 1_000_000_000;
+  /** Fewer clients gain too little by sharing a commit to wait for each other. */
+  private static final int MIN_AWAITED = 4;
 
   /** Jobs that run together, with their keys; null = all keys. */
   static final class Batch {
@@ -43,6 +50,10 @@ final class WriteQueue {
     /** The group that gathers behind this batch, and since when; null = none does. */
     private @Nullable Object group;
     private long startNanos;
+    /** Number of jobs of its group that it still expects, for how long, and what completes when they have come. */
+    private int expected;
+    private long patienceNanos;
+    private @Nullable CompletableFuture<@Nullable Void> complete;
 
     private Batch(@Nullable Set<ByteString> keys) {
       this.keys = keys;
@@ -84,6 +95,8 @@ final class WriteQueue {
   /** Adds a job, and returns the batches that start now. */
   synchronized List<Batch> add(WriteJob job) {
     waiting.add(job);
+    Batch last = allOwned || job.group == null ? null : newest.get(job.group);
+    if (last != null && last.complete != null && --last.expected == 0) last.complete.complete(null);
     boolean waits = allOwned || job.keys != null && !isFree(job.keys, Set.of()) || isGathering(job);
     return waits ? List.of() : start();
   }
@@ -101,7 +114,24 @@ final class WriteQueue {
     if (batch.group != null) newest.remove(batch.group, batch);
     for (int i = unexecuted.size() - 1; i >= 0; i--) waiting.addFirst(unexecuted.get(i));
     waiting.addAll(following);
-    return start();
+    List<Batch> started = start();
+    Batch next = batch.group == null || started.isEmpty() ? null : newest.get(batch.group);
+    int answered = batch.jobs.size() - unexecuted.size() - following.size();
+    if (next != null && answered >= MIN_AWAITED && started.contains(next)) {
+      next.expected = answered;
+      next.patienceNanos = Math.min(GATHER.toNanos(), (next.startNanos - batch.startNanos) / 2);
+      next.complete = new CompletableFuture<>();
+    }
+    return started;
+  }
+
+  /** Waits for the jobs that a new batch expects. Call it on the thread that executes the batch, before {@link #fill}. */
+  void awaitReturns(Batch batch) {
+    CompletableFuture<@Nullable Void> complete = batch.complete;
+    if (complete == null) return;
+    environment.timer().completeAfter(Duration.ofNanos(batch.patienceNanos))
+        .whenComplete((over, closed) -> complete.complete(null));
+    complete.join();
   }
 
   synchronized int size() {

@@ -1,0 +1,95 @@
+package nokv.protocol.resp.server.execution;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CopyOnWriteArrayList;
+import nokv.protocol.resp.server.execution.WriteQueue.Batch;
+import nokv.protocol.resp.wire.ByteString;
+import nokv.testkit.Await;
+import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Test;
+
+/** The queue with jobs that the test makes up, and a clock that stands still. */
+final class WriteQueueTest {
+  private final ManualClock clock = new ManualClock();
+  private final List<Batch> running = new CopyOnWriteArrayList<>();
+  private final WriteQueue queue = new WriteQueue(clock.environment(), () -> false, Long.MAX_VALUE, running::add);
+
+  /** @param keys none = the job takes all */
+  private WriteJob add(Object group, int... keys) {
+    var named = new HashSet<ByteString>();
+    for (int key : keys) named.add(new ByteString(new byte[] {(byte) key}));
+    var job = new WriteJob(() -> {}, keys.length == 0 ? null : named);
+    job.group = group;
+    running.addAll(queue.add(job));
+    return job;
+  }
+
+  private void finish(Batch batch) {
+    running.remove(batch);
+    running.addAll(queue.finish(batch, List.of(), List.of()));
+  }
+
+  @Test
+  void everyJobRunsOnceAndNoKeyIsInTwoBatches() {
+    for (long seed = 0; seed < 200; seed++) {
+      var random = new SplittableRandom(seed);
+      Set<WriteJob> open = new HashSet<>();
+      for (int step = 0; step < 100 || !open.isEmpty(); step++) {
+        if (step < 100 && (running.isEmpty() || random.nextBoolean())) {
+          int[] keys = random.ints(random.nextInt(20) == 0 ? 0 : random.nextInt(1, 4), 0, 8).toArray();
+          open.add(add(keys.length == 0 || random.nextInt(5) == 0 ? null : random.nextInt(3), keys));
+        } else {
+          assertFalse(running.isEmpty(), "jobs wait for nothing, seed " + seed);
+          Batch batch = running.get(random.nextInt(running.size()));
+          queue.fill(batch, job -> true);
+          var owned = new HashSet<ByteString>();
+          for (Batch each : running) {
+            if (each.keys == null) assertEquals(1, running.size(), "seed " + seed);
+            else for (ByteString key : each.keys) assertTrue(owned.add(key), "seed " + seed);
+          }
+          for (WriteJob job : batch.jobs) assertTrue(open.remove(job), "seed " + seed);
+          finish(batch);
+        }
+      }
+    }
+  }
+
+  /** Runs a batch of five jobs for four milliseconds, and returns the thread that waits for the next batch. */
+  private Thread awaitAfterFiveJobs() {
+    for (int i = 0; i < 5; i++) add("group", 1);
+    Batch first = running.getFirst();
+    queue.fill(first, job -> true);
+    add("group", 1);
+    clock.advance(Duration.ofMillis(4));
+    finish(first);
+    Thread next = Thread.ofPlatform().daemon().start(() -> queue.awaitReturns(running.getFirst()));
+    Await.until("the batch waits", () -> next.getState() == Thread.State.WAITING);
+    return next;
+  }
+
+  @Test
+  void aBatchWaitsForTheClientsOfTheLastOne() {
+    Thread next = awaitAfterFiveJobs();
+    var returned = new ArrayList<WriteJob>();
+    for (int i = 0; i < 5; i++) returned.add(add("group", 1));
+    Await.until("the batch goes on", () -> !next.isAlive());
+    queue.fill(running.getFirst(), job -> true);
+    assertEquals(returned, running.getFirst().jobs.subList(1, 6));
+  }
+
+  @Test
+  void aBatchWaitsHalfAsLongAsTheLastOneTook() {
+    Thread next = awaitAfterFiveJobs();
+    clock.advance(Duration.ofMillis(2));
+    Await.until("the batch goes on", () -> !next.isAlive());
+  }
+}
