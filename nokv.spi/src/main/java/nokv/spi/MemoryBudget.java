@@ -125,6 +125,16 @@ public final class MemoryBudget {
     return bytes(engine, ProcessMemory.CURRENT);
   }
 
+  /**
+   * Returns the memory that the machine or container leaves beside the heap and the JVM itself, for memtables and native
+   * libraries. Preview: this method may change in any release.
+   *
+   * @return bytes; very many if no limit is known
+   */
+  public static long nativeBytes() {
+    return ProcessMemory.CURRENT.outsideBytes();
+  }
+
   static long bytes(Options engine, ProcessMemory process) {
     boolean sized = engine.hasIfDeclared("memtable_size") || engine.hasIfDeclared("block_cache_size");
     long fitting = process.maxBudget(sized);

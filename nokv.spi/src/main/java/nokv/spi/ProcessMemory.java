@@ -33,10 +33,15 @@ record ProcessMemory(long heapBytes, long limitBytes) {
 
   /** @param sized true if the size of the memtables or of the cache is set, so that the heap says nothing */
   long maxBudget(boolean sized) {
-    // A heap that is set to more than the limit leaves nothing, but is mostly far from full.
-    long outside = Math.max(limitBytes - heapBytes - JVM_BYTES, limitBytes / 16);
+    long outside = outsideBytes();
     long fitting = outside >= MAX_MEMTABLES_BYTES ? outside + heapBytes : outside * 8 / 5;
     return Math.max(MIN_BUDGET_BYTES, sized ? fitting : Math.min(fitting, 2 * heapBytes));
+  }
+
+  /** Returns what the heap and the JVM itself leave. */
+  long outsideBytes() {
+    // A heap that is set to more than the limit leaves nothing, but is mostly far from full.
+    return Math.max(limitBytes - heapBytes - JVM_BYTES, limitBytes / 16);
   }
 
   /**

@@ -172,7 +172,7 @@ final class HashCommands {
       throw new RedisError("ERR value is out of range");
     }
     call.view.pinSnapshot();
-    var sample = RandomSample.of(hash(call), count, call.context,
+    var sample = RandomSample.of(hash(call), count, call,
         iterator -> values ? new byte[][] {iterator.element(), iterator.value()} : new byte[][] {iterator.element()});
     if (call.count() == 2) {
       if (sample.isEmpty()) call.reply().nil();

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.stream.IntStream;
-import nokv.protocol.resp.commands.call.CommandContext;
+import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import org.jspecify.annotations.Nullable;
@@ -29,11 +29,14 @@ record RandomSample<T>(List<T> elements, int[] order) {
    *
    * @param read converts the current element of the iterator
    */
-  static <T> RandomSample<T> of(@Nullable RedisCollection collection, long count, CommandContext shared,
+  static <T> RandomSample<T> of(@Nullable RedisCollection collection, long count, Call call,
       Function<ElementIterator, T> read) {
     if (collection == null || count == 0) return new RandomSample<>(List.of(), new int[0]);
+    // The ranks, and their sorted copy.
+    call.keys.heap.expect(
+        2L * Integer.BYTES * (count < 0 ? Math.min(-count, MAX_WITH_REPETITION) : Math.min(count, collection.size)));
     int[] drawn = sampleRanks((int) Math.min(collection.size, Integer.MAX_VALUE), count,
-        new SplittableRandom(shared.random()));
+        new SplittableRandom(call.context.random()));
     int[] ascending = distinctAscending(drawn);
     var found = new ArrayList<T>(ascending.length);
     try (var iterator = collection.rankIterator()) {

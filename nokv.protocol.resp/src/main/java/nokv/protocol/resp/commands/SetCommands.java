@@ -149,7 +149,7 @@ final class SetCommands {
     if (count < 0) throw new RedisError("ERR value is out of range, must be positive");
     var set = set(call, 1);
     long size = set == null ? 0 : set.size;
-    var sample = RandomSample.of(set, count, call.context, ElementIterator::element);
+    var sample = RandomSample.of(set, count, call, ElementIterator::element);
     for (byte[] member : sample.elements()) remove(set, member);
     if (set != null && !sample.isEmpty()) set.save();
     if (call.count() == 2) {
@@ -175,7 +175,7 @@ final class SetCommands {
     if (count < -Long.MAX_VALUE / 2 || count > Long.MAX_VALUE / 2) throw new RedisError("ERR value is out of range");
     call.view.pinSnapshot();
     var set = set(call, 1);
-    var sample = RandomSample.of(set, count, call.context, ElementIterator::element);
+    var sample = RandomSample.of(set, count, call, ElementIterator::element);
     if (call.count() == 2) {
       first(call, sample);
       return;

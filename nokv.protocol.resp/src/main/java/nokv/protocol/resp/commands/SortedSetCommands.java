@@ -260,7 +260,7 @@ final class SortedSetCommands {
     }
     call.view.pinSnapshot();
     var set = RedisCollection.find(call.keys, call.arg(1), Type.ZSET);
-    var sample = RandomSample.of(set, count, call.context, SortedSet::memberAt);
+    var sample = RandomSample.of(set, count, call, SortedSet::memberAt);
     if (call.count() == 2) {
       if (sample.isEmpty()) call.reply().nil();
       else call.reply().bulk(sample.first().member());

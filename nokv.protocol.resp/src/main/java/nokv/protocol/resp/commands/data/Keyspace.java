@@ -33,6 +33,7 @@ public final class Keyspace {
   public final StoreView view;
   public final ChangeSet changes;
   public final ElementLimit limit = new ElementLimit();
+  public final HeapGuard heap = new HeapGuard();
   final RankIndexCache rankIndexCache;
   private final PrimaryExpiry primaryExpiry;
   /** Encoded keys of collections with this transaction's element version. */
@@ -300,6 +301,7 @@ public final class Keyspace {
    * @param expiryMillis 0 = none
    */
   void write(byte[] encoded, byte @Nullable [] value, long expiryMillis) {
+    if (value != null) heap.count(value.length);
     changes.add(view, encoded, value, expiryMillis);
     view.write(REDIS, encoded, value, expiryMillis);
     writtenBytes += encoded.length + (value == null ? 0 : value.length);
@@ -320,6 +322,7 @@ public final class Keyspace {
    * @throws RedisError if it exceeds the store's limit
    */
   byte[] checkLength(byte[] encoded) {
+    heap.count(HeapGuard.RECORD_BYTES + encoded.length);
     if (encoded.length > KvStore.MAX_KEY_BYTES) {
       throw new RedisError("ERR key is longer than the maximum of " + KvStore.MAX_KEY_BYTES
           + " bytes, which includes a field or member, and up to some dozen bytes of the server");

@@ -39,6 +39,7 @@ final class StoredElementIterator implements ElementIterator {
   @Override
   public boolean next() {
     keys.limit.count(1);
+    keys.heap.count(HeapGuard.RECORD_BYTES);
     if (moved) bounds = null;
     moved = true;
     return cursor.next();
@@ -47,6 +48,7 @@ final class StoredElementIterator implements ElementIterator {
   @Override
   public byte[] element() {
     byte[] encoded = cursor.key();
+    keys.heap.count(encoded.length);
     byte[] element = Arrays.copyOfRange(encoded, prefix.length, encoded.length);
     if (bounds != null) {
       if (direction == Direction.FORWARD) bounds.setFirst(element);
@@ -59,6 +61,7 @@ final class StoredElementIterator implements ElementIterator {
   public byte[] value() {
     byte[] value = cursor.value();
     keys.limit.count(value.length / COUNTED_BYTES);
+    keys.heap.count(value.length);
     return value;
   }
 

@@ -126,6 +126,7 @@ public final class StringValue {
 
   /** Returns the bytes from one offset, inclusive, to another, exclusive. */
   public byte[] bytes(long from, long to) {
+    keys.heap.expect(to - from);
     var bytes = new byte[(int) (to - from)];
     read(from, to, (offset, source, start, count) -> {
       System.arraycopy(source, start, bytes, (int) (offset - from), count);

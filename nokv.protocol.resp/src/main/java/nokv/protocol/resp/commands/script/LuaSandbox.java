@@ -20,6 +20,7 @@ import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.MemoryBudget;
 import org.jspecify.annotations.Nullable;
 import party.iroiro.luajava.JFunction;
 import party.iroiro.luajava.Lua;
@@ -52,9 +53,10 @@ public final class LuaSandbox implements AutoCloseable {
   /** Result of a function that raises the error on the top of the stack. */
   private static final int RAISE_ERROR = -1;
   /** Memory limit of a state, checked at each tick; the running script is ended when it is exceeded. */
-  private static final int MAX_KILOBYTES = 512 << 10;
+  static final int MAX_KILOBYTES = Math.clamp(MemoryBudget.nativeBytes() / 2 >> 10, 8 << 10, 512 << 10);
   /** Limit between two ticks. Lua needs up to four times the size of a string to build it. */
-  private static final long MAX_PEAK_BYTES = 4L * MAX_KILOBYTES << 10;
+  private static final long MAX_PEAK_BYTES = Math.clamp(MemoryBudget.nativeBytes(), 2L * MAX_KILOBYTES << 10,
+      4L * MAX_KILOBYTES << 10);
   private static final String TOO_LARGE = "the script uses more than " + MAX_KILOBYTES / 1024 + " MiB";
   /** Interval of the hook. */
   private static final int HOOK_INSTRUCTIONS = 100_000;

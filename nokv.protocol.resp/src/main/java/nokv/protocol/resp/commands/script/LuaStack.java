@@ -131,7 +131,11 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
   }
 
   String text(int i) {
-    return new String(bytes(i), StandardCharsets.UTF_8);
+    byte[] bytes = bytes(i);
+    // A text is an error or a status, which is copied several times on its way to the client.
+    if (bytes.length > MAX_COPY_BYTES / 8)
+      throw new LuaError("the script has a message of more than " + (MAX_COPY_BYTES / 8 >> 20) + " MiB; shorten it");
+    return new String(bytes, StandardCharsets.UTF_8);
   }
 
   void pushNil() {

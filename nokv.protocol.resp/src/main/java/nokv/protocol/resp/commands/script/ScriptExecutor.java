@@ -44,7 +44,7 @@ public final class ScriptExecutor {
   /**
    * Maximum total size of cached scripts. The least recently used ones are evicted; EVALSHA then fails with NOSCRIPT.
    */
-  private static final long CACHE_BYTES = 32 << 20;
+  private static final long CACHE_BYTES = Math.min(32 << 20, (LuaSandbox.MAX_KILOBYTES << 10) / 8);
   /** Time limit for loading a library, which only registers functions. */
   private static final long LOAD_MILLIS = 500;
   private static final int MAX_RETAINED_BUFFER_BYTES = 1 << 20;

@@ -167,6 +167,11 @@ public final class ClientMemoryLimiter {
     return capacity;
   }
 
+  /** The heap that a large command must leave free: a third of what the caches leave. */
+  public long headroomBytes() {
+    return capacity / 3 * 2;
+  }
+
   /** Limit of the held memory. Large arguments lower it, but not below a quarter of the capacity. */
   private long heldLimit() {
     return Math.min(settings.clientMemoryBytes(), Math.max(capacity / 4, capacity - reserved.get()));

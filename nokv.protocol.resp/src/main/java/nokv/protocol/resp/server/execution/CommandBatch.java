@@ -337,6 +337,7 @@ public final class CommandBatch {
     keys.changes.recordKeys(serves);
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
+    keys.heap.begin(memory.headroomBytes());
     try {
       runRequests(slices, values);
     } finally {

@@ -23,6 +23,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
   boolean execute(Pipeline pipeline, Call call) {
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
+    call.keys.heap.begin(memory.headroomBytes());
     boolean fits = true;
     while (fits && !pipeline.isStopped()) fits = executeNext(pipeline, call, values);
     values.end();
@@ -35,6 +36,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
   boolean executeTogether(Pipeline pipeline, Call call) {
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
+    call.keys.heap.begin(memory.headroomBytes());
     int first = pipeline.next;
     boolean fits = true;
     for (int together = first; fits && !pipeline.isStopped(); fits = executeNext(pipeline, call, values)) {

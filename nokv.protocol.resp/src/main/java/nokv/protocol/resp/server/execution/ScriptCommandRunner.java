@@ -8,6 +8,7 @@ import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.server.events.ClientSubscriptions;
 import nokv.protocol.resp.server.statistics.CommandStats;
+import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
 
 /** Executes and counts the commands that scripts call. */
@@ -37,6 +38,8 @@ public record ScriptCommandRunner(Supplier<CommandTable> table, CommandRunner ru
 
   @Override
   public void executeCall(Call call) {
+    // Messages and events keep the arguments until the commit.
+    call.keys.heap.count(RequestParser.length(call.args()));
     runner.execute(call);
   }
 

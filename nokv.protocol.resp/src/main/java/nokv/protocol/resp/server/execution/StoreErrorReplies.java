@@ -10,6 +10,7 @@ import nokv.api.OutcomeUnknownException;
 import nokv.api.ReadOnlyException;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.server.connection.ClientMemoryException;
 
 /**
@@ -26,6 +27,7 @@ final class StoreErrorReplies {
       case ConflictException e ->
         "TRYAGAIN Too many conflicts with other writers of the same keys; nothing was written:";
       case ClientMemoryException e -> "OOM";
+      case HeapGuard.ExhaustedException e -> "OOM";
       case BusyException e -> "TRYAGAIN Overloaded; nothing was written:";
       case UnavailableException e -> "CLUSTERDOWN";
       case ClosedException e -> "LOADING The server is stopping:";
