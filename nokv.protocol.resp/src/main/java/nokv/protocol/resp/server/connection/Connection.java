@@ -293,11 +293,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Counts the replies the client has not read, now and again once the socket has taken them. */
   private void updateUnreadBytes() {
-    long bytes = closed ? 0 : output().bytes();
-    // the client has something to read from now on
-    if (bytes > ClientMemoryLimiter.UNCOUNTED_BYTES && memoryUsage.unreadBytes() == 0)
-      lastActiveNanos = server.clock().nanos();
-    memoryUsage.updateUnread(bytes);
+    long bytes = closed ? 0 : output().heldBytes();
+    countUnread(bytes);
     if (bytes <= ClientMemoryLimiter.UNCOUNTED_BYTES || !output().isEmpty() || flushAwaited) return;
     flushAwaited = true;
     channelContext().writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(flushed -> {
@@ -305,6 +302,13 @@ public final class Connection extends ChannelInboundHandlerAdapter {
       lastActiveNanos = server.clock().nanos();
       updateUnreadBytes();
     });
+  }
+
+  private void countUnread(long bytes) {
+    // the client has something to read from now on
+    if (bytes > ClientMemoryLimiter.UNCOUNTED_BYTES && memoryUsage.unreadBytes() == 0)
+      lastActiveNanos = server.clock().nanos();
+    memoryUsage.updateUnread(bytes);
   }
 
   /** Returns the memory usage of the requests; small ones do not count. Thread-safe. */
@@ -723,6 +727,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     server.metrics().bytesOut.inc(bytes);
     server.metrics().writes.inc();
+    // The reply gives up its reservation now, and other threads must not take that memory for free
+    if (!reply.isOnePiece()) countUnread(output().heldBytes() + bytes);
     output().write(reply);
     updateUnreadBytes();
     return true;

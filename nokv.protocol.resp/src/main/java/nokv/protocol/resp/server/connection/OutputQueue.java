@@ -36,6 +36,12 @@ final class OutputQueue {
     return queuedBytes + (buffer == null ? 0 : buffer.totalPendingWriteBytes());
   }
 
+  /** Memory in use. A long value stays in memory as a whole until its last byte is sent. */
+  long heldBytes() {
+    ByteBuf first = queue.peek();
+    return bytes() + (first == null ? 0 : first.readerIndex());
+  }
+
   /** Bytes not sent yet, without those of the first buffer that the socket has already taken. */
   long unreadBytes() {
     var buffer = ctx.channel().unsafe().outboundBuffer();
