@@ -99,6 +99,24 @@ final class TlsFilesTest {
   }
 
   @Test
+  void aPairThatCannotServeIsRefusedAtTheStartAndAtRenewal() throws IOException {
+    for (String kind : List.of("Ed448", "secp256k1", "brainpoolP256r1", "DSA", "512")) {
+      var clock = new ManualClock();
+      Environment environment = clock.environment();
+      TlsFiles files = read(sample("ec.pem"), sample("ec.key"));
+      var watch = files.watch(environment);
+      String pair = sample("unsupported-" + kind + ".pem");
+      String message = assertThrows(ConfigException.class, () -> read(pair, pair)).getMessage();
+      assertTrue(message.matches("resp.tls_cert .* cannot serve \\(.*" + kind + ".*"), message);
+      for (int i = 0; i < 10; i++) clock.advance(Duration.ofSeconds(1));
+      watch.cancel();
+      assertEquals(0, files.renewals());
+      assertEquals(List.of("certificate-not-renewed"),
+          environment.events().after(0).stream().map(EventLog.Event::kind).toList());
+    }
+  }
+
+  @Test
   void aFileThatIsCutAnywhereIsRefusedWithAMessage() throws IOException {
     String whole = sample("ed.pem") + sample("ed.key").strip();
     for (int length = 0; length < whole.length(); length += 3) {
