@@ -45,7 +45,7 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
   @Override
   public @Nullable Predicate<byte[]> operatorPasswords(Options options, @Nullable KvStore store, Clock clock) {
     return UserDefinitions.operatorPasswords(
-        options.has("users") ? options.list("users").stream().map(String::valueOf).toList() : List.of(),
+        RespOptions.readUsers(options),
         options.has("requirepass") ? options.text("requirepass") : "",
         store == null ? null : new Keyspace(store, clock));
   }

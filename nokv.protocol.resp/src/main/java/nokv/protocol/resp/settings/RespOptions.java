@@ -3,6 +3,7 @@ package nokv.protocol.resp.settings;
 import io.netty.handler.ssl.SslContext;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.spi.Option;
@@ -120,15 +121,29 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
         options.duration("idle_timeout"), options.duration("close_timeout"), options.has("requirepass")
             ? options.text("requirepass")
             : "",
-        options.has("users")
-            ? options.list("users").stream().map(String::valueOf).toList()
-            : List.of(),
+        readUsers(options),
         keyEvents(options), options.size("maxmemory"), options.text("maxmemory_policy"),
         ClusterMode.of(options.text("cluster")),
         options.has("advertise_addr") ? options.text("advertise_addr") : "",
         options.has("masteruser") ? options.text("masteruser") : "",
         options.has("masterauth") ? options.text("masterauth") : "", new TlsOptions(options),
         options.bool("tls_replication"));
+  }
+
+  /**
+   * Returns the entries of {@code resp.users}.
+   *
+   * @throws ConfigException if one is a block or a list
+   */
+  public static List<String> readUsers(Options options) {
+    List<?> users = options.has("users") ? options.list("users") : List.of();
+    for (int i = 0; i < users.size(); i++) {
+      if (users.get(i) instanceof Map || users.get(i) instanceof List) {
+        throw new ConfigException("resp.users[" + i + "] is not a text; expected a name and rules in quotes, such as "
+            + "\"app on >PASSWORD ~* +@all\"");
+      }
+    }
+    return users.stream().map(String::valueOf).toList();
   }
 
   /** See {@link TlsOptions#forClients}. */

@@ -8,6 +8,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Predicate;
+import java.util.function.BiFunction;
 import java.util.regex.Pattern;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.RedisCommand;
@@ -68,9 +69,17 @@ public final class AclRights {
    * @throws RedisError with the message of ACL SETUSER, if a rule is invalid
    */
   public AclRights withRules(List<String> rules, boolean allChannels) {
+    return withRules(rules, allChannels, (rule, index) -> "'" + AclSelector.decode(rule) + "'");
+  }
+
+  /** @param naming returns what an error calls the rule that begins at an index */
+  AclRights withRules(List<String> rules, boolean allChannels, BiFunction<String, Integer, String> naming) {
     var changed = new AclRights(this);
     StringBuilder selector = null;
-    for (String rule : rules) {
+    int first = 0;
+    for (int i = 0; i < rules.size(); i++) {
+      String rule = rules.get(i);
+      if (selector == null) first = i;
       if (selector == null && rule.startsWith("(") && !rule.endsWith(")")) {
         selector = new StringBuilder(rule);
         continue;
@@ -84,14 +93,12 @@ public final class AclRights {
       try {
         if (!whole.isEmpty()) changed.apply(whole, allChannels);
       } catch (RedisError e) {
-        throw new RedisError("ERR Error in ACL SETUSER modifier '" + AclSelector.decode(whole) + "': " + e.text());
+        throw new RedisError("ERR Error in ACL SETUSER modifier " + naming.apply(whole, first) + ": " + e.text());
       }
     }
     if (selector != null) {
-      throw new RedisError("ERR Unmatched parenthesis in acl selector starting at '"
-          + rules.stream().filter(rule -> rule.startsWith("(") && !rule.endsWith(")")).findFirst()
-              .map(AclSelector::decode).orElse("")
-          + "'.");
+      throw new RedisError("ERR Unmatched parenthesis in acl selector starting at "
+          + naming.apply(rules.get(first), first) + ".");
     }
     changed.unrestricted = changed.selectors.stream().anyMatch(AclSelector::allowsEverything);
     return changed;

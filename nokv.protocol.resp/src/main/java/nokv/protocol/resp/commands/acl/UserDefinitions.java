@@ -34,17 +34,23 @@ public final class UserDefinitions {
    */
   static Map<String, AclRights> configured(CommandTable commands, List<String> users, String password) {
     var given = new HashMap<String, AclRights>();
-    for (String line : users) {
-      List<String> words = List.of(AclSelector.encode(line).trim().split(" +"));
+    for (int i = 0; i < users.size(); i++) {
+      List<String> words = List.of(AclSelector.encode(users.get(i)).trim().split(" +"));
       String name = words.getFirst();
+      // Any word of a mistaken entry may be a password, even the first, so errors name positions only
+      String where = "resp.users[" + i + "]";
+      if (given.containsKey(name)) throw new ConfigException(where + " names the same user as an earlier entry");
+      if (words.lastIndexOf(">") > 0) {
+        throw new ConfigException(where + " has an empty password; write it directly after \">\", set the variable "
+            + "that it comes from, or write nopass for a user without one");
+      }
       try {
         AclRights before = name.equals(AclUser.DEFAULT) ? AclRights.ofDefaultUser(commands) : new AclRights(commands);
-        if (given.put(name, before.withRules(words.subList(1, words.size()), false)) != null) {
-          throw new ConfigException("resp.users names " + AclSelector.decode(name) + " twice");
-        }
+        given.put(name, before.withRules(words.subList(1, words.size()), false, (rule, at) -> "word " + (at + 2)));
       } catch (RedisError e) {
-        throw new ConfigException(
-            "resp.users, user " + AclSelector.decode(name) + ": " + hidePasswords(e.text().replace("ERR ", ""), words));
+        throw new ConfigException(where + ": " + e.text().replaceFirst("^ERR (Error in ACL SETUSER modifier )?", "")
+            .replaceFirst("\\.$", "")
+            + "; expected a name and rules, such as \"app on >PASSWORD ~* +@all\", with no space in a password");
       }
     }
     if (password.isEmpty()) return given;
@@ -55,20 +61,6 @@ public final class UserDefinitions {
     given.put(AclUser.DEFAULT,
         AclRights.ofDefaultUser(commands).withRules(List.of("resetpass", ">" + AclSelector.encode(password)), false));
     return given;
-  }
-
-  /** An invalid rule after a password may be the rest of a password with spaces. */
-  private static String hidePasswords(String message, List<String> words) {
-    boolean afterPassword = false;
-    for (String word : words) {
-      boolean password = !word.isEmpty() && "><#!".indexOf(word.charAt(0)) >= 0;
-      if (password || afterPassword && message.endsWith("Syntax error")) {
-        message = message.replace("'" + AclSelector.decode(word) + "'",
-            password ? "with a password" : "after a password, which cannot contain spaces here");
-      }
-      afterPassword |= password;
-    }
-    return message;
   }
 
   /**

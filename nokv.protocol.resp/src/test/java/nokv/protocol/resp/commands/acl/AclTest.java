@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.SplittableRandom;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
@@ -17,6 +18,8 @@ import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.Metadata;
+import nokv.protocol.resp.settings.RespOptions;
+import nokv.spi.Options;
 import nokv.spi.UnfinishedMark;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
@@ -304,7 +307,8 @@ final class AclTest {
 
   @Test
   void anErrorInTheFileShowsNoPassword() {
-    for (String user : List.of("app <secret", "app >my secret", "app #secret")) {
+    for (String user : List.of("app <secret", "app >my secret", "app #secret", "app on secret", "app +secret",
+        "app (secret", "app (~a secret)", "app %secret", ">secret app", "app:secret x")) {
       String message = assertThrows(ConfigException.class, () -> TestServer.inMemory(List.of(user))).getMessage();
       assertFalse(message.contains("secret"), message);
     }
@@ -312,8 +316,26 @@ final class AclTest {
 
   @Test
   void errorsInTheFileAreReportedWithTheirPosition() {
-    assertEquals("resp.users, user app: Error in ACL SETUSER modifier 'sometimes': Syntax error",
-        assertThrows(ConfigException.class, () -> TestServer.inMemory(List.of("app sometimes"))).getMessage());
+    assertEquals("resp.users[1]: word 3: Syntax error; expected a name and rules, such as "
+        + "\"app on >PASSWORD ~* +@all\", with no space in a password",
+        assertThrows(ConfigException.class, () -> TestServer.inMemory(List.of("a on", "b on sometimes"))).getMessage());
+  }
+
+  @Test
+  void anEmptyPasswordInTheFileIsRefused() {
+    for (String user : List.of("app on >", "default on > ~* +@all", "app on >old >")) {
+      String message = assertThrows(ConfigException.class, () -> TestServer.inMemory(List.of(user))).getMessage();
+      assertTrue(message.startsWith("resp.users[0] has an empty password"), message);
+    }
+  }
+
+  @Test
+  void aUserThatIsNoTextIsRefusedWithoutItsContent() {
+    for (Object user : List.of(Map.of("name", "a", "password", "secret"), Map.of("a", "secret"), List.of("secret"))) {
+      var options = Options.parse("resp", RespOptions.DECLARED, Map.of("users", List.of(user)));
+      String message = assertThrows(ConfigException.class, () -> RespOptions.of(options)).getMessage();
+      assertTrue(message.startsWith("resp.users[0] is not a text") && !message.contains("secret"), message);
+    }
   }
 
   @Test
