@@ -46,6 +46,7 @@ final class UserInputTest {
   @ValueSource(strings = {"resp.requirepass = hunter2", "resp.masterauth = hunter2", "metrics.password = hunter2",
       "standby.password = hunter2", "resp.users = [\"a on >hunter2,hunter3 <hunter4 +@all\"]",
       "resp.users = \"a on >hunter2\"", "resp.users { a = hunter2 }", "resp.users = [{ a = hunter2 }]",
+      "resp.users = [{ name = a, password = hunter2 }]", "resp.users = [\"a on hunter2\"]",
       "resp.requirepass = [hunter2]", "resp.requirepass = hunter2[1]", "resp.requirepass = a:hunter2",
       "resp.requirepass = a,hunter2", "resp.requirepass = \"hunter2", "resp.requirepass = \"a\\hunter2\"",
       "resp.requirepass hunter2\nworkdir = d", "requirepass hunter2", "resp.requirpass = hunter2=",
@@ -60,7 +61,8 @@ final class UserInputTest {
   @ParameterizedTest
   @ValueSource(strings = {"-Dresp.requirepass=[hunter2", "-Dresp.users=[a on >hunter2 +@all]", "--requirepass=hunter2",
       "-Dresp.requirepass:hunter2", "-Dresp.requirepass hunter2", "-Dresp.requirepass|hunter2",
-      "-Dresp.requirepass=a|hunter2", "-Dresp={requirepass = hunter2:}", "--requirepass|hunter2"})
+      "-Dresp.requirepass=a|hunter2", "-Dresp={requirepass = hunter2:}", "--requirepass|hunter2", "-ahunter2",
+      "metrics.password=hunter2", "NOKV_METRICS_PASSWORD=hunter2"})
   void noCommandShowsASecretOfTheCommandLine(String words) throws IOException {
     var arguments = new ArrayList<>(List.of("config", "show", file("workdir = d")));
     arguments.addAll(List.of(words.split("\\|")));

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
@@ -83,6 +84,8 @@ public final class CommandErrors {
       }
       if (word.startsWith("-")) {
         var options = command.getCommandSpec().optionsMap().keySet();
+        // the rest of -aPASSWORD is a value
+        if (word.matches("-[a-zA-Z].+") && Nearest.to(word, options) == null) word = word.substring(0, 2);
         return "\"" + word + "\" is not an option of " + command.getCommandSpec().qualifiedName()
             + Nearest.hint(word, options);
       }
@@ -103,8 +106,9 @@ public final class CommandErrors {
 
   private static boolean mayHaveSecret(String argument) {
     return argument.startsWith("-D") && !argument.contains("=") || argument.contains("://") && argument.contains("@")
-        || argument.startsWith("-") && Stream.of("pass", "auth", "users", "secret", "token", "key=")
-            .anyMatch(argument::contains);
+        || (argument.startsWith("-") || argument.contains("="))
+            && Stream.of("pass", "auth", "users", "secret", "token", "key=")
+                .anyMatch(argument.toLowerCase(Locale.ROOT)::contains);
   }
 
   private static String label(ArgSpec argument) {
