@@ -70,6 +70,12 @@ final class UserInputTest {
   }
 
   @Test
+  void theParserDoesNotWarnOfAQuotationMarkInAPassword() throws IOException {
+    assertHidden(InProcessLauncher.call("config", "show", file("workdir = d"), "-Dresp.requirepass=a\"hunter2"));
+    assertFalse(picocli.CommandLine.tracer().isWarn(), "its warnings go to System.err and quote the argument");
+  }
+
+  @Test
   void noRecordShowsASecret() {
     var plugins = PluginRegistry.installed();
     var config = new HoconTopologyReader().defaults(Map.of("resp.requirepass", "hunter1", "resp.masterauth", "hunter2",

@@ -29,6 +29,8 @@ public final class CommandErrors {
   public static void prepare(CommandLine line, PrintWriter out, PrintWriter err) {
     // @FILE is a value of put, not a file of arguments
     line.setExpandAtFiles(false);
+    // picocli's warnings quote arguments, such as a password with a quotation mark in it
+    CommandLine.tracer().setLevel(CommandLine.TraceLevel.OFF);
     line.registerConverter(Path.class, CommandErrors::path);
     for (CommandLine command : all(line)) {
       command.getCommandSpec().version("nokv " + BuildVersion.TEXT).mixinStandardHelpOptions(true);
