@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class BoundedIncrement {
   private static final BigDecimal MIN_INTEGER = BigDecimal.valueOf(Long.MIN_VALUE);
   private static final BigDecimal MAX_INTEGER = BigDecimal.valueOf(Long.MAX_VALUE);
+  private static final RedisError CROSSED_BOUNDS = new RedisError("ERR LBOUND can't be greater than UBOUND");
 
   private final Call call;
   private boolean decimal;
@@ -78,13 +79,22 @@ final class BoundedIncrement {
     return RedisNumbers.parseDecimal(text, 0, text.length, new RedisError("ERR " + name + " is not a valid float"));
   }
 
+  /**
+   * Returns a bound; null = there is none.
+   *
+   * @param limit that of integers on this side
+   */
+  private @Nullable BigDecimal bound(byte @Nullable [] text, String name, BigDecimal limit) {
+    if (text == null || !decimal || !RedisNumbers.isInfinite(text)) return number(text, name, decimal ? null : limit);
+    if ((text[0] == '-' ? -1 : 1) != limit.signum()) throw CROSSED_BOUNDS;
+    return null;
+  }
+
   private void execute() {
     BigDecimal by = Objects.requireNonNull(number(increment, "Increment", BigDecimal.ONE));
-    BigDecimal least = number(lower, "LBOUND", decimal ? null : MIN_INTEGER);
-    BigDecimal most = number(upper, "UBOUND", decimal ? null : MAX_INTEGER);
-    if (least != null && most != null && least.compareTo(most) > 0) {
-      throw new RedisError("ERR LBOUND can't be greater than UBOUND");
-    }
+    BigDecimal least = bound(lower, "LBOUND", MIN_INTEGER);
+    BigDecimal most = bound(upper, "UBOUND", MAX_INTEGER);
+    if (least != null && most != null && least.compareTo(most) > 0) throw CROSSED_BOUNDS;
     long expiry = unit == null || amount == null ? 0 : unit.toPositiveMillis(call, amount);
     Entry old = StringCommands.string(call);
     BigDecimal value = old == null ? BigDecimal.ZERO : value(old.value());

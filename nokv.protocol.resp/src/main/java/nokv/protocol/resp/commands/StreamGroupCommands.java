@@ -193,15 +193,18 @@ final class StreamGroupCommands {
     var args = new Arguments(call, 3);
     boolean silent = args.accepts("SILENT");
     boolean fatal = !silent && args.accepts("FATAL");
-    if (!silent && !fatal && !args.accepts("FAIL")) throw RedisError.SYNTAX;
+    if (!silent && !fatal && !args.accepts("FAIL")) throw new RedisError("ERR mode must be SILENT, FAIL, or FATAL");
     List<byte[]> named = null;
     long deliveries = -1;
     boolean force = false;
     while (args.hasNext()) {
       if (args.accepts("IDS")) named = StreamCommands.countedIds(args);
       else if (args.accepts("FORCE")) force = true;
-      else if (args.accepts("RETRYCOUNT", 1)) deliveries = args.nextInteger(0, "ERR RETRYCOUNT must be >= 0");
-      else throw RedisError.SYNTAX;
+      else
+        if (args.accepts("RETRYCOUNT", 1))
+          deliveries = args.nextInteger(0, "ERR Invalid RETRYCOUNT value, must be >= 0");
+        else
+          throw RedisError.SYNTAX;
     }
     if (named == null) throw RedisError.SYNTAX;
     StreamId[] ids = StreamCommands.ids(named);
