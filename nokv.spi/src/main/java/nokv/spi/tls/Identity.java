@@ -7,6 +7,7 @@ import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.DSAKey;
 import java.security.interfaces.ECKey;
 import java.security.interfaces.EdECKey;
 import java.security.interfaces.RSAKey;
@@ -22,8 +23,6 @@ import org.jspecify.annotations.Nullable;
 record Identity(List<X509Certificate> chain, PrivateKey key) {
   /** P-256, P-384 and P-521. */
   private static final Set<String> CURVES = Set.of("secp256r1", "secp384r1", "secp521r1");
-  /** A shorter key cannot hold a signature of TLS 1.3. */
-  private static final int MIN_RSA_BITS = 528;
 
   /** @throws ConfigException if a file is invalid, TLS cannot use the key, or it does not fit the first certificate */
   static Identity of(PemFile certificates, PemFile keyFile) {
@@ -46,12 +45,8 @@ record Identity(List<X509Certificate> chain, PrivateKey key) {
   /** Describes a key with which handshakes would fail; null for any other. */
   private static @Nullable String unsupportedKind(PublicKey key) {
     return switch (key) {
-      case RSAKey rsa -> rsa.getModulus().bitLength() >= MIN_RSA_BITS
-          ? null
-          : "RSA with " + rsa.getModulus().bitLength() + " bits";
+      case RSAKey _,DSAKey _,EdECKey _ -> null;
       case ECKey ec -> isSupported(ec.getParams()) ? null : "EC on " + ec.getParams();
-      // The JDK signs with Ed448 only if the peer does not offer Ed25519 before it, and the usual peers do.
-      case EdECKey ed -> ed.getParams().getName().equals("Ed25519") ? null : ed.getParams().getName();
       default -> key.getAlgorithm();
     };
   }
@@ -77,6 +72,7 @@ record Identity(List<X509Certificate> chain, PrivateKey key) {
       case "RSASSA-PSS" -> null; // a signature would need the parameters of the key
       case "RSA" -> Signature.getInstance("SHA256withRSA");
       case "EC" -> Signature.getInstance("SHA256withECDSA");
+      case "DSA" -> Signature.getInstance("SHA256withDSA");
       default -> Signature.getInstance(expected.getAlgorithm());
     };
     if (expected instanceof RSAKey rsa && !rsa.getModulus().equals(((RSAKey) key).getModulus())) return false;
