@@ -46,11 +46,11 @@ import org.jspecify.annotations.Nullable;
  *
  * The directory has the name of the feed, with random digits. So a store without that feed is another one, and its
  * backups do not get in between. If the feed is there but has ended, because the process was away for too long or the
- * store was restored, the series continues with a full backup. So it does if its own files are damaged, and if the store
- * has gone back to an earlier state. An embedded store notices that itself, and refuses the incremental backup. That of
- * a cluster shows in the feed's position, which goes back with the data: it is then before the beginning of the last
- * backup. So it also is if the process was killed between that backup and its acknowledgement. The feed's record tells
- * the two apart: it is written just before each backup, and a store that has gone back lacks that version.
+ * store was restored, the series continues with a full backup. So it does if its own files are damaged, and if the
+ * store has gone back to an earlier state. An embedded store notices that itself, and refuses the incremental backup.
+ * That of a cluster shows in the feed's position, which goes back with the data: it is then before the beginning of the
+ * last backup. So it also is if the process was killed between that backup and its acknowledgement. The feed's record
+ * tells the two apart: it is written just before each backup, and a store that has gone back lacks that version.
  *
  * No backup is ever empty, because the feed's position is written in between. One that has nothing else is replaced by
  * a descriptor without tables. While the store stays idle, this descriptor is extended, and no directory is added.

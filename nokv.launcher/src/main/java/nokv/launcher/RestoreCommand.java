@@ -85,7 +85,9 @@ final class RestoreCommand implements Callable<Integer> {
     return ResultPrinter.print(spec.commandLine().getOut(), result, false);
   }
 
-  /** A number below all versions of the backups is a time if it has the digits of seconds or milliseconds since 1970. */
+  /**
+   * A number below all versions of the backups is a time if it has the digits of seconds or milliseconds since 1970.
+   */
   private static long versionOf(long number, BackupChain chain) {
     if (number >= chain.backups().getFirst().to() - 1) return number;
     return switch (Long.toString(number).length()) {

@@ -209,9 +209,9 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
   }
 
   /**
-   * Restores the state at a version into the directory of a node, which has an {@link UnfinishedMark} meanwhile. A store
-   * that was restored before stays as it is if a backup is damaged or missing. Blocks. Preview: this method may change
-   * in any release.
+   * Restores the state at a version into the directory of a node, which has an {@link UnfinishedMark} meanwhile. A
+   * store that was restored before stays as it is if a backup is damaged or missing. Blocks. Preview: this method may
+   * change in any release.
    *
    * @param node the target, whose engine is not open yet
    * @param at the version; 0 = that of the last backup

@@ -126,8 +126,8 @@ public final class MemoryBudget {
   }
 
   /**
-   * Returns the memory that the machine or container leaves beside the heap and the JVM itself, for memtables and native
-   * libraries. Preview: this method may change in any release.
+   * Returns the memory that the machine or container leaves beside the heap and the JVM itself, for memtables and
+   * native libraries. Preview: this method may change in any release.
    *
    * @return bytes; very many if no limit is known
    */

@@ -11,8 +11,8 @@ import nokv.spi.StorageEngine;
  * The latest long pauses between two commits. A backup ends at the last commit before it, however long ago that was.
  * Nothing is overwritten during a pause, so the next backup can begin there although older versions may be gone.
  *
- * <p>The pause in which the store was opened counts however short it is. A store that goes back, to a checkpoint, a copy
- * or its last synced write, is opened then, and the commits that it has lost lie in that pause. Thread-safe.
+ * <p>The pause in which the store was opened counts however short it is. A store that goes back, to a checkpoint, a
+ * copy or its last synced write, is opened then, and the commits that it has lost lie in that pause. Thread-safe.
  */
 final class WritePauses {
   /** Metadata name for both versions of each pause, 8 bytes each, big-endian; the oldest pause is first. */

@@ -9,8 +9,8 @@ import nokv.spi.VfsFile;
 
 /**
  * The files of a store as a repair sees them. Marks the directory before the first change, and copies each file to
- * {@code lost/replaced} before it is written to, deleted or replaced. So no part of a repair can destroy a byte, nor can
- * the plugin of a value store. Not thread-safe.
+ * {@code lost/replaced} before it is written to, deleted or replaced. So no part of a repair can destroy a byte, nor
+ * can the plugin of a value store. Not thread-safe.
  */
 final class PreservingVfs extends ForwardingVfs {
   private final StoreDirectory store;

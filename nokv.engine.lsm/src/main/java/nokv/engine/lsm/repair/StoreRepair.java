@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  *
  * The result is a store that opens and has all data that are still intact. Each part is checked on its own. Files that
  * cannot be kept are moved to `lost/`, never deleted, and a file that is changed or replaced is first copied to
- * `lost/replaced/`. A directory in which no file is recognized is refused: it is not damaged, but read in the wrong way.
+ * `lost/replaced/`. A directory in which no file is recognized is refused: it is not damaged, but read in the wrong
+ * way.
  *
  * - Manifest. A manifest that reads to its end is trusted. If it is missing, damaged or truncated, every table in sst/
  *   counts as live, except those known to be removed. Their levels are unknown: tables that overlap no other go to the
@@ -39,8 +40,8 @@ import org.jspecify.annotations.Nullable;
  *   back: versions that a compaction had dropped may reappear.
  * - Tables: see {@code TableRepair}. Log: see {@code LogRepair}.
  *
- * The directory is marked as unfinished meanwhile. The new manifest is written last, so an interrupted repair can be run
- * again.
+ * The directory is marked as unfinished meanwhile. The new manifest is written last, so an interrupted repair can be
+ * run again.
  */
 
 /** Repairs the directory of a stopped node. Used once. */

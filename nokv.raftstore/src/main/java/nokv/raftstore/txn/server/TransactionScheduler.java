@@ -62,8 +62,8 @@ import org.jspecify.annotations.Nullable;
  * version. A later reader finds the published keys and waits until the write is applied or abandoned.
  *
  * A one-phase commit validates its reads after it has published its keys and chosen its version. Of two commits that
- * each write what the other has read, at least one therefore sees the other; and a write that comes after the check gets
- * no lower version. The keys that it has read are latched too.
+ * each write what the other has read, at least one therefore sees the other; and a write that comes after the check
+ * gets no lower version. The keys that it has read are latched too.
  */
 /**
  * Executes client commands: acquires latches, evaluates, and proposes the resulting writes. Thread-safe; never blocks

@@ -37,7 +37,9 @@ import org.jspecify.annotations.Nullable;
  *
  * The records of consumer groups and producers are not cached, nor the pieces of strings.
  */
-/** Reads and writes for a transaction of a gateway, and keeps the elements of collections in memory. Not thread-safe. */
+/**
+ * Reads and writes for a transaction of a gateway, and keeps the elements of collections in memory. Not thread-safe.
+ */
 public final class ElementReader implements Reader {
   /** A transaction that holds more than this forgets all elements, and reads from the store from then on. */
   private static final long MAX_BYTES = 4 << 20;

@@ -94,7 +94,9 @@ public final class PipelineExecutor {
         && !first.isTracked() && first.args()[1].length <= MAX_FETCHED_KEY_BYTES;
   }
 
-  /** The most frequent read needs no thread that waits for the cluster: its event loop replies when the record is here. */
+  /**
+   * The most frequent read needs no thread that waits for the cluster: its event loop replies when the record is here.
+   */
   private void executeGet(Pipeline pipeline) {
     Request get = pipeline.requests.getFirst();
     Call call = loopCalls.get();

@@ -125,7 +125,9 @@ final class WriteQueue {
     return started;
   }
 
-  /** Waits for the jobs that a new batch expects. Call it on the thread that executes the batch, before {@link #fill}. */
+  /**
+   * Waits for the jobs that a new batch expects. Call it on the thread that executes the batch, before {@link #fill}.
+   */
   void awaitReturns(Batch batch) {
     CompletableFuture<@Nullable Void> complete = batch.complete;
     if (complete == null) return;

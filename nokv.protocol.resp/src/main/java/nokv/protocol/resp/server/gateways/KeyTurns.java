@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * excludes deadlocks. A claim that is not renewed ends by itself, because its gateway may have crashed.
  *
  * A batch that has to wait claims its keys too, and for a second so does every batch on a key that was waited for,
- * before its first attempt. A new claim is younger than all that its gateway has seen, whatever the clocks say. Gateways
- * that keep writing a key therefore alternate batch by batch, without conflicts.
+ * before its first attempt. A new claim is younger than all that its gateway has seen, whatever the clocks say.
+ * Gateways that keep writing a key therefore alternate batch by batch, without conflicts.
  *
  * Claims only change who goes first. Transactions make the commands atomic, also when a message is lost.
  */

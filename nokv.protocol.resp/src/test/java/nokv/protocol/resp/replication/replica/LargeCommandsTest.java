@@ -35,7 +35,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Goal: what a Redis has executed is applied, however far it exceeds a transaction, and no key is ever half changed. */
+/**
+ * Goal: what a Redis has executed is applied, however far it exceeds a transaction, and no key is ever half changed.
+ */
 final class LargeCommandsTest {
   private static final byte[] EMPTY_SNAPSHOT = "REDIS0010\u00ff\0\0\0\0\0\0\0\0".getBytes(StandardCharsets.ISO_8859_1);
   private static final int ELEMENTS = 600;
