@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
@@ -146,6 +147,25 @@ final class GatewayBatchTest {
       assertEquals(1, frontend.waitingWrites());
       released.countDown();
       assertEquals("*2\r\n$1\r\ns\r\n$4\r\nitem\r\n", waiting.reply());
+    }
+  }
+
+  @Test
+  void aFailureAfterTheCommitIsRepliedAndStallsNoLaterCommand() throws Exception {
+    var failing = new AtomicBoolean();
+    KvStore unreadable = InterceptedStore.of(store, (target, method, arguments) -> {
+      boolean readsUsers = target instanceof KvStore && method.equals("scan")
+          && arguments[0].equals(ColumnFamily.REDIS_SYSTEM);
+      if (readsUsers && failing.get()) throw new UnavailableException("no answer");
+    });
+    try (var server = TestServer.gatewayOn(unreadable); var client = server.client()) {
+      server.frontend().ready().toCompletableFuture().join();
+      failing.set(true);
+      String reply = client.call("ACL SETUSER app on nopass");
+      assertTrue(reply.startsWith("-ERR Outcome unknown"), reply);
+      failing.set(false);
+      assertEquals("+OK\r\n", client.call("FLUSHALL"));
+      assertEquals(":1\r\n", client.call("INCR a"));
     }
   }
 

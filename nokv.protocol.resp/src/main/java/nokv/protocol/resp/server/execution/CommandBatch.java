@@ -166,8 +166,7 @@ public final class CommandBatch {
     } catch (RuntimeException | Error e) {
       return e;
     }
-    settle();
-    return null;
+    return settle();
   }
 
   /**
@@ -323,13 +322,25 @@ public final class CommandBatch {
     return true;
   }
 
-  /** Completes the batch that {@link #beginOnLoop} has started, after its commit. */
-  void settle() {
-    keys.changes.committed();
+  /**
+   * Completes the batch that {@link #beginOnLoop} has started, after its commit.
+   *
+   * @return a failure for {@link #recover}; null = none
+   */
+  @Nullable
+  Throwable settle() {
+    try {
+      keys.changes.committed();
+    } catch (RuntimeException | Error e) {
+      // The batch must not run again, nor reply as if all had taken effect: a changed user may not be loaded yet.
+      NoKVException cause = e instanceof NoKVException known ? known : runner.toInternalError(e);
+      return new OutcomeUnknownException("a step after the commit has failed: " + cause.getMessage(), cause);
+    }
     blocked.resumeServed(servedWaiters);
     call.clear();
     RequestDeadline.nextRequest();
     if (sweeps && !blocked.isEmpty()) blocked.retryAll();
+    return null;
   }
 
   /** @param serves true = the requests that wait for the written keys are executed too */

@@ -160,10 +160,8 @@ public final class WriteExecutor {
       commit = CompletableFuture.failedStage(e);
     }
     commit.whenComplete((version, failure) -> {
-      if (failure != null)
-        io.execute(() -> run(finish(batch, slices, batches.get().recover(slices, Stages.cause(failure)), null)));
-      else
-        if (loop.inEventLoop()) endTurn(batch, slices, loop);
+      if (failure != null) recoverTurn(batch, slices, Stages.cause(failure));
+      else if (loop.inEventLoop()) endTurn(batch, slices, loop);
       else endTurnLater(batch, slices, loop);
     });
   }
@@ -177,8 +175,13 @@ public final class WriteExecutor {
   }
 
   private void endTurn(Batch batch, List<PipelineSlice> slices, EventLoop loop) {
-    batches.get().settle();
-    start(finish(batch, slices, true, null), loop);
+    Throwable failure = batches.get().settle();
+    if (failure == null) start(finish(batch, slices, true, null), loop);
+    else recoverTurn(batch, slices, failure);
+  }
+
+  private void recoverTurn(Batch batch, List<PipelineSlice> slices, Throwable failure) {
+    io.execute(() -> run(finish(batch, slices, batches.get().recover(slices, failure), null)));
   }
 
   // Batches on a task
