@@ -7,7 +7,8 @@ import picocli.CommandLine.Option;
 /** Option of the commands that read one state of the data. */
 final class VersionOption {
   @Option(names = "--at", paramLabel = "VERSION",
-      description = "Reads the state at a version, as --json shows it, or at a time. Old ones are kept for txn.keep_versions.")
+      description = "Reads the state at a version, as --json shows it, or at a time. "
+          + "Old ones are kept for txn.keep_versions.")
   private @Nullable String at;
 
   /** Returns the version; 0 = the newest. */

@@ -32,8 +32,8 @@ final class WatchCommand extends AbstractDataCommand {
           + "follows it. A new feed begins with the stored entries.")
   private @Nullable String feed;
   @Option(names = "--from", paramLabel = "VERSION",
-      description = "Begins after this version, as --json shows it, or time; 0 = with the stored entries, now = with the "
-          + "present, the default. A new feed begins from 0 or now.")
+      description = "Begins after this version, as --json shows it, or time; 0 = with the stored entries, now = "
+          + "with the present, the default. A new feed begins from 0 or now.")
   private @Nullable String from;
   @Option(names = "--previous", description = "Adds the value before each change, which costs a read.")
   private boolean previous;

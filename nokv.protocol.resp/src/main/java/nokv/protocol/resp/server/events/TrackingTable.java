@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * The table maps the keys that tracking clients have read to these clients, by name alone as in Redis. A change of the
  * key sends an invalidation and removes the entry. Outside a transaction the keys are added before they are read, so
  * that any later commit finds them. Inside a transaction they are added after its commit, following the changes made
- * earlier in the same transaction. No other command writes these keys in between, because writes are serialized or hold
- * their latches until then. Changes are reported after the commit. A client that writes a key it has read itself gets
+ * earlier in the same transaction. No other command writes these keys in between, because a batch owns the keys that it
+ * writes until then. Changes are reported after the commit. A client that writes a key it has read itself gets
  * the invalidation directly after the reply to that command, as in Redis. The reply to a write waits until the messages
  * to other clients are on their way, so that a client which learns of the write from the writer does not find the old
  * value in its cache.
