@@ -10,8 +10,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import nokv.api.ConfigException;
+import org.jspecify.annotations.Nullable;
 
-/** All installed providers, by kind and name. Immutable. */
+/**
+ * All installed providers, by kind and name. A kind is any public interface that extends {@link Provider}. The kinds of
+ * this package are loaded at once, others when they are first asked for. Thread-safe.
+ */
 public final class PluginRegistry {
   /** NoKV's own plugins by kind, and the Maven artifact that contains each. */
   private static final Map<Class<? extends Provider>, Map<String, String>> OWN_ARTIFACTS = Map.of(
@@ -30,7 +34,24 @@ public final class PluginRegistry {
 
   private final Map<Class<? extends Provider>, Map<String, Provider>> byKind = new LinkedHashMap<>();
 
-  private PluginRegistry() {}
+  private final List<ModuleLayer> layers;
+  private final @Nullable ClassLoader loader;
+  /** Providers that were passed to {@link #with}. */
+  private final List<Added> added;
+
+  private record Added(Class<? extends Provider> kind, Provider provider) {}
+
+  private PluginRegistry(List<ModuleLayer> layers, @Nullable ClassLoader loader, List<Added> added) {
+    this.layers = layers;
+    this.loader = loader;
+    this.added = added;
+    for (Class<? extends Provider> kind : List.of(VfsProvider.class, ValueStoreProvider.class,
+        StorageEngineProvider.class, ReplicatorProvider.class, OracleProvider.class, ProtocolFrontendProvider.class,
+        RegionHookProvider.class)) {
+      providers(kind);
+    }
+    for (Added each : added) providers(each.kind);
+  }
 
   /**
    * Finds the providers on the module path or class path of this process.
@@ -50,25 +71,38 @@ public final class PluginRegistry {
    * @throws ConfigException if two providers of one kind have the same name; the message names the location of both
    */
   public static PluginRegistry withLayers(Collection<ModuleLayer> layers) {
-    var registry = new PluginRegistry();
-    registry.load(VfsProvider.class, ServiceLoader.load(VfsProvider.class), layers);
-    registry.load(ValueStoreProvider.class, ServiceLoader.load(ValueStoreProvider.class), layers);
-    registry.load(StorageEngineProvider.class, ServiceLoader.load(StorageEngineProvider.class), layers);
-    registry.load(ReplicatorProvider.class, ServiceLoader.load(ReplicatorProvider.class), layers);
-    registry.load(OracleProvider.class, ServiceLoader.load(OracleProvider.class), layers);
-    registry.load(ProtocolFrontendProvider.class, ServiceLoader.load(ProtocolFrontendProvider.class), layers);
-    registry.load(RegionHookProvider.class, ServiceLoader.load(RegionHookProvider.class), layers);
-    return registry;
+    return new PluginRegistry(List.copyOf(layers), Thread.currentThread().getContextClassLoader(), List.of());
   }
 
-  private <P extends Provider> void load(Class<P> kind, ServiceLoader<P> installed, Collection<ModuleLayer> layers) {
+  /**
+   * Returns a registry with one more provider, which need not be installed. It replaces one of the same kind and name.
+   * Preview.
+   *
+   * @param kind the provider interface
+   * @param provider the provider
+   * @param <P> the provider interface
+   * @return a new registry
+   */
+  public <P extends Provider> PluginRegistry with(Class<P> kind, P provider) {
+    var more = new ArrayList<>(added);
+    more.add(new Added(kind, provider));
+    return new PluginRegistry(layers, loader, more);
+  }
+
+  private synchronized Map<String, Provider> providers(Class<? extends Provider> kind) {
+    if (byKind.get(kind) instanceof Map<String, Provider> loaded) return loaded;
+    PluginRegistry.class.getModule().addUses(kind);
     var found = new TreeMap<String, Provider>();
-    for (P provider : installed) add(kind, found, provider);
+    for (Provider provider : ServiceLoader.load(kind, loader)) add(kind, found, provider);
     for (ModuleLayer layer : layers) {
-      for (P provider : ServiceLoader.load(layer, kind))
+      for (Provider provider : ServiceLoader.load(layer, kind)) {
         if (provider.getClass().getModule().getLayer() == layer) add(kind, found, provider);
+      }
     }
-    byKind.put(kind, found);
+    for (Added each : added) if (each.kind == kind) found.put(each.provider.name(), each.provider);
+    byKind.put(kind, found); // before the next step, in which a provider may ask for its own kind
+    for (var entry : found.entrySet()) entry.setValue(kind.cast(entry.getValue().withPlugins(this)));
+    return found;
   }
 
   private static void add(Class<?> kind, Map<String, Provider> found, Provider provider) {
@@ -100,7 +134,7 @@ public final class PluginRegistry {
    * @throws ConfigException if no provider of this kind has the name; the message suggests the valid names
    */
   public <P extends Provider> P get(Class<P> kind, String name) {
-    Map<String, Provider> found = byKind.getOrDefault(kind, Map.of());
+    Map<String, Provider> found = providers(kind);
     Provider provider = found.get(name);
     if (provider == null) {
       String artifact = OWN_ARTIFACTS.getOrDefault(kind, Map.of()).get(name);
@@ -159,15 +193,29 @@ public final class PluginRegistry {
    * @return the sorted names
    */
   public List<String> names(Class<? extends Provider> kind) {
-    return List.copyOf(byKind.getOrDefault(kind, Map.of()).keySet());
+    return List.copyOf(providers(kind).keySet());
   }
 
   /**
-   * Returns all providers of all kinds.
+   * Returns all providers of one kind. Preview.
+   *
+   * @param kind the provider interface
+   * @param <P> the provider interface
+   * @return the providers, ordered by name
+   * @throws ConfigException if two of them have the same name
+   */
+  public <P extends Provider> List<P> all(Class<P> kind) {
+    var all = new ArrayList<P>();
+    for (Provider provider : providers(kind).values()) all.add(kind.cast(provider));
+    return all;
+  }
+
+  /**
+   * Returns all providers of all kinds that are loaded.
    *
    * @return a copy
    */
-  public List<Provider> all() {
+  public synchronized List<Provider> all() {
     var all = new ArrayList<Provider>();
     for (var found : byKind.values()) all.addAll(found.values());
     return all;

@@ -61,4 +61,16 @@ public interface Provider {
   default List<Role> roles() {
     return List.of();
   }
+
+  /**
+   * Returns the provider that a registry offers in place of this one. A provider that has plugins of its own, as the
+   * Redis front has modules, finds them here by {@link PluginRegistry#all(Class)}; their options and commands then
+   * count like those of any plugin. Called once by each registry. Preview.
+   *
+   * @param plugins the registry
+   * @return a provider of the same kind and name; by default this one
+   */
+  default Provider withPlugins(PluginRegistry plugins) {
+    return this;
+  }
 }

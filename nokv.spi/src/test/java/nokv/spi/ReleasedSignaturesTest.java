@@ -3,8 +3,10 @@ package nokv.spi;
 import static java.util.stream.Collectors.joining;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.Member;
 import java.lang.reflect.Method;
@@ -17,6 +19,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import nokv.api.KvStore;
 import org.junit.jupiter.api.Test;
@@ -26,7 +30,8 @@ import org.junit.jupiter.api.Test;
  * packages with the public and protected signatures of each release, one text file each in
  * {@code src/test/resources/released}.
  *
- * <p>To record the signatures of a further release, run this class with {@code -Dnokv.record=RELEASE}.
+ * <p>To record the signatures of a further release, run this class with {@code -Dnokv.record=RELEASE}. That leaves out
+ * the types and members whose Javadoc has the word "Preview": they may still change.
  */
 final class ReleasedSignaturesTest {
   private static final Path RELEASED = Path.of("src/test/resources/released");
@@ -36,9 +41,9 @@ final class ReleasedSignaturesTest {
 
   @Test
   void everyReleasedSignatureStillExists() throws Exception {
-    Set<String> current = currentSignatures();
+    Set<String> current = signatures(true);
     String release = System.getProperty("nokv.record");
-    if (release != null) Files.write(RELEASED.resolve(release + ".txt"), current);
+    if (release != null) Files.write(RELEASED.resolve(release + ".txt"), signatures(false));
     for (Path file : releases()) {
       String missing = Files.readAllLines(file).stream()
           // An abstract method may get a default implementation.
@@ -68,6 +73,51 @@ final class ReleasedSignaturesTest {
       }
       assertEquals(Set.of(), added, "plugins of " + file + " do not implement these methods; make them default");
     }
+  }
+
+  @Test
+  void previewsAreNotRecorded() throws Exception {
+    String recorded = String.join("\n", signatures(false));
+    String all = String.join("\n", signatures(true));
+    for (String preview : List.of("nokv.spi.UnfinishedMark is ", "nokv.spi.UnfinishedMark$Operation is ",
+        " withPlugins(nokv.spi.PluginRegistry)", " all(java.lang.Class<P>)")) {
+      assertTrue(all.contains(preview) && !recorded.contains(preview), preview);
+    }
+    assertTrue(recorded.contains("nokv.spi.PluginRegistry: java.util.List<nokv.spi.Provider> all()"));
+  }
+
+  /** Returns true if the Javadoc of a declaration in the file of a type marks it as a preview. */
+  private static boolean isPreview(Class<?> type, Predicate<String> declaration) throws IOException {
+    String source = Files
+        .readString(Path.of("src/main/java", type.getNestHost().getName().replace('.', '/') + ".java"));
+    for (int at = source.indexOf("Preview"); at >= 0; at = source.indexOf("Preview", at + 1)) {
+      int end = source.indexOf("*/", at);
+      if (end < 0 || source.lastIndexOf("/**", at) < source.lastIndexOf("*/", at)) continue;
+      if (declaration.test(source.substring(end + 2).split("[{;=]", 2)[0])) return true;
+    }
+    return false;
+  }
+
+  private static boolean isPreview(Class<?> type) throws IOException {
+    var declared = Pattern.compile("\\b(class|interface|enum|record) " + type.getSimpleName() + "\\b");
+    return isPreview(type, declared.asPredicate())
+        || type.getEnclosingClass() != null && isPreview(type.getEnclosingClass());
+  }
+
+  /** Overloads are told apart by the number of their parameters. */
+  private static boolean isPreview(Member member) throws IOException {
+    Class<?> owner = member.getDeclaringClass();
+    if (!(member instanceof Executable method)) {
+      return isPreview(owner, text -> text.strip().endsWith(" " + member.getName()));
+    }
+    String name = method instanceof Method ? method.getName() : owner.getSimpleName();
+    return isPreview(owner, text -> {
+      int start = text.indexOf(" " + name + "(");
+      if (start < 0) return false;
+      String parameters = text.substring(text.indexOf('(', start) + 1, text.lastIndexOf(')'));
+      while (parameters.contains("<")) parameters = parameters.replaceAll("<[^<>]*>", "");
+      return method.getParameterCount() == (parameters.isBlank() ? 0 : parameters.split(",").length);
+    });
   }
 
   /** The public API can be read without the SPI. */
@@ -122,19 +172,23 @@ final class ReleasedSignaturesTest {
     return Modifier.isPublic(modifiers) || Modifier.isProtected(modifiers);
   }
 
-  private static Set<String> currentSignatures() throws Exception {
+  private static Set<String> signatures(boolean withPreviews) throws Exception {
     var signatures = new TreeSet<String>();
     for (Class<?> type : exportedTypes()) {
+      if (!withPreviews && isPreview(type)) continue;
       signatures.add(signature(type));
       Stream.concat(Stream.ofNullable(type.getGenericSuperclass()), Stream.of(type.getGenericInterfaces()))
           .map(Type::getTypeName).filter(name -> !name.startsWith("java.lang.Object"))
           .forEach(name -> signatures.add(type.getName() + " extends " + name));
       for (Field field : type.getDeclaredFields()) {
-        if (isAccessible(field.getModifiers())) signatures.add(signature(field) + constant(field));
+        if (!isAccessible(field.getModifiers()) || !withPreviews && isPreview(field)) continue;
+        signatures.add(signature(field) + constant(field));
       }
-      Stream.of(type.getDeclaredConstructors(), type.getDeclaredMethods()).flatMap(Stream::of)
-          .filter(member -> isAccessible(member.getModifiers()) && !member.isSynthetic())
-          .forEach(member -> signatures.add(signature(member)));
+      for (Executable member : Stream.<Executable[]>of(type.getDeclaredConstructors(), type.getDeclaredMethods())
+          .flatMap(Stream::of).toList()) {
+        if (!isAccessible(member.getModifiers()) || member.isSynthetic()) continue;
+        if (withPreviews || !isPreview(member)) signatures.add(signature(member));
+      }
     }
     return signatures;
   }
@@ -147,7 +201,7 @@ final class ReleasedSignaturesTest {
   private static String signature(Member member) {
     String text = member instanceof Field field
         ? field.toGenericString()
-        : ((java.lang.reflect.Executable) member).toGenericString();
+        : ((Executable) member).toGenericString();
     String owner = member.getDeclaringClass().getName();
     return owner + ": " + text.replaceFirst("^public ", "").replaceFirst("\\bsynchronized ", "")
         .replace(" " + owner + ".", " ");
