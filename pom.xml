@@ -22,6 +22,7 @@
 
   <modules>
     <module>nokv.spi</module>
+    <module>nokv.redis</module>
     <module>testing/nokv.testkit</module>
     <module>testing/nokv.conformance</module>
     <module>nokv.vfs</module>
@@ -113,6 +114,7 @@
   <dependencyManagement>
     <dependencies>
       <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><version>${project.version}</version></dependency>

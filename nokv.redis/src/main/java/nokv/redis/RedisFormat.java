@@ -1,0 +1,59 @@
+package nokv.redis;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The forms in which a module of Redis dumps and changes the values of a {@link ValueType}. The server uses them for
+ * DUMP, RESTORE, RDB files and replicas, in both directions. Several threads call it at the same time.
+ *
+ * <p>Preview.
+ */
+public interface RedisFormat {
+  /**
+   * Returns the name of the type in RDB files.
+   *
+   * @return exactly nine letters, digits, hyphens and underscores, such as {@code ReJSON-RL}
+   */
+  String name();
+
+  /**
+   * Returns the encoding version that {@link #dump} writes. The server reports values of a later one as unreadable.
+   *
+   * @return 0 to 1023
+   */
+  int version();
+
+  /**
+   * Writes a value, like {@code rdb_save} of a Redis module.
+   *
+   * @param value read-only
+   * @param out receives the encoding
+   */
+  void dump(RedisValue value, DumpOutput out);
+
+  /**
+   * Reads a value to its end, like {@code rdb_load} of a Redis module.
+   *
+   * @param in the encoding, from a client or a file
+   * @param version the encoding version, at most {@link #version}
+   * @param value receives the value in the current version of its type
+   * @throws IllegalArgumentException if the encoding is invalid
+   */
+  void restore(DumpInput in, int version, ValueBuilder value);
+
+  /**
+   * Returns the commands that apply a change of a value at a replica. The change may be that of several commands. The
+   * server sends new values, deletions and expiries itself.
+   *
+   * @param key the key
+   * @param value the value after the change; read-only
+   * @param previousHeader the header before the change
+   * @param changedRecords names of the records that were written or deleted, in order
+   * @return commands with their arguments; by default null = send the whole value by RESTORE
+   */
+  default @Nullable List<List<byte[]>> replicate(byte[] key, RedisValue value, byte[] previousHeader,
+      List<byte[]> changedRecords) {
+    return null;
+  }
+}
