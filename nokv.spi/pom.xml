@@ -11,4 +11,25 @@
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>entry-point-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>/bin/sh</executable>
+              <classpathScope>compile</classpathScope>
+              <arguments>
+                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
+                <argument>nokv.api.NoKV</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

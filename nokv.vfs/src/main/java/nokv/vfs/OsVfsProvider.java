@@ -1,5 +1,6 @@
 package nokv.vfs;
 
+import nokv.api.ConfigException;
 import nokv.spi.Environment;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
@@ -15,6 +16,15 @@ public final class OsVfsProvider implements VfsProvider {
 
   @Override
   public Vfs open(Environment environment, Options options, PluginRegistry registry) {
+    requireSupported(System.getProperty("os.name", ""));
     return new OsVfs(environment.syncs());
+  }
+
+  /** Java cannot sync a directory on Windows, so no file would be durable. */
+  static void requireSupported(String system) {
+    if (system.startsWith("Windows")) {
+      throw new ConfigException(system + " is not supported: NoKV keeps its files only on Linux and macOS. Run it in "
+          + "WSL or a container");
+    }
   }
 }

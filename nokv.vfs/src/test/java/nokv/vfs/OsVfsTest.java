@@ -20,6 +20,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import nokv.api.ConfigException;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
@@ -115,6 +116,14 @@ final class OsVfsTest {
       System.out.flush();
       Runtime.getRuntime().halt(0);
     }
+  }
+
+  @Test
+  void onlyWindowsIsRefused() {
+    Stream.of("Linux", "Mac OS X", "Darwin", "FreeBSD", "").forEach(OsVfsProvider::requireSupported);
+    String message = assertThrows(ConfigException.class, () -> OsVfsProvider.requireSupported("Windows 11"))
+        .getMessage();
+    assertTrue(message.startsWith("Windows 11 is not supported"), message);
   }
 
   @Test
