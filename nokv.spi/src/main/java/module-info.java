@@ -1,5 +1,5 @@
 /** Public API for applications ({@code nokv.api}) and service provider interfaces for plugins ({@code nokv.spi}). */
-@SuppressWarnings("module") // the modules that nokv.spi.tls is exported to are built later
+@SuppressWarnings("module") // the modules that some packages are exported to are built later
 module nokv.spi {
   requires transitive com.codahale.metrics;
   requires transitive org.jspecify;
@@ -8,6 +8,7 @@ module nokv.spi {
   exports nokv.api;
   exports nokv.spi;
   exports nokv.spi.feed;
+  exports nokv.spi.history to nokv.launcher, nokv.raftstore, nokv.tso;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
   exports nokv.spi.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.tso;

@@ -234,24 +234,19 @@ final class BackupSeries {
     List<FeedStatus> all = store.feeds();
     List<String> feeds = all.stream().map(FeedStatus::name).toList();
     FeedStatus own = ownFeed(all);
-    if (own != null && own.ended()) {
-      beginAnew("its feed has ended");
-      store.dropFeed(name);
-    } else if (own != null && last != null && findBreak(own, last) instanceof String reason) {
-      beginAnew(reason);
-    }
+    if (own != null && own.ended()) reached = null;
+    else if (own != null && last != null && findBreak(own, last) instanceof String reason) beginAnew(reason);
     if (!vfs.exists(directory + "/" + NAME_FILE)) {
       vfs.createDirectories(directory);
       writeName(directory + "/" + NAME_FILE);
     }
+    if (reached == null) reached = present();
     Backup backup;
     try {
-      if (reached == null) reached = present();
       backup = copier.copy(next, last);
-    } catch (FeedEndedException | SnapshotTooOldException | InvalidArgumentException e) {
+    } catch (SnapshotTooOldException | InvalidArgumentException e) {
       if (last == null || ownFeed(store.feeds()) == null) throw e;
       beginAnew("the store refuses an incremental one (" + e.getMessage() + ")");
-      if (e instanceof FeedEndedException) store.dropFeed(name);
       delete(next);
       reached = present();
       backup = copier.copy(next, null);
@@ -316,7 +311,14 @@ final class BackupSeries {
     return store.feed(name, FAMILY, RANGE, ChangeOption.ONLY_NEW);
   }
 
+  /** Returns the present position of the feed, which is created anew if it has ended. */
   private ChangeBatch present() {
+    try (Feed feed = openFeed()) {
+      return feed.next();
+    } catch (FeedEndedException e) {
+      if (last != null) beginAnew("its feed has ended, or the store has gone back to an earlier state");
+      store.dropFeed(name);
+    }
     try (Feed feed = openFeed()) {
       return feed.next();
     }

@@ -19,6 +19,7 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -116,6 +117,8 @@ final class RestoreCommand implements Callable<Integer> {
         restore.write(backup, version, progress);
       }
     }
+    var history = new ClusterHistory(node::register, node.environment().clock());
+    Stages.await(history.startAfter(Stages.await(node.oracle().next())));
     restore.unmark();
     Stages.await(node.environment().timer().completeAfter(GATEWAYS_NOTICE));
   }

@@ -30,6 +30,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.StorageEngine;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Version;
+import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -116,7 +117,10 @@ public final class ClusterRecovery {
     for (RegionState state : states) withOnlyPeer(state, store, directory).addTo(batch);
     writeRegister(engine, batch, ClusterId.REGISTER, cluster);
     writeRegister(engine, batch, RegionIdAllocator.REGISTER, next);
-    writeRegister(engine, batch, EmbeddedStorePromotion.NEWEST_VERSION_REGISTER, engine.maxVersion());
+    // Any region may lack writes, also below the newest version of another.
+    long end = Math.max(engine.maxVersion(), Timestamp.of(environment.clock().millis(), 0));
+    writeRegister(engine, batch, ClusterHistory.START, end);
+    writeRegister(engine, batch, EmbeddedStorePromotion.NEWEST_VERSION_REGISTER, end);
     Bootstrap.startNewCluster(engine, batch, store, directory, cluster);
     engine.write(batch);
     Stages.await(engine.flush());

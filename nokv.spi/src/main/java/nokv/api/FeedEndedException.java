@@ -1,8 +1,8 @@
 package nokv.api;
 
 /**
- * A feed was not read for so long that the store has dropped changes which it has not returned. Drop the feed, and begin
- * a new one with the stored entries.
+ * A feed was not read for so long that the store has dropped changes which it has not returned, or the store has gone
+ * back to an earlier state. Drop the feed, and begin a new one with the stored entries.
  */
 public final class FeedEndedException extends NoKVException {
   private static final long serialVersionUID = 1L;

@@ -215,6 +215,17 @@ public final class Node implements AutoCloseable {
   }
 
   /**
+   * Returns a register of the store, see {@link Replicator#register}. Preview: this method may change in any release.
+   *
+   * @param name the register's name
+   * @return the register
+   */
+  public synchronized Register register(String name) {
+    store();
+    return Objects.requireNonNull(replicator).register(name);
+  }
+
+  /**
    * Returns a stage that completes when this node must shut down, see {@link Replicator#failure}.
    *
    * @return completes with the reason

@@ -24,6 +24,13 @@ import org.jspecify.annotations.Nullable;
  */
 public interface StorageEngine extends AutoCloseable {
   /**
+   * Name of the value by which a store knows that it continues from a checkpoint: the time of that, in milliseconds
+   * since 1970, 8 bytes, big-endian. A checkpoint of a store that has the value keeps it. Preview: this constant may
+   * change in any release.
+   */
+  String CHECKPOINT_TIME = "checkpoint.time";
+
+  /**
    * Returns the entry that a reader at {@code readTimestamp} sees in the newest visible state: the newest PUT or DELETE
    * at or below the timestamp. May block on file reads. Allocates no future.
    *
@@ -277,7 +284,7 @@ public interface StorageEngine extends AutoCloseable {
    * Copies the whole store to {@code directory} as of one moment during the call, including every write acknowledged
    * before it. The copy is an independent store. Immutable files are hard-linked, so the directory must be on the same
    * file system; the active parts of the log and the value log are copied. An incomplete checkpoint has no
-   * {@code CURRENT} file and is not opened as a store.
+   * {@code CURRENT} file and is not opened as a store. The copy has the named value {@link #CHECKPOINT_TIME}.
    *
    * @param directory a directory that does not exist
    * @return completes when the copy is durable

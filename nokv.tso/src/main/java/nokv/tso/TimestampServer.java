@@ -19,6 +19,7 @@ import nokv.spi.EventLog;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
+import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.OracleClock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -87,6 +88,8 @@ final class TimestampServer implements AutoCloseable {
   private static final int RENEWALS_PER_LEASE = 3;
   /** Number of renewals without a request after which the holder becomes idle. */
   private static final int IDLE_RENEWALS = 10 * RENEWALS_PER_LEASE;
+  /** Number of leases from which on a time without timestamps is noted as a gap. */
+  private static final int MIN_GAP_LEASES = 2;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 
   private final Environment environment;
@@ -94,6 +97,7 @@ final class TimestampServer implements AutoCloseable {
   private final Replicator replicator;
   private final Register register;
   private final Register servers;
+  private final ClusterHistory history;
   private final String name;
   private final long leaseNanos;
   private final long marginNanos;
@@ -110,6 +114,8 @@ final class TimestampServer implements AutoCloseable {
   /** Start of the last read that returned an earlier ceiling; the observed one was set after it. */
   private long earlierReadNanos;
   private long newestVersion;
+  /** The ceiling at which this server takes over, until its lease begins; 0 = none. */
+  private long gapStart;
   private int idleRenewals;
   /** Null = the server is active and checks the register regularly. */
   private volatile @Nullable IdlePeriod idlePeriod;
@@ -147,6 +153,7 @@ final class TimestampServer implements AutoCloseable {
     this.replicator = replicator;
     this.register = replicator.register(CEILING);
     this.servers = replicator.register(SERVERS);
+    this.history = new ClusterHistory(replicator::register, clock);
     this.name = name;
     this.leaseNanos = lease.toNanos();
     this.marginNanos = leaseNanos / 8;
@@ -305,6 +312,7 @@ final class TimestampServer implements AutoCloseable {
   /** Raises the ceiling from {@code found}. On success, a new lease has begun. */
   private void renew(long found) {
     if (!isOwnCeiling(found)) raiseLast(Math.max(found, newestVersion));
+    if (!isOwnCeiling(found) || hasGoneBack(found)) gapStart = found;
     // Read first, so that the lease ends before the time reaches the ceiling, even after a pause between the two.
     long beganNanos = clock.nanos();
     long target = nextCeiling(found);
@@ -316,15 +324,33 @@ final class TimestampServer implements AutoCloseable {
         stepAfter(retryNanos());
       } else if (done) {
         heldCeiling = target;
-        idleRenewals = startLease(target, beganNanos) ? 0 : idleRenewals + 1;
-        if (idleRenewals > IDLE_RENEWALS) becomeIdle();
-        else stepAfter(Math.max(0, beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos()));
+        noteGap(target, () -> {
+          idleRenewals = startLease(target, beganNanos) ? 0 : idleRenewals + 1;
+          if (idleRenewals > IDLE_RENEWALS) becomeIdle();
+          else stepAfter(Math.max(0, beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos()));
+        });
       } else {
         heldCeiling = 0;
         endLease();
         step();
       }
     });
+  }
+
+  /**
+   * Notes the gap before a takeover, see {@link ClusterHistory}. That of a failover is too short for stores to go back,
+   * and does not delay it.
+   */
+  private void noteGap(long target, Runnable then) {
+    long from = gapStart;
+    long to = Timestamp.of(Timestamp.physicalMillis(target) - windowMillis, 0) - 1;
+    gapStart = 0;
+    if (from == 0 || to - from <= Timestamp.of(MIN_GAP_LEASES * windowMillis, 0)) then.run();
+    else callRegister(() -> history.addGap(from, to), (noted, error) -> then.run());
+  }
+
+  private synchronized boolean hasGoneBack(long found) {
+    return found < ceiling;
   }
 
   private boolean isOwnCeiling(long value) {

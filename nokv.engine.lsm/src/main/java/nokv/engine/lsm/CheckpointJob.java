@@ -1,5 +1,6 @@
 package nokv.engine.lsm;
 
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import nokv.api.InvalidArgumentException;
 import nokv.engine.lsm.compaction.ValueSegmentManager;
@@ -9,6 +10,7 @@ import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.wal.Wal;
+import nokv.spi.StorageEngine;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
@@ -29,7 +31,7 @@ import nokv.spi.VfsFiles;
 
 /** Writes one checkpoint. */
 record CheckpointJob(VersionSet versions, Manifest manifest, Wal wal, ValueSegmentManager valueSegments,
-    StoreDirectory source, StoreDirectory target) {
+    StoreDirectory source, StoreDirectory target, long beganMillis) {
   /** Call after a flush. */
   void run() {
     Vfs vfs = source.vfs();
@@ -58,6 +60,7 @@ record CheckpointJob(VersionSet versions, Manifest manifest, Wal wal, ValueSegme
 
   private void copy(Vfs vfs) {
     target.create();
+    byte[] time = ByteBuffer.allocate(Long.BYTES).putLong(beganMillis).array();
     var snapshot = new Manifest.ManifestSnapshot[1];
     var values = new Runnable[1];
     var tables = new ArrayList<TableFile>();
@@ -66,7 +69,7 @@ record CheckpointJob(VersionSet versions, Manifest manifest, Wal wal, ValueSegme
     try {
       versions.withoutEdits(() -> {
         superVersion[0] = versions.enter(stripe);
-        snapshot[0] = manifest.snapshot();
+        snapshot[0] = manifest.snapshotWith(StorageEngine.CHECKPOINT_TIME, time);
         tables.addAll(superVersion[0].levels.all());
         wal.copyTo(target.path(), manifest.walSegment());
         values[0] = valueSegments.checkpoint(target.path());

@@ -482,7 +482,7 @@ final class LsmEngine implements StorageEngine {
   @Override
   public CompletionStage<Void> checkpoint(String target) {
     var checkpoint = new CheckpointJob(versions, manifest, writable(wal), valueSegments, tableFiles.directory(),
-        new StoreDirectory(vfs(), target));
+        new StoreDirectory(vfs(), target), environment.clock().millis());
     return flush().thenCompose(flushed -> scheduler.runOn(environment.io(), checkpoint::run));
   }
 

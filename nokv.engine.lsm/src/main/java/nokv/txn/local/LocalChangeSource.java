@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import nokv.api.Change;
@@ -32,6 +33,19 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
     store.check();
     store.checkHistory(version);
     return new LocalSnapshot(store, store.snapshots.openLimitedAt(version));
+  }
+
+  @Override
+  public CompletionStage<?> checkHistory(long version, boolean issued) {
+    return Stages.on(Runnable::run, () -> {
+      store.lost.check(version, issued);
+      return true;
+    });
+  }
+
+  @Override
+  public CompletionStage<Long> lastGoingBack() {
+    return CompletableFuture.completedFuture(store.lost.lastGoingBack());
   }
 
   @Override

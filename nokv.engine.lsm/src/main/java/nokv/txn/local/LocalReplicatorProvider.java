@@ -71,7 +71,7 @@ public final class LocalReplicatorProvider implements ReplicatorProvider {
     long retained = retainedAtOpen(opened, keep, now, config.readOnly());
     var settings = new LocalStore.Settings(maxTransactionBytes, options.duration("max_snapshot_age"), keep,
         options.duration("feed_history"), options.size("feed_history_size"),
-        LostHistory.of(opened, now, config.readOnly()), retained, config.readOnly());
+        LostHistory.of(opened, ceiling, now, config.readOnly()), retained, config.readOnly());
     return new LocalReplicator(environment, opened, settings);
   }
 

@@ -67,10 +67,10 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
   final CommitSequencer sequencer;
   final SnapshotList snapshots;
   final TransactionMetrics metrics;
+  final LostHistory lost;
   final long maxTransactionBytes;
   private final Oracle oracle;
   private final Timer timer;
-  private final LostHistory lost;
   private final EventLog events;
   private final Clock clock;
   private final long openedNanos;
@@ -101,7 +101,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
    * @param keepVersions how long a version stays readable after it was overwritten
    * @param feedHistory how long a feed can hold old versions
    * @param feedHistoryBytes how much can be written while a feed holds old versions
-   * @param lost versions of the store whose backup was restored; its later writes are not here
+   * @param lost the versions that another history may have given to writes
    * @param retainedAtOpen older versions may have been dropped in earlier runs, unless a feed held them
    */
   record Settings(long maxTransactionBytes, Duration maxSnapshotAge, Duration keepVersions, Duration feedHistory,
@@ -402,16 +402,13 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     return feeds.drop(name);
   }
 
-  /** Refuses a version that this store has not given to any write, or that was lost when the store was restored. */
+  /** Refuses a version that this store has not given to any write, or that was lost when the store went back. */
   void checkHistory(long version) {
     if (version > readTimestamp()) {
       throw new InvalidArgumentException("version " + version + " is after the present one, " + readTimestamp()
           + "; expected one that this store has returned");
     }
-    if (version > lost.from() && version <= lost.to()) {
-      throw new SnapshotTooOldException("version " + version + " is not in the history of this store, which was "
-          + "restored to the state at " + lost.from() + "; begin with a full backup, or with the stored entries");
-    }
+    lost.check(version, false);
   }
 
   /** Ends the feeds that have exceeded their limits. */
@@ -451,7 +448,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     }
     // A backup ends at a commit, or at the state that was restored.
     long end = fromVersion - 1;
-    if (end > lost.from() && (end > engine.maxVersion() || sequencer.pauses.contains(end))) {
+    if (end > lost.restored() && (end > engine.maxVersion() || sequencer.pauses.contains(end))) {
       throw new SnapshotTooOldException("the previous backup ends at version " + end + ", which this store lacks: it "
           + "has gone back to an earlier state, or is another store; take a full backup");
     }

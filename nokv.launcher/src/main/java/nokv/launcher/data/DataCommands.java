@@ -50,7 +50,7 @@ public final class DataCommands {
     var node = new NodeOptions();
     var command = new CommandLine(create(name, (use, action) -> {
       try (var opened = StoreOpener.open(node, plugins, use);
-          var session = new DataSession(opened.store(), opened.source())) {
+          var session = opened.session()) {
         return action.applyAsInt(session);
       }
     }));

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
@@ -28,6 +29,8 @@ final class DataSession implements AutoCloseable {
   long version;
   /** Receives what Ctrl-C does from now on; null = it ends the program. */
   Consumer<@Nullable Runnable> onInterrupt = action -> {};
+  /** Refuses a version that the store is known not to have issued. */
+  LongConsumer requireIssued = issued -> {};
   private boolean sourceNamed;
 
   DataSession(KvStore store, StoreSource source) {

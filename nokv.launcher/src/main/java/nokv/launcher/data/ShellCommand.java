@@ -35,7 +35,7 @@ final class ShellCommand implements Callable<Integer> {
     PrintWriter out = spec.commandLine().getOut();
     var use = readOnly ? SessionSource.Use.READ : SessionSource.Use.CREATE;
     try (var opened = StoreOpener.open(options, plugins, use);
-        var session = new DataSession(opened.store(), opened.source())) {
+        var session = opened.session()) {
       session.json = json;
       var shell = new Shell(session, out, spec.commandLine().getErr());
       if (System.console() != null && System.console().isTerminal()) return ShellPrompt.run(shell);

@@ -1,5 +1,6 @@
 package nokv.launcher.data;
 
+import java.util.function.LongConsumer;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.launcher.admin.AdminStore;
@@ -10,13 +11,15 @@ import nokv.launcher.cli.StoreSource;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import nokv.spi.history.ClusterHistory;
+import nokv.spi.txn.Stages;
 
 /**
  * The open store that a command works on: that of a cluster if the config lists stores, otherwise that of a directory
  * or a running node.
  */
-record StoreOpener(KvStore store, StoreSource source, Runnable resources) implements AutoCloseable {
-  private record Opened(KvStore store, Runnable resources) {}
+record StoreOpener(KvStore store, StoreSource source, LongConsumer requireIssued, Runnable resources) implements AutoCloseable {
+  private record Opened(KvStore store, LongConsumer requireIssued, Runnable resources) {}
 
   static StoreOpener open(NodeOptions options, PluginRegistry plugins, SessionSource.Use use) {
     var access = new StoreAccess(options, plugins);
@@ -27,9 +30,9 @@ record StoreOpener(KvStore store, StoreSource source, Runnable resources) implem
     var used = access.config().topology().embedded()
         ? access.run(use != SessionSource.Use.READ,
             config -> open(config.withReadOnly(use == SessionSource.Use.READ), plugins, use),
-            node -> new Opened(new AdminStore(node), () -> {}))
+            node -> new Opened(new AdminStore(node), version -> {}, () -> {}))
         : access.runOnCluster(config -> open(config, plugins, SessionSource.Use.CREATE));
-    return new StoreOpener(used.answer().store, used.source(), used.answer().resources);
+    return new StoreOpener(used.answer().store, used.source(), used.answer().requireIssued, used.answer().resources);
   }
 
   private static Opened open(NodeConfig config, PluginRegistry plugins, SessionSource.Use use) {
@@ -42,11 +45,24 @@ record StoreOpener(KvStore store, StoreSource source, Runnable resources) implem
     };
     try {
       if (use != SessionSource.Use.CREATE) NodeOptions.requireDirectory(node);
-      return new Opened(node.store(), resources);
+      return new Opened(node.store(), version -> requireIssued(node, version), resources);
     } catch (Throwable e) {
       resources.run();
       throw e;
     }
+  }
+
+  /** An embedded store cannot tell: while it is stopped, read-only openings issue versions of their own. */
+  private static void requireIssued(Node node, long version) {
+    if (node.config().topology().embedded()) return;
+    var history = new ClusterHistory(node::register, node.environment().clock());
+    Stages.await(node.oracle().next().thenCompose(now -> history.check(version, true)));
+  }
+
+  DataSession session() {
+    var session = new DataSession(store, source);
+    session.requireIssued = requireIssued;
+    return session;
   }
 
   @Override

@@ -14,6 +14,7 @@ import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
+import nokv.api.Timestamp;
 import nokv.launcher.cli.Moment;
 import nokv.launcher.cli.StoreSource;
 import org.jspecify.annotations.Nullable;
@@ -72,6 +73,8 @@ final class WatchCommand extends AbstractDataCommand {
         throw new InvalidArgumentException("no node serves " + session.source.name() + ", so nothing changes there; "
             + "start one with serve, or add --from 0 to print what is stored");
       }
+      boolean isTime = after == Timestamp.endOf(Timestamp.physicalMillis(after));
+      if (after != 0 && !isTime) session.requireIssued.accept(after);
       try (ChangeStream changes = feed == null
           ? session.store.changes(family, keys, after, chosen)
           : session.store.feed(feed, family, keys, chosen)) {

@@ -2,6 +2,7 @@ package nokv.spi.feed;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -47,6 +48,8 @@ class ChangeReader implements ChangeStream {
 
   /** Null = begin with the entries of the first target. */
   private @Nullable Position position;
+  /** True if the position has passed {@link #checkHistory}. */
+  private boolean checked;
   private @Nullable Snapshot target;
   private long targetNanos;
   /** Changes that were read since the target was opened. */
@@ -68,6 +71,7 @@ class ChangeReader implements ChangeStream {
         ? ChangeSource.Detail.PREVIOUS_VALUES
         : ChangeSource.Detail.VERSIONS;
     this.position = position;
+    checked = position == null;
     this.held = held;
     clock = feeds.environment().clock();
   }
@@ -95,7 +99,11 @@ class ChangeReader implements ChangeStream {
     }
     CompletionStage<ChangeBatch> read;
     try {
-      read = read(clock.nanos() + wait.toNanos(), false);
+      long waitEndNanos = clock.nanos() + wait.toNanos();
+      read = checked ? read(waitEndNanos, false) : checkHistory(Objects.requireNonNull(position)).thenCompose(ok -> {
+        checked = true;
+        return read(waitEndNanos, false);
+      });
     } catch (RuntimeException e) {
       read = CompletableFuture.failedFuture(e);
     }
@@ -108,6 +116,11 @@ class ChangeReader implements ChangeStream {
       else result.completeExceptionally(Stages.cause(error));
     });
     return result;
+  }
+
+  /** Fails if the reader may have changes that the store has lost. Called before the first read at a given position. */
+  CompletionStage<?> checkHistory(Position given) {
+    return feeds.source().checkHistory(given.held(), false);
   }
 
   /** @param isPresent true if the target was opened by this call */
@@ -190,6 +203,7 @@ class ChangeReader implements ChangeStream {
     if (pending != null)
       throw new InvalidArgumentException("the stream is waiting for changes; seek before or after that");
     position = next;
+    checked = false;
   }
 
   ClosedException closedException() {

@@ -2,6 +2,7 @@ package nokv.spi.feed;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.Change;
 import nokv.api.ColumnFamily;
@@ -52,6 +53,28 @@ public interface ChangeSource {
    *     request, the first {@link #read} fails instead
    */
   Snapshot snapshotAt(long version);
+
+  /**
+   * Checks that a reader can continue after a version: the store has not gone back to an earlier state since. Preview:
+   * this method may change in any release.
+   *
+   * @param version the version
+   * @param issued true if a feed has returned the version; false if it may stand for a time
+   * @return fails with {@link nokv.api.SnapshotTooOldException} if the version is of another history
+   */
+  default CompletionStage<?> checkHistory(long version, boolean issued) {
+    return CompletableFuture.completedFuture(true);
+  }
+
+  /**
+   * Returns when the store last went back to an earlier state, together with its feeds. Preview: this method may change
+   * in any release.
+   *
+   * @return completes with the last version before it continued; 0 = it is not known to have gone back
+   */
+  default CompletionStage<Long> lastGoingBack() {
+    return CompletableFuture.completedFuture(0L);
+  }
 
   /**
    * Returns the time for which a reader lets changes gather while writes keep coming. It delays them by that much, and

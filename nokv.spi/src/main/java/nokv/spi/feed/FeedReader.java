@@ -3,6 +3,7 @@ package nokv.spi.feed;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ChangeBatch;
@@ -10,12 +11,21 @@ import nokv.api.ChangeOption;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.Feed;
+import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
 import nokv.spi.Clock;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
+
+/*
+ * How a feed continues after its store has gone back
+ *
+ * The record has gone back with the data, so it does not show what the reader has received since. Results that were
+ * committed with their acknowledgement have gone back too, and their reader continues. A reader that seeks shows how
+ * far it is, and continues if the store has that state. Any other reader may have changes that are undone, and fails.
+ */
 
 /** Reads a named feed. Its record keeps what follows the acknowledged position. */
 final class FeedReader extends ChangeReader implements Feed {
@@ -26,7 +36,9 @@ final class FeedReader extends ChangeReader implements Feed {
   private final Clock clock;
   private final String name;
   private final byte[] key;
-  private final long openings;
+  private final long reader;
+  private final boolean acknowledgedInTransaction;
+  private volatile boolean sought;
   private volatile long storedNanos;
   private volatile long checkedNanos;
   /** True if the stored position lacks stored entries: only the last versions of these would be returned again. */
@@ -40,7 +52,8 @@ final class FeedReader extends ChangeReader implements Feed {
     this.name = name;
     clock = feeds.environment().clock();
     key = FeedRecord.key(name);
-    openings = record.openings();
+    reader = record.reader();
+    acknowledgedInTransaction = record.isAcknowledgedInTransaction();
     storedNanos = clock.nanos() - IDLE_INTERVAL.toNanos();
     checkedNanos = clock.nanos();
     copying = record.position().isCopying();
@@ -58,6 +71,30 @@ final class FeedReader extends ChangeReader implements Feed {
     }).exceptionallyCompose(error -> Stages.cause(error) instanceof SnapshotTooOldException
         ? explain(Stages.cause(error), wait, retry)
         : CompletableFuture.failedFuture(Stages.cause(error))));
+  }
+
+  @Override
+  CompletionStage<?> checkHistory(Position given) {
+    if (sought) return checkSought(given);
+    if (acknowledgedInTransaction) return CompletableFuture.completedFuture(true);
+    return feeds.source().lastGoingBack().thenAccept(version -> {
+      if (given.held() > version) return;
+      throw new FeedEndedException("feed \"" + name + "\" has ended: the store has gone back to an earlier state, "
+          + "so changes that the feed has returned may be undone. Drop the feed and begin anew", version);
+    });
+  }
+
+  private CompletionStage<?> checkSought(Position given) {
+    CompletionStage<Boolean> all = CompletableFuture.completedFuture(true);
+    for (long version : given.versions()) {
+      all = all.thenCompose(ok -> feeds.source().checkHistory(version, true).handle((checked, error) -> {
+        if (error == null) return true;
+        if (!(Stages.cause(error) instanceof SnapshotTooOldException lost)) throw new CompletionException(Stages.cause(error));
+        throw new FeedEndedException("feed \"" + name + "\" cannot continue at this position, and has to be dropped: "
+            + lost.getMessage(), version);
+      }));
+    }
+    return all;
   }
 
   /** Fails, within a second, if another reader has opened the feed. */
@@ -90,7 +127,9 @@ final class FeedReader extends ChangeReader implements Feed {
     Position position = Position.decode(batch.position(), range);
     feeds.store().transact(transaction -> {
       FeedRecord stored = stored(transaction);
-      if (!stored.position().includes(position)) store(stored.at(position), transaction);
+      if (stored.position().includes(position)) return;
+      boolean hasChanges = last != null && !stored.position().includes(last);
+      store(stored.at(position, stored.isAcknowledgedInTransaction() && !hasChanges), transaction);
     });
     if (last != null && position.includes(last)) unacknowledged.compareAndSet(last, null);
     copying = position.isCopying();
@@ -104,7 +143,7 @@ final class FeedReader extends ChangeReader implements Feed {
     if (stored.position().includes(position)) {
       throw new InvalidArgumentException("the batch was acknowledged before; its results are stored already");
     }
-    store(stored.at(position), transaction);
+    store(stored.at(position, true), transaction);
   }
 
   /** Returns the feed's record, if this is still its reader. */
@@ -114,7 +153,7 @@ final class FeedReader extends ChangeReader implements Feed {
 
   private FeedRecord requireOwn(@Nullable FeedRecord stored) {
     if (stored == null) throw new ClosedException("feed \"" + name + "\" was dropped");
-    if (stored.openings() != openings) {
+    if (stored.reader() != reader) {
       throw new ClosedException("feed \"" + name + "\" was opened by another reader, which continues it");
     }
     if (stored.oldest() != 0) throw Feeds.endedException(name, stored);
@@ -128,5 +167,6 @@ final class FeedReader extends ChangeReader implements Feed {
   @Override
   public void seek(byte[] position) {
     moveTo(Position.decode(position, range));
+    sought = true;
   }
 }

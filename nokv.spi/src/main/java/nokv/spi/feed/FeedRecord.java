@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param family ID of the column family
  * @param range the keys
- * @param openings number of times that the feed was opened; only the last reader may change the record
+ * @param openings number of times that the feed was opened; only the last reader may change the record. Bit 62 is
+ *     set if the last changes were acknowledged in a transaction
  * @param oldest not 0 = the feed has ended, and changes up to this version may have been dropped
  * @param position the acknowledged position
  */
@@ -32,6 +33,8 @@ public record FeedRecord(int family, KeyRange range, long openings, long oldest,
   private static final int FORMAT = 1;
   private static final int FIXED_BYTES = 2 + 2 * Long.BYTES;
   private static final int MAX_NAME_BYTES = 256;
+  /** Part of {@code openings}, which earlier releases only increment and compare. */
+  private static final long IN_TRANSACTION = 1L << 62;
 
   static byte[] key(String name) {
     byte[] key = name.getBytes(StandardCharsets.UTF_8);
@@ -62,8 +65,17 @@ public record FeedRecord(int family, KeyRange range, long openings, long oldest,
     return new FeedRecord(family, range, openings + 1, oldest, position);
   }
 
-  FeedRecord at(Position next) {
-    return new FeedRecord(family, range, openings, oldest, next);
+  /** Identifies the last reader. */
+  long reader() {
+    return openings & ~IN_TRANSACTION;
+  }
+
+  boolean isAcknowledgedInTransaction() {
+    return (openings & IN_TRANSACTION) != 0;
+  }
+
+  FeedRecord at(Position next, boolean inTransaction) {
+    return new FeedRecord(family, range, reader() | (inTransaction ? IN_TRANSACTION : 0), oldest, next);
   }
 
   /**

@@ -78,6 +78,11 @@ final class Position {
     return parts.stream().mapToLong(part -> Math.abs(part.version)).min().orElseThrow();
   }
 
+  /** The versions of the parts, each once. */
+  long[] versions() {
+    return parts.stream().mapToLong(part -> Math.abs(part.version)).distinct().toArray();
+  }
+
   /** Returns what to read next in order to reach a version, or null if nothing is missing. */
   @Nullable
   Unread next(long target) {

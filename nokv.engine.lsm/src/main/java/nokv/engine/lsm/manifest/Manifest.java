@@ -140,9 +140,12 @@ public final class Manifest implements AutoCloseable {
     }
   }
 
-  /** Returns the current state. */
-  public synchronized ManifestSnapshot snapshot() {
-    return new ManifestSnapshot(state.allocateFileNumber(), ManifestFormat.encode(state.snapshot()));
+  /** Returns the current state, with one more named value unless it has one of that name. */
+  public synchronized ManifestSnapshot snapshotWith(String name, byte[] value) {
+    long number = state.allocateFileNumber();
+    var changes = new ArrayList<>(state.snapshot());
+    if (state.metadata(name) == null) changes.add(new ManifestChange.SetMetadata(name, value));
+    return new ManifestSnapshot(number, ManifestFormat.encode(changes));
   }
 
   /** Creates a file with one record, durably. */

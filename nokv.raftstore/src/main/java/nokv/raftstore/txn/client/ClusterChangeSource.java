@@ -46,6 +46,16 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
     return store.snapshotAt(version);
   }
 
+  @Override
+  public CompletionStage<?> checkHistory(long version, boolean issued) {
+    return store.checked(() -> store.history.check(version, issued));
+  }
+
+  @Override
+  public CompletionStage<Long> lastGoingBack() {
+    return store.checked(store.history::start);
+  }
+
   /** A snapshot, a read and an acknowledgement together cost as much as several puts. */
   @Override
   public Duration maxInterval() {
