@@ -8,7 +8,7 @@ module nokv.spi {
   exports nokv.api;
   exports nokv.spi;
   exports nokv.spi.feed;
-  exports nokv.spi.history to nokv.launcher, nokv.raftstore, nokv.tso;
+  exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.tso;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
   exports nokv.spi.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.tso;

@@ -6,7 +6,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.launcher.admin.AdminEndpoint;
@@ -33,9 +35,11 @@ import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.UnfinishedMark;
+import nokv.spi.history.UnfinishedImports;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of every process that serves: metrics, threads and the admin endpoint. The endpoint opens first, so that it
@@ -115,16 +119,25 @@ record NodeServices(MetricsReporters metrics, Environment environment, AdminEndp
     service.register(new ChangeRoutes(store, base.environment).register(base.admin));
     service.register(new SourceRoutes(store, base.environment).register(base.admin));
     KvStore data = store instanceof StandbyStore copy ? copy.unguarded() : store;
-    base.admin.markOpen(standby == null ? node::stats : () -> standby.addTo(node.stats()),
-        () -> RequestDeadline.run(base.environment.clock(), PROBE_LIMIT, () -> probe(config, data)));
+    base.admin.markOpenWithWarnings(standby == null ? node::stats : () -> standby.addTo(node.stats()),
+        () -> probe(config, data, base.environment));
     listening.add("admin on http://" + base.admin.address());
     return String.join(", ", listening);
   }
 
-  /** Fails if the store does not answer, or if a gateway's cluster has only a part of a restore. */
-  private static void probe(NodeConfig config, KvStore data) {
-    data.get(new byte[0]);
-    boolean isGateway = !config.topology().embedded() && config.storeId() == null;
-    if (isGateway && UnfinishedMark.ofCluster(data) instanceof String reason) throw new NoKVException(reason);
+  /**
+   * Fails if the store does not answer, or if a gateway's cluster has only a part of a restore. Returns the warning
+   * about unfinished imports, or null.
+   */
+  private static @Nullable String probe(NodeConfig config, KvStore data, Environment environment) {
+    var warning = new AtomicReference<@Nullable String>();
+    RequestDeadline.run(environment.clock(), PROBE_LIMIT, () -> {
+      data.get(new byte[0]);
+      if (config.storeId() != null) return;
+      boolean isGateway = !config.topology().embedded();
+      if (isGateway && UnfinishedMark.ofCluster(data) instanceof String reason) throw new NoKVException(reason);
+      warning.set(UnfinishedImports.warning(data.get(ColumnFamily.STANDBY, UnfinishedImports.key())));
+    });
+    return warning.get();
   }
 }

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Marks the directory of a running node while it imports, so that the node does not start again on a part of the keys.
- * An import that fails while the node goes on has reported what it has imported, and leaves no mark: it would stop a
- * start weeks later. Thread-safe.
+ * An import that fails while the node goes on has reported what it has imported, and leaves no file, which would stop
+ * a start weeks later, but only its warning in the store. Thread-safe.
  */
 final class RunningImports implements AutoCloseable {
   private final Node node;

@@ -13,6 +13,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.spi.history.UnfinishedImports;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
@@ -158,11 +159,18 @@ public final class Node implements AutoCloseable {
   private KvStore guardIfStandby(KvStore opened) {
     if (!config.topology().embedded()) return guardCluster(opened);
     if (engine == null) return opened;
+    warnOfImports(engine.get(ColumnFamily.STANDBY.id(), UnfinishedImports.key(), Timestamp.MAX));
     // From the engine, because a read of the store may wait for its oracle.
     byte[] stored = engine.get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
     if (stored == null) return opened;
     StandbyRecord record = StandbyRecord.decode(stored);
     return record.phase() == StandbyRecord.Phase.PROMOTED ? opened : StandbyStore.ofNode(opened, record);
+  }
+
+  private void warnOfImports(byte @Nullable [] stored) {
+    if (UnfinishedImports.warning(stored) instanceof String warning) {
+      environment.events().report(EventLog.Level.WARNING, "import-unfinished", warning);
+    }
   }
 
   private KvStore guardCluster(KvStore client) {
@@ -176,6 +184,7 @@ public final class Node implements AutoCloseable {
       RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, () -> {
         standby.refresh();
         unfinished.set(UnfinishedMark.ofCluster(client));
+        warnOfImports(client.get(ColumnFamily.STANDBY, UnfinishedImports.key()));
       });
     } catch (NoKVException e) {
       return client; // A client opens without its cluster, and its first request reports the failure.

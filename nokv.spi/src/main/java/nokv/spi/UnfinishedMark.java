@@ -25,7 +25,7 @@ public final class UnfinishedMark {
     /** Of backups. */
     RESTORE("delete the directory and restore again"),
     /** Of the data of a Redis. */
-    IMPORT("repeat it with --skip or --replace. To use the keys that it has imported, delete that file"),
+    IMPORT("repeat it with --skip or --replace. To use the keys that it has imported, run `import --accept`"),
     /** Of exported tables. */
     INGEST("repeat it. To do without the tables, of which the store has all or none, delete that file"),
     /** Of an embedded store to the first replica of a cluster. */

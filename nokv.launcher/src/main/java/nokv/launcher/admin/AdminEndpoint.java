@@ -161,6 +161,14 @@ public final class AdminEndpoint implements AutoCloseable {
    * @param probe throws if the node does not work
    */
   public void markOpen(Supplier<Map<String, Object>> stats, Runnable probe) {
+    markOpenWithWarnings(stats, () -> {
+      probe.run();
+      return null;
+    });
+  }
+
+  /** Like {@link #markOpen}, with a probe that returns a warning about the node's data, or null. */
+  public void markOpenWithWarnings(Supplier<Map<String, Object>> stats, Supplier<@Nullable String> probe) {
     node.openNode = new NodeRoutes.OpenNode(stats, probe);
   }
 

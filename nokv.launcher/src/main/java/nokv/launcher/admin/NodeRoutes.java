@@ -22,9 +22,9 @@ final class NodeRoutes {
    * An open node.
    *
    * @param stats returns its statistics
-   * @param probe throws if the node does not work
+   * @param probe throws if the node does not work; returns a warning about its data, or null
    */
-  record OpenNode(Supplier<Map<String, Object>> stats, Runnable probe) {}
+  record OpenNode(Supplier<Map<String, Object>> stats, Supplier<@Nullable String> probe) {}
 
   volatile @Nullable OpenNode openNode;
   volatile @Nullable Oracle oracle;
@@ -87,8 +87,9 @@ final class NodeRoutes {
     if (node == null) return unhealthy("starting", null);
     String waitsFor = reason(node.stats.get(), "waits_for");
     if (waitsFor != null) return unhealthy("waiting", waitsFor);
+    String warning;
     try {
-      node.probe.run();
+      warning = node.probe.get();
     } catch (RuntimeException e) {
       return unhealthy("failed", String.valueOf(e.getMessage()));
     }
@@ -97,7 +98,7 @@ final class NodeRoutes {
     }
     String unwritable = reason(node.stats.get(), "unwritable");
     if (unwritable != null) return unhealthy("unwritable", unwritable);
-    String warning = reason(node.stats.get(), "warning");
+    if (reason(node.stats.get(), "warning") instanceof String own) warning = warning == null ? own : own + "; " + warning;
     return answer(200, "ok", "warning", warning);
   }
 

@@ -1,4 +1,4 @@
-/** The versions that a cluster's history lacks, so that no reader continues from another history. */
+/** What a store's history lacks: versions that another history has issued, and the rest of interrupted imports. */
 @NullMarked
 package nokv.spi.history;
 

@@ -19,9 +19,10 @@ import nokv.protocol.resp.replication.replica.KeySelection.Existing;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.wire.Glob;
 import nokv.spi.Command;
-import nokv.spi.Option.Type;
 import nokv.spi.Option;
+import nokv.spi.Option.Type;
 import nokv.spi.Options;
+import nokv.spi.history.UnfinishedImports;
 
 /** The operator command {@code import}, for a server that serves clients and for one that only imports. */
 public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
@@ -45,7 +46,9 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
                 + "import stops at the first one."),
             Option.of("replace", Type.BOOLEAN, "false", "Replaces keys that exist already. Implies verify."),
             Option.of("verify", Type.BOOLEAN, "false", "Reads everything first, and imports nothing if a file is "
-                + "damaged. Otherwise the keys before the damage are imported.")),
+                + "damaged. Otherwise the keys before the damage are imported."),
+            Option.of("accept", Type.BOOLEAN, "false", "Imports nothing, and removes the mark of imports that have "
+                + "not finished: the keys imported so far are used.")),
         action);
   }
 
@@ -65,6 +68,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
    */
   public Map<String, Object> run(Options arguments, Command.Progress progress, Runnable imported) {
     boolean live = arguments.has("from");
+    if (arguments.bool("accept")) return accept(arguments);
     if (live == arguments.has("rdb")) {
       throw new InvalidArgumentException("expected either --rdb with a file, or --from with the address of a server");
     }
@@ -73,6 +77,33 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     return live
         ? copy(arguments, progress, imported)
         : load(FileImport.files(path(arguments)), arguments, progress, imported);
+  }
+
+  private Map<String, Object> accept(Options arguments) {
+    if (arguments.has("from") || arguments.has("rdb")) {
+      throw new InvalidArgumentException("--accept imports nothing; remove it, or remove --rdb and --from");
+    }
+    var result = new LinkedHashMap<String, Object>();
+    result.put("ok", true);
+    UnfinishedImports.update(context.store(), imports -> {
+      result.put("accepted", List.copyOf(imports.keySet()));
+      imports.clear();
+    });
+    return result;
+  }
+
+  /** Names what is imported, without a password. */
+  private static String source(Options arguments) {
+    var source = new StringBuilder(arguments.has("rdb")
+        ? path(arguments).toAbsolutePath().normalize().toString()
+        : "the Redis at " + PrimaryAddress.parse(arguments.text("from")));
+    for (String part : List.of("db", "match")) {
+      if (arguments.has(part)) source.append(" --").append(part).append(' ').append(arguments.text(part));
+    }
+    if (arguments.has("from") && PrimaryAddress.database(arguments.text("from")) >= 0) {
+      source.append(" --db ").append(PrimaryAddress.database(arguments.text("from")));
+    }
+    return source.toString();
   }
 
   private static Path path(Options arguments) {
@@ -123,7 +154,9 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     // what is replaced is gone, so its replacement must be whole
     if (arguments.bool("verify") || arguments.bool("replace"))
       new FileImport(context, selection, true, read).run(files);
-    var run = new FileImport(context, selection, false, read);
+    var mark = new ImportMark(context.store(), context.environment().clock(), source(arguments));
+    var run = new FileImport(context, selection, false, read.andThen(bytes -> mark.renew()));
+    mark.set();
     try {
       if (FileImport.hasCommands(files)) {
         follower.runWithExpiredKeys(last -> {
@@ -133,12 +166,18 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
       } else {
         run.run(files);
       }
-    } catch (NoKVException e) {
-      throw withProgress(e, run.report());
+    } catch (RuntimeException e) {
+      if (!hasWritten(run.report())) mark.cancel(e);
+      throw e instanceof NoKVException failure ? withProgress(failure, run.report()) : e;
     } finally {
-      if (run.report().keys() + run.report().commands() > 0) imported.run();
+      if (hasWritten(run.report())) imported.run();
     }
+    mark.clear(selection.existing() != Existing.REFUSE);
     return describe(run.report(), total, context.environment().clock().nanos() - start);
+  }
+
+  private static boolean hasWritten(ImportReport report) {
+    return report.keys() + report.commands() > 0;
   }
 
   private static long size(Path file) {
