@@ -59,6 +59,12 @@ public final class MetricsOptions {
         ? own
         : config.plugins().frontends().stream()
             .map(name -> config.blocks().getOrDefault(name, Map.of()).get("requirepass"))
-            .filter(Objects::nonNull).map(Object::toString).findFirst().orElse("");
+            .filter(Objects::nonNull).map(MetricsOptions::asPassword).findFirst().orElse("");
+  }
+
+  /** Reads a value as the frontend does. */
+  private static String asPassword(Object value) {
+    Options options = Options.parse(BLOCK, ALL, Map.of("password", value));
+    return options.has("password") ? options.text("password") : "";
   }
 }

@@ -83,7 +83,9 @@ final class Overrides {
       return config;
     }
     try {
-      ConfigValue value = parse(declared.get(key), text.trim());
+      Option option = declared.get(key);
+      boolean isPassword = option != null && option.secret() && option.type() == Option.Type.TEXT;
+      ConfigValue value = parse(option, isPassword ? text : text.trim());
       return config.withValue(key, value.withOrigin(ConfigOriginFactory.newSimple(origin)));
     } catch (ConfigException e) {
       problems.add(origin + " is not a list or block as in the file: " + HoconText.describeWithoutQuoting(e));

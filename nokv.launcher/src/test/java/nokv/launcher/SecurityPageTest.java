@@ -187,6 +187,25 @@ final class SecurityPageTest {
     assertEquals(new TreeSet<>(documented.keySet()), found);
   }
 
+  /** Clients of earlier releases send it without them, and a file that holds a secret ends with a line end. */
+  @Test
+  void aPasswordKeepsItsBlanks() throws IOException {
+    Process node = start("node", "resp.requirepass = \" two words \\n\"");
+    try (var client = connect(node)) {
+      for (String password : List.of(" two words ", "two words", "two words ")) {
+        boolean right = !password.equals("two words ");
+        assertEquals(right, client.call("AUTH \"" + password + "\"").startsWith("+OK"), password);
+        assertEquals(right, !refuses(node, "GET", "/routes", password), password);
+      }
+    }
+    Process other = start("node", "");
+    try (var client = connect(other)) {
+      client.call("CONFIG SET requirepass \"ends \"");
+    }
+    Await.until("the password has arrived", () -> refuses(other, "GET", "/routes", "ends"));
+    InProcessLauncher.run("count", "--config", other.file.toString(), "-Dmetrics.password=ends ");
+  }
+
   private void checkCommands(List<Process> processes, List<List<String>> rows) throws IOException {
     String file = processes.getFirst().file.toString();
     try (var node = connect(processes.getFirst()); var gateway = connect(processes.getLast())) {

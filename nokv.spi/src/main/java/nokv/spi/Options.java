@@ -85,7 +85,9 @@ public final class Options {
         case DURATION -> value instanceof Duration duration
             ? duration.isNegative() ? null : duration
             : parseAmount(text, DURATION_UNITS) instanceof Long nanos ? Duration.ofNanos(nanos) : null;
-        case TEXT -> value instanceof Map || value instanceof Collection ? null : text;
+        case TEXT -> value instanceof Map || value instanceof Collection
+            ? null
+            : option.secret() && value instanceof String secret && !text.isEmpty() ? withoutLineEnds(secret) : text;
         case ADDRESS ->
           text.matches("(\\[[0-9a-fA-F:.]+(%[\\w.-]+)?\\]|[^:\\s]+):\\d{1,5}") && port(text) <= 65535 ? text : null;
         case ENUM -> option.values().contains(text) ? text : null;
@@ -104,6 +106,19 @@ public final class Options {
     return value instanceof Double || value instanceof Float || value instanceof BigDecimal
         ? new BigDecimal(value.toString()).stripTrailingZeros().toPlainString()
         : String.valueOf(value).trim();
+  }
+
+  /** Blanks belong to a password, but a line end comes from the file that held it. */
+  private static String withoutLineEnds(String secret) {
+    int start = 0;
+    int end = secret.length();
+    while (isControl(secret.charAt(start))) start++;
+    while (isControl(secret.charAt(end - 1))) end--;
+    return secret.substring(start, end);
+  }
+
+  private static boolean isControl(char letter) {
+    return letter < ' ' && letter != '\t';
   }
 
   private static boolean withinLimits(Option option, Object value) {

@@ -36,10 +36,14 @@ final class PasswordCheck {
     this.nanos = nanos;
   }
 
-  /** Returns a test whose time does not depend on the position of the first difference, nor on the length. */
+  /**
+   * Returns a test whose time does not depend on the position of the first difference, nor on the length. It also
+   * accepts the password without the blanks around it: HTTP drops those of a bearer token, as earlier releases did.
+   */
   static Predicate<byte[]> equalTo(String password) {
     byte[] expected = hash(password.getBytes(StandardCharsets.UTF_8));
-    return given -> MessageDigest.isEqual(expected, hash(given));
+    byte[] trimmed = hash(password.trim().getBytes(StandardCharsets.UTF_8));
+    return given -> MessageDigest.isEqual(expected, hash(given)) || MessageDigest.isEqual(trimmed, hash(given));
   }
 
   /** Returns true if the header has a right password. Counts no attempt. */

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
@@ -58,8 +59,10 @@ public final class UserDefinitions {
       throw new ConfigException(
           "resp.requirepass and the user default in resp.users exclude each other; put >password into resp.users");
     }
-    given.put(AclUser.DEFAULT,
-        AclRights.ofDefaultUser(commands).withRules(List.of("resetpass", ">" + AclSelector.encode(password)), false));
+    // Earlier releases dropped the blanks around a password, so their clients send it without them.
+    List<String> rules = Stream.of("resetpass", ">" + AclSelector.encode(password),
+        ">" + AclSelector.encode(password.trim())).distinct().toList();
+    given.put(AclUser.DEFAULT, AclRights.ofDefaultUser(commands).withRules(rules, false));
     return given;
   }
 
