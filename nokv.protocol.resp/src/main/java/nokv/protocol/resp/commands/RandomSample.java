@@ -10,6 +10,7 @@ import java.util.stream.IntStream;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.wire.RedisError;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,9 @@ record RandomSample<T>(List<T> elements, int[] order) {
     // The ranks, and their sorted copy.
     call.keys.heap.expect(
         2L * Integer.BYTES * (count < 0 ? Math.min(-count, MAX_WITH_REPETITION) : Math.min(count, collection.size)));
+    if (count < -MAX_WITH_REPETITION) {
+      throw new RedisError("ERR value is out of range, a negative count must not be below -" + MAX_WITH_REPETITION);
+    }
     int[] drawn = sampleRanks((int) Math.min(collection.size, Integer.MAX_VALUE), count,
         new SplittableRandom(call.context.random()));
     int[] ascending = distinctAscending(drawn);
@@ -51,7 +55,7 @@ record RandomSample<T>(List<T> elements, int[] order) {
   }
 
   private static int[] sampleRanks(int size, long count, SplittableRandom random) {
-    if (count < 0) return random.ints(Math.min(-count, MAX_WITH_REPETITION), 0, size).toArray();
+    if (count < 0) return random.ints(-count, 0, size).toArray();
     if (count >= size) return IntStream.range(0, size).toArray();
     if (count <= size / 2) {
       var different = new LinkedHashSet<Integer>();

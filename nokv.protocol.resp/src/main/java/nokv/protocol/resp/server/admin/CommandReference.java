@@ -62,7 +62,8 @@ final class CommandReference {
 
       A hash, set or sorted set with 4096 or more elements stores element counts per partition. Finding a rank, an index
       or a random element reads at most a few thousand records, or about 2 × √size beyond a million elements (Redis:
-      O(log n)). ZLEXCOUNT reads all members of its range if their scores differ.
+      O(log n)). ZLEXCOUNT reads all members of its range if their scores differ. HRANDFIELD, SRANDMEMBER and
+      ZRANDMEMBER refuse a count below -10,000,000.
 
       ## Eviction
 
