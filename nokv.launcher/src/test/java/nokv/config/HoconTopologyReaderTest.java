@@ -22,6 +22,8 @@ import nokv.api.ConfigException;
 import nokv.launcher.AwkwardText;
 import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.VfsProvider;
 import org.junit.jupiter.api.Test;
@@ -197,13 +199,29 @@ final class HoconTopologyReaderTest {
   void overridesTakeEveryTextThatTheFileTakes() throws IOException {
     var texts = new AwkwardText(3);
     for (int i = 0; i < 100; i++) {
-      String text = (texts.next() + "." + texts.next()).trim();
+      String text = texts.next() + "." + texts.next() + (i % 2 == 0 ? " " : "");
       var expected = reader.read(file("resp.requirepass = " + AwkwardText.quoted(text)), Map.of(), PLUGINS).blocks();
       assertEquals(Map.of("resp", Map.of("requirepass", text)), expected);
       assertEquals(expected, reader.defaults(Map.of("resp.requirepass", text), PLUGINS).blocks());
       var variables = new HoconTopologyReader(name -> null, Map.of("NOKV_RESP_REQUIREPASS", text)::get);
       assertEquals(expected, variables.defaults(Map.of(), PLUGINS).blocks());
     }
+  }
+
+  @Test
+  void aTickMayBeAsLongAsInTheFirstRelease() {
+    assertEquals("2m", reader.defaults(Map.of("raft.tick", "2m"), PLUGINS).blocks().get("raft").get("tick"));
+  }
+
+  @Test
+  void aSecretKeepsItsBlanksButNoLineEnd() {
+    for (Option option : PLUGINS.all().stream().flatMap(provider -> provider.options().stream()).toList()) {
+      if (!option.secret() || option.type() != Option.Type.TEXT) continue;
+      assertEquals(" a b\t ",
+          Options.parse("", List.of(option), Map.of(option.name(), " a b\t \r\n")).text(option.name()));
+    }
+    var variables = new HoconTopologyReader(name -> null, Map.of("NOKV_METRICS_PASSWORD", "ends \n")::get);
+    assertEquals("ends ", MetricsOptions.password(variables.defaults(Map.of(), PLUGINS)));
   }
 
   @Test

@@ -27,7 +27,7 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
       Option.of("tick", Option.Type.DURATION, "50ms",
           "The raft groups' unit of time. Must be the same on every store. Longer: fewer elections on slow or distant "
               + "hosts, but a longer pause when a leader is lost.")
-          .within("1ms", "1m"),
+          .within("1ms", ""),
       Option.of("election_ticks", Option.Type.INTEGER, "12", "Ticks without a message from the leader after which a "
           + "peer starts an election. A random number of up to as many ticks is added.").within("3", "10000"),
       Option.of("heartbeat_ticks", Option.Type.INTEGER, "3", "Ticks between a leader's heartbeats.").within("1",
