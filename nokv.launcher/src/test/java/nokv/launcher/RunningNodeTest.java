@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import nokv.launcher.cli.TableFormatter;
+import nokv.spi.history.UnfinishedImports;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,6 +37,19 @@ final class RunningNodeTest {
       assertTrue(tables.anyMatch(file -> file.toString().endsWith(".sst")));
     }
     assertTrue(Files.readString(directory.resolve("dump.rdb"), StandardCharsets.ISO_8859_1).startsWith("REDIS0010"));
+  }
+
+  @Test
+  void aNodeWithAnUnfinishedImportIsHealthyAndWarns(@TempDir Path directory) throws Exception {
+    try (var node = new RunningNode(directory)) {
+      UnfinishedImports.update(node.store(), imports -> imports.put("dump.rdb", 1L));
+      String health = node.ask("/health");
+      assertTrue(health.startsWith("200") && health.contains("`import` of dump.rdb has not finished"), health);
+    }
+    assertTrue(InProcessLauncher.run("import", "--accept", "--workdir", directory.toString()).contains("dump.rdb"));
+    try (var node = new RunningNode(directory)) {
+      assertEquals(-1, node.ask("/health").indexOf("warning"));
+    }
   }
 
   @Test

@@ -329,8 +329,8 @@ public interface KvStore extends Reader, AutoCloseable {
    *     stored entries
    * @param options what the stream returns
    * @return the changes; close the stream
-   * @throws SnapshotTooOldException if later changes may have been dropped, or if the store has gone back to a state
-   *     before this version; a cluster finds out with {@link ChangeStream#next}
+   * @throws SnapshotTooOldException if later changes may have been dropped; a cluster finds out with
+   *     {@link ChangeStream#next}
    */
   default ChangeStream changes(ColumnFamily family, KeyRange range, long after, ChangeOption... options) {
     throw new InvalidArgumentException("this store does not offer changes");

@@ -18,6 +18,7 @@ import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * One assembled node with all layers shown in {@code docs/internals/architecture.md}. Layers open on first use, from
@@ -167,9 +168,9 @@ public final class Node implements AutoCloseable {
     return record.phase() == StandbyRecord.Phase.PROMOTED ? opened : StandbyStore.ofNode(opened, record);
   }
 
-  private void warnOfImports(byte @Nullable [] stored) {
+  private static void warnOfImports(byte @Nullable [] stored) {
     if (UnfinishedImports.warning(stored) instanceof String warning) {
-      environment.events().report(EventLog.Level.WARNING, "import-unfinished", warning);
+      LoggerFactory.getLogger(UnfinishedImports.LOGGER).warn(warning);
     }
   }
 

@@ -88,8 +88,6 @@ final class TimestampServer implements AutoCloseable {
   private static final int RENEWALS_PER_LEASE = 3;
   /** Number of renewals without a request after which the holder becomes idle. */
   private static final int IDLE_RENEWALS = 10 * RENEWALS_PER_LEASE;
-  /** Number of leases from which on a time without timestamps is noted as a gap. */
-  private static final int MIN_GAP_LEASES = 2;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 
   private final Environment environment;
@@ -338,14 +336,14 @@ final class TimestampServer implements AutoCloseable {
   }
 
   /**
-   * Notes the gap before a takeover, see {@link ClusterHistory}. That of a failover is too short for stores to go back,
-   * and does not delay it.
+   * Notes the gap before a takeover, see {@link ClusterHistory}. One of less than a lease is left out, so that a
+   * failover is not delayed: stores that go back have lost at least the lease of their restart.
    */
   private void noteGap(long target, Runnable then) {
     long from = gapStart;
     long to = Timestamp.of(Timestamp.physicalMillis(target) - windowMillis, 0) - 1;
     gapStart = 0;
-    if (from == 0 || to - from <= Timestamp.of(MIN_GAP_LEASES * windowMillis, 0)) then.run();
+    if (from == 0 || to - from <= Timestamp.of(windowMillis, 0)) then.run();
     else callRegister(() -> history.addGap(from, to), (noted, error) -> then.run());
   }
 

@@ -3,6 +3,7 @@ package nokv.tso;
 import com.codahale.metrics.MetricRegistry;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -51,7 +52,9 @@ final class SimulatedServers {
   private final SplittableRandom random;
   private final PriorityQueue<Event> events = new PriorityQueue<>();
   private final List<SimulatedProcess> machines = new ArrayList<>();
-  private final long[] registers = new long[2];
+  private final Map<String, Long> registers = new HashMap<>();
+  /** The first timestamp of each answer. */
+  final List<Long> issued = new ArrayList<>();
   private final int trouble;
   private final boolean accurateClocks;
   private final EventLog reports = new EventLog(new TrueTime());
@@ -167,11 +170,10 @@ final class SimulatedServers {
 
     @Override
     public Register register(String registerName) {
-      int index = registerName.equals(TimestampServer.CEILING) ? 0 : 1;
       return new Register() {
         @Override
         public CompletionStage<Long> read() {
-          return operation(() -> registers[index]);
+          return operation(() -> value(registerName));
         }
 
         @Override
@@ -179,9 +181,9 @@ final class SimulatedServers {
           return operation(() -> {
             // Like a replicator that repeats a request after a lost response: if the value is already set, the
             // operation reports success.
-            if (registers[index] == next) return true;
-            if (registers[index] != expected) return false;
-            registers[index] = next;
+            if (value(registerName) == next) return true;
+            if (value(registerName) != expected) return false;
+            registers.put(registerName, next);
             return true;
           });
         }
@@ -227,6 +229,10 @@ final class SimulatedServers {
 
     @Override
     public void close() {}
+  }
+
+  long value(String register) {
+    return registers.getOrDefault(register, 0L);
   }
 
   private long delay() {
@@ -283,6 +289,7 @@ final class SimulatedServers {
     answeredMax = Math.max(answeredMax, first + count - 1);
     clientTime.observe(first, askedNanos);
     answers++;
+    issued.add(first);
     longestGap = Math.max(longestGap, now - lastAnswer);
     lastAnswer = now;
   }

@@ -87,6 +87,22 @@ final class TimestampServerTest {
     }
   }
 
+  /** Otherwise a backup or a feed would be refused although the cluster has lost nothing. */
+  @Test
+  void noTimestampLiesInAGap() {
+    long gaps = 0;
+    for (long seed = 1; seed <= 20; seed++) {
+      var world = new SimulatedServers(seed, 3, 50);
+      world.run(Duration.ofSeconds(30), true);
+      for (long gap = 1; gap <= world.value("tso.gaps"); gap++, gaps++) {
+        long from = world.value("tso.gap." + gap + ".from");
+        long to = world.value("tso.gap." + gap + ".to");
+        assertTrue(from == 0 || world.issued.stream().noneMatch(each -> from < each && each <= to), "seed " + seed);
+      }
+    }
+    assertTrue(gaps > 0);
+  }
+
   @Test
   void idleServersReplicateNothingAndServeTheNextRequest() {
     for (long seed = 1; seed <= 100; seed++) {

@@ -31,6 +31,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.Oracle;
 import nokv.spi.PluginRegistry;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -98,7 +98,8 @@ final class NodeRoutes {
     }
     String unwritable = reason(node.stats.get(), "unwritable");
     if (unwritable != null) return unhealthy("unwritable", unwritable);
-    if (reason(node.stats.get(), "warning") instanceof String own) warning = warning == null ? own : own + "; " + warning;
+    if (reason(node.stats.get(), "warning") instanceof String own)
+      warning = warning == null ? own : own + "; " + warning;
     return answer(200, "ok", "warning", warning);
   }
 

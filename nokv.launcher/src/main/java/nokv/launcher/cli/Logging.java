@@ -11,6 +11,7 @@ import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
+import nokv.spi.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,7 @@ public final class Logging {
   public static final boolean TRACE = !System.getenv().getOrDefault("NOKV_TRACE", "").isEmpty();
   /** A strong reference, because java.util.logging drops the level of an unreferenced logger. */
   private static final Logger ROOT = Logger.getLogger("");
+  private static final Logger IMPORTS = Logger.getLogger(UnfinishedImports.LOGGER);
 
   private Logging() {}
 
@@ -30,9 +32,10 @@ public final class Logging {
     to(System.out, Level.INFO);
   }
 
-  /** Logs only errors, to standard error, for a command: its standard output is the result. */
+  /** Logs only errors and incomplete data, to standard error, for a command: its standard output is the result. */
   public static void toStandardError() {
     to(System.err, Level.SEVERE);
+    IMPORTS.setLevel(Level.WARNING);
   }
 
   private static void to(PrintStream stream, Level level) {

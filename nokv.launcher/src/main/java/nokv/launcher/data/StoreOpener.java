@@ -18,7 +18,8 @@ import nokv.spi.txn.Stages;
  * The open store that a command works on: that of a cluster if the config lists stores, otherwise that of a directory
  * or a running node.
  */
-record StoreOpener(KvStore store, StoreSource source, LongConsumer requireIssued, Runnable resources) implements AutoCloseable {
+record StoreOpener(KvStore store, StoreSource source, LongConsumer requireIssued,
+    Runnable resources) implements AutoCloseable {
   private record Opened(KvStore store, LongConsumer requireIssued, Runnable resources) {}
 
   static StoreOpener open(NodeOptions options, PluginRegistry plugins, SessionSource.Use use) {

@@ -89,7 +89,8 @@ final class FeedReader extends ChangeReader implements Feed {
     for (long version : given.versions()) {
       all = all.thenCompose(ok -> feeds.source().checkHistory(version, true).handle((checked, error) -> {
         if (error == null) return true;
-        if (!(Stages.cause(error) instanceof SnapshotTooOldException lost)) throw new CompletionException(Stages.cause(error));
+        if (!(Stages.cause(error) instanceof SnapshotTooOldException lost))
+          throw new CompletionException(Stages.cause(error));
         throw new FeedEndedException("feed \"" + name + "\" cannot continue at this position, and has to be dropped: "
             + lost.getMessage(), version);
       }));

@@ -16,6 +16,8 @@ import org.jspecify.annotations.Nullable;
  * sees it, and backups keep it. See docs/reference/formats/backup.md.
  */
 public final class UnfinishedImports {
+  /** Name of the logger for the warning, which commands print too. */
+  public static final String LOGGER = "nokv.import";
   private static final String HEADER = "1";
   private static final int MAX_IMPORTS = 32;
   private static final int MAX_NAME_LENGTH = 500;

@@ -22,6 +22,7 @@ import nokv.spi.Backup;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.TableExport;
+import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
@@ -87,7 +88,10 @@ final class ClusterBackup {
 
   /** Completes with the descriptor when the backup is durable. After a failure, the directory has no descriptor. */
   CompletionStage<Backup> run(Router router) {
-    return findRegions(router, new byte[0]).thenCompose(found -> {
+    CompletionStage<?> continued = since == 0
+        ? CompletableFuture.completedFuture(true)
+        : new ClusterHistory(name -> new RaftRegister(router, name), environment.clock()).check(since - 1, true);
+    return continued.thenCompose(ok -> findRegions(router, new byte[0])).thenCompose(found -> {
       var copiers = new CompletableFuture<?>[COPIERS];
       for (int i = 0; i < COPIERS; i++) copiers[i] = new Copier().start();
       return CompletableFuture.allOf(copiers);

@@ -17,6 +17,7 @@ import nokv.api.Snapshot;
 import nokv.raftstore.client.UnchangedRegions;
 import nokv.raftstore.store.RecentWrites;
 import nokv.spi.feed.ChangeSource;
+import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 
@@ -33,12 +34,21 @@ import org.jspecify.annotations.Nullable;
  */
 
 /** Reads changes from the leaders of the regions. The start version of a transaction identifies it. */
-public record ClusterChangeSource(RaftStore store) implements ChangeSource {
+public final class ClusterChangeSource implements ChangeSource {
   private static final int MAX_REGIONS = 64;
   private static final int FAMILIES = 256;
   private static final long PAGE_BYTES = 1 << 20;
   /** Memory of a change besides its key and values. */
   private static final long CHANGE_BYTES = 100;
+
+  private final RaftStore store;
+  private final ClusterHistory history;
+
+  public ClusterChangeSource(RaftStore store) {
+    this.store = store;
+    history = new ClusterHistory(name -> new RaftRegister(store.operationParts.router(), name),
+        store.environment.clock());
+  }
 
   /** Does not ask the stores: if they may have dropped versions, the first {@link #read} fails. */
   @Override
@@ -48,12 +58,12 @@ public record ClusterChangeSource(RaftStore store) implements ChangeSource {
 
   @Override
   public CompletionStage<?> checkHistory(long version, boolean issued) {
-    return store.checked(() -> store.history.check(version, issued));
+    return store.checked(() -> history.check(version, issued));
   }
 
   @Override
   public CompletionStage<Long> lastGoingBack() {
-    return store.checked(store.history::start);
+    return store.checked(history::start);
   }
 
   /** A snapshot, a read and an acknowledgement together cost as much as several puts. */

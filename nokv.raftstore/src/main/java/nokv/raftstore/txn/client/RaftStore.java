@@ -44,7 +44,6 @@ import nokv.spi.Backup;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.feed.Feeds;
-import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
@@ -66,7 +65,6 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
   final Environment environment;
   final Operation.Parts operationParts;
   final StoreChanges storeChanges;
-  final ClusterHistory history;
   final long maxTransactionBytes;
   final Counter committed;
   final Counter conflicts;
@@ -107,7 +105,6 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
     this.backupTarget = backupTarget;
     operationParts = parts;
     storeChanges = router.storeChanges();
-    history = new ClusterHistory(name -> new RaftRegister(router, name), environment.clock());
     committed = environment.metrics().counter("txn.committed");
     conflicts = environment.metrics().counter("txn.conflicts");
     timestampReporter = new ReadTimestampReporter(environment, router, oracle, activeTimestamps, lease);
@@ -432,8 +429,7 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
         throw new InvalidArgumentException("the earlier backup ended at version " + since + ", which is later than the "
             + "present of this cluster, " + snapshot.timestamp() + "; is it of another one?");
       }
-      var backup = new ClusterBackup(this, since, snapshot.timestamp(), target, directory, progress);
-      return (since == 0 ? backup.run(router) : history.check(since - 1, true).thenCompose(ok -> backup.run(router)))
+      return new ClusterBackup(this, since, snapshot.timestamp(), target, directory, progress).run(router)
           .whenComplete((done, error) -> snapshot.close());
     }).whenComplete((done, error) -> earlier.release()));
   }

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongConsumer;
+import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
@@ -167,7 +168,9 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
         run.run(files);
       }
     } catch (RuntimeException e) {
-      if (!hasWritten(run.report())) mark.cancel(e);
+      // After any other failure, a commit may have taken effect without being counted.
+      boolean refused = e instanceof InvalidArgumentException || e instanceof CorruptException;
+      if (refused && !hasWritten(run.report())) mark.cancel(e);
       throw e instanceof NoKVException failure ? withProgress(failure, run.report()) : e;
     } finally {
       if (hasWritten(run.report())) imported.run();

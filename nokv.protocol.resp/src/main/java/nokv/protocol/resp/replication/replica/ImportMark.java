@@ -36,7 +36,13 @@ final class ImportMark {
 
   /** Cheap, so call it often. */
   void renew() {
-    if (clock.nanos() - renewedNanos >= RENEWAL_INTERVAL.toNanos()) write();
+    if (clock.nanos() - renewedNanos < RENEWAL_INTERVAL.toNanos()) return;
+    try {
+      write();
+    } catch (NoKVException e) {
+      // The entry stays, and the import's own writes decide whether it continues.
+      renewedNanos = clock.nanos();
+    }
   }
 
   private void write() {

@@ -22,12 +22,15 @@ import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.NoKVException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.replica.KeySelection.Existing;
 import nokv.protocol.resp.wire.Glob;
+import nokv.spi.Command;
 import nokv.spi.Options;
+import nokv.spi.history.UnfinishedImports;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -206,6 +209,50 @@ final class FileImportTest {
     Path part = file(name, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n");
     file("the manifest.manifest", "file " + quoted + " seq 1 type i\n");
     assertEquals(List.of(part), FileImport.files(folder));
+  }
+
+  private static Map<String, Object> run(TestServer server, Command.Progress progress, Map<String, Object> arguments) {
+    return RedisReplication.of(server.frontend()).importJob()
+        .run(Options.parse("import", ImportJob.command(context -> Map.of()).options(), arguments), progress);
+  }
+
+  private static Set<String> marks(TestServer server) {
+    return UnfinishedImports.read(server.store()).keySet();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aServingStoreIsMarkedUntilAnImportIsRepeatedOrAccepted(boolean cluster) throws IOException {
+    String cut = file("a b.rdb", "REDIS0010" + STRING.formatted("a") + "\0\u0001b\u0009").toString();
+    String whole = file("whole.rdb", "REDIS0010" + STRING.formatted("c") + END).toString();
+    Command.Progress none = (done, total) -> {};
+    try (var served = TestServer.inMemory(cluster); var client = served.client()) {
+      assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", cut)));
+      assertEquals(":1\r\n", client.call("EXISTS a"));
+      run(served, (done, total) -> assertEquals(Set.of(cut, whole), marks(served)), Map.of("rdb", whole));
+      // Refusals before the first change add no mark, and remove none.
+      for (String file : List.of(cut, whole)) {
+        assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", file)));
+      }
+      assertEquals(Set.of(cut), marks(served));
+      run(served, none, Map.of("rdb", whole, "skip", "true"));
+      assertEquals(Set.of(), marks(served));
+      client.call("DEL a");
+      assertThrows(NoKVException.class, () -> run(served, none, Map.of("rdb", cut)));
+      assertEquals(List.of(cut), run(served, none, Map.of("accept", "true")).get("accepted"));
+      assertEquals(Set.of(), marks(served));
+    }
+  }
+
+  @Test
+  void anImportLeavesTheMarkOfAnotherOneThatIsStillRunning() throws IOException {
+    String file = file("dump.rdb", "REDIS0010" + STRING.formatted("a") + END).toString();
+    try (var served = TestServer.inMemory(true)) {
+      UnfinishedImports.update(served.store(), imports -> imports.putAll(Map.of("running", 1L, "killed", 1L)));
+      run(served, (done, total) -> UnfinishedImports.update(served.store(), imports -> imports.put("running", 2L)),
+          Map.of("rdb", file, "skip", "true"));
+      assertEquals(Set.of("running"), marks(served));
+    }
   }
 
   @Test
