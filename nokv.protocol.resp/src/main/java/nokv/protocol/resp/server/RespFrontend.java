@@ -234,7 +234,7 @@ public final class RespFrontend implements ProtocolFrontend {
 
   /** Starts the parts that write to the store by themselves. */
   private void startWriters(boolean reclaims) {
-    if (reclaims) reclaim.start();
+    if (reclaims) reclaim.start(components.gateways()::isFirst);
     if (listening != null) components.replication().start(((InetSocketAddress) address()).getPort());
   }
 

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
@@ -67,6 +68,7 @@ public final class OrphanCollector implements CommitListener {
   private final FieldListener listener;
   /** Key at which the next step starts; empty = at the beginning. Used by one task at a time. */
   private byte[] position = {};
+  private volatile BooleanSupplier responsible = () -> true;
   private volatile boolean closed;
   private Timer.@Nullable Cancellable scheduledStep;
 
@@ -83,7 +85,13 @@ public final class OrphanCollector implements CommitListener {
     this.listener = listener;
   }
 
-  public void start() {
+  /**
+   * Starts the passes.
+   *
+   * @param isResponsible returns false while another gateway runs them for the whole cluster
+   */
+  public void start(BooleanSupplier isResponsible) {
+    responsible = isResponsible;
     schedule(STEP_INTERVAL);
   }
 
@@ -115,7 +123,7 @@ public final class OrphanCollector implements CommitListener {
   private void run() {
     boolean more = false;
     try {
-      more = step();
+      more = responsible.getAsBoolean() && step();
     } catch (NoKVException e) {
       if (!closed) {
         LOG.warn("deleting the elements of expired and overwritten collections failed, will retry: {}", e.getMessage());

@@ -41,8 +41,13 @@ public final class GatewayRegistry {
   private static final byte[] SECRET_KEY = {5};
   private static final int SECRET_BYTES = 32;
   private static final long LIFETIME_MILLIS = 10_000;
-  private static final Duration RENEWAL_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration READ_INTERVAL = Duration.ofSeconds(1);
+  /** An unchanged record is written only this often, because each write costs every replica a sync. */
+  private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(2_900);
   private static final long CLOSE_MILLIS = 1000;
+
+  /** The last write of this gateway's record. */
+  private record Renewal(String status, long nanos) {}
 
   private final KvStore store;
   private final Environment environment;
@@ -60,6 +65,7 @@ public final class GatewayRegistry {
   private volatile Supplier<String> ownStatus = () -> "";
   private volatile List<Gateway> members = List.of();
   private volatile byte @Nullable [] secret;
+  private volatile @Nullable Renewal renewed;
   private volatile boolean closed;
 
   /**
@@ -87,7 +93,7 @@ public final class GatewayRegistry {
     if (sharedStore) renewRepeatedly();
   }
 
-  /** Sets the status text in the record of this gateway, which is written about once a second. */
+  /** Sets the status text in the record of this gateway, which is written within about a second of a change. */
   public void setStatus(Supplier<String> status) {
     ownStatus = status;
   }
@@ -131,6 +137,16 @@ public final class GatewayRegistry {
     int index = all.indexOf(self());
     int slot = HashSlots.of(key);
     return slot >= HashSlots.first(all, index) && slot < HashSlots.first(all, index + 1);
+  }
+
+  /**
+   * Returns true if this gateway does the work that one does for all: it has the lowest instance number of those that
+   * listen. For a few seconds after a change, none or several may.
+   */
+  public boolean isFirst() {
+    Gateway own = self();
+    return registered.stream().noneMatch(other -> other.isListening() && !isSuspect(other.instance())
+        && (!own.isListening() || other.instance() < own.instance()));
   }
 
   /** Returns all registered gateways but this one. */
@@ -184,22 +200,31 @@ public final class GatewayRegistry {
   private void renewRepeatedly() {
     if (closed) return;
     try {
-      renew();
+      if (isRenewalDue()) renew();
+      else read();
     } catch (ClosedException e) {
       return;
     } catch (NoKVException e) {
       LOG.debug("cannot renew the record of this gateway, will retry: {}", e.getMessage());
     }
-    environment.timer().schedule(RENEWAL_INTERVAL, this::renewRepeatedly);
+    environment.timer().schedule(READ_INTERVAL, this::renewRepeatedly);
+  }
+
+  private boolean isRenewalDue() {
+    Renewal last = renewed;
+    return last == null || !last.status.equals(ownStatus.get())
+        || environment.clock().nanos() - last.nanos >= RENEWAL_INTERVAL.toNanos();
   }
 
   /** Writes the record of this gateway now, and reads those of the others. Blocks. */
   public void renew() {
     if (closed) return;
+    var begun = new Renewal(ownStatus.get(), environment.clock().nanos());
     var renewal = new WriteBatch();
-    renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(ownStatus.get()),
+    renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status),
         store.now() + LIFETIME_MILLIS);
     store.write(renewal);
+    renewed = begun;
     read();
   }
 

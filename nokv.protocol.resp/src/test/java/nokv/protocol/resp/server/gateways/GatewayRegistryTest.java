@@ -1,0 +1,79 @@
+package nokv.protocol.resp.server.gateways;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import nokv.api.ColumnFamily;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.protocol.resp.RespFrontendProvider;
+import nokv.protocol.resp.settings.RespOptions;
+import nokv.spi.NodeConfig;
+import nokv.testkit.Simulation;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Goal: idle gateways cost their cluster little. Method: registries on one store, with a simulated timer. */
+final class GatewayRegistryTest {
+  private static final Duration SECOND = Duration.ofSeconds(1);
+
+  private final Simulation world = new Simulation(1);
+  private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+
+  @AfterEach
+  void close() {
+    store.close();
+  }
+
+  /** @param port only announced, not bound; 0 = the gateway has no clients */
+  private GatewayRegistry start(int port) {
+    var config = NodeConfig.embedded("unused");
+    var registry = new GatewayRegistry(store, world.start().environment(),
+        RespOptions.of(config.options(new RespFrontendProvider())), config.topology(), true);
+    registry.start(port == 0 ? null : new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+    return registry;
+  }
+
+  @Test
+  void oneListeningGatewayIsTheFirstUntilItEnds() {
+    GatewayRegistry importing = start(0);
+    var running = new ArrayList<>(List.of(start(1), start(2), start(3)));
+    while (!running.isEmpty()) {
+      world.advance(SECOND.multipliedBy(2));
+      List<GatewayRegistry> first = running.stream().filter(GatewayRegistry::isFirst).toList();
+      assertEquals(1, first.size());
+      assertFalse(importing.isFirst());
+      first.getFirst().close();
+      running.removeAll(first);
+    }
+    world.advance(SECOND.multipliedBy(2));
+    assertTrue(importing.isFirst());
+  }
+
+  @Test
+  void aRecordIsWrittenEveryThreeSecondsOrWhenItsStatusChanges() {
+    GatewayRegistry gateway = start(1);
+    var versions = new HashSet<Long>();
+    for (int second = 0; second < 12; second++) {
+      for (var record : store.entries(ColumnFamily.REDIS_SYSTEM, KeyRange.prefix(new byte[] {4}))) {
+        versions.add(record.version());
+      }
+      world.advance(SECOND);
+    }
+    assertEquals(4, versions.size());
+    GatewayRegistry other = start(2);
+    for (String status : List.of("a", "b", "c")) {
+      gateway.setStatus(() -> status);
+      world.advance(SECOND.multipliedBy(2));
+      assertEquals(status, other.status(gateway.self().instance()));
+    }
+  }
+}
