@@ -2,6 +2,7 @@ package nokv.raftstore.client;
 
 import com.google.protobuf.ByteString;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,6 +29,8 @@ import nokv.spi.txn.Stages;
 public final class StoreChanges {
   private static final Duration MAX_WRITE_WAIT = Duration.ofSeconds(1);
   private static final Duration FIND_TIMEOUT = Duration.ofMillis(300);
+  /** The alternative is to wake every region. */
+  private static final Duration EMPTY_TIMEOUT = Duration.ofSeconds(5);
   /** A reader whose versions are closer than this follows a steady flow of writes. */
   private static final long BUSY_DISTANCE = Timestamp.of(50, 0);
 
@@ -64,11 +67,31 @@ public final class StoreChanges {
     if (routes.isEmpty() || routes.size() <= stores.size() && until - after < BUSY_DISTANCE) {
       return CompletableFuture.completedFuture(UnchangedRegions.NONE);
     }
+    return find(stores, find, range, FIND_TIMEOUT);
+  }
+
+  /**
+   * Finds regions that have no locks, and in a range no entry of a family that a reader at a version could see.
+   *
+   * @param family that of the locks to ask only for them
+   * @param version a timestamp that the oracle has returned, or an earlier one
+   * @return completes with some of these regions; never fails
+   */
+  public CompletionStage<UnchangedRegions> empty(Collection<Long> stores, int family, KeyRange range, long version) {
+    var find = FindChanges.newBuilder().setFamily(family).setStartKey(ByteString.copyFrom(range.start()))
+        .setEndKey(end(range)).setVersion(version).build();
+    return stores.isEmpty()
+        ? CompletableFuture.completedFuture(UnchangedRegions.NONE)
+        : find(stores, find, range, EMPTY_TIMEOUT);
+  }
+
+  private CompletionStage<UnchangedRegions> find(Collection<Long> stores, FindChanges find, KeyRange range,
+      Duration timeout) {
     var answers = new UnchangedRegions.Answers(range, stores.size(), cache);
     var found = new CompletableFuture<UnchangedRegions>();
     Request request = Request.newBuilder().setFindChanges(find).build();
     for (long store : stores) {
-      network.call(store, request, FIND_TIMEOUT).whenComplete((response, error) -> {
+      network.call(store, request, timeout).whenComplete((response, error) -> {
         if (found.isDone()) return;
         UnchangedRegions complete = answers.add(store,
             error == null ? response.getFindChanges().getPeersList() : List.of());

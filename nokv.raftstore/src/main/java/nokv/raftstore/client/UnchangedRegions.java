@@ -11,7 +11,7 @@ import nokv.raftstore.proto.FindChangesResult.PeerState;
 import nokv.raftstore.proto.Peer;
 import org.jspecify.annotations.Nullable;
 
-/** Regions whose leaders have found no changes, each confirmed by a majority of its voters. Immutable. */
+/** Regions whose leaders have found nothing to read, each confirmed by a majority of its voters. Immutable. */
 public final class UnchangedRegions {
   /** No region is known to be unchanged. */
   public static final UnchangedRegions NONE = new UnchangedRegions();
@@ -70,7 +70,7 @@ public final class UnchangedRegions {
         led.byStart.put(leader.route.start, leader.route);
         if (leader.unchanged) unchanged.byStart.put(leader.route.start, leader.route);
       }
-      if (missing > 0 && !led.covers(range)) return null;
+      if (missing > 0 && led.skip(range) != null) return null;
       for (Route route : led.byStart.values()) cache.update(route.region, route.leader());
       return unchanged;
     }
@@ -88,12 +88,13 @@ public final class UnchangedRegions {
     }
   }
 
-  private boolean covers(KeyRange range) {
+  /** Returns a range without the regions at its beginning; null if nothing is left. */
+  public @Nullable KeyRange skip(KeyRange range) {
     byte[] key = range.start();
     while (byStart.floorEntry(key) instanceof Map.Entry<byte[], Route> below && below.getValue().contains(key)) {
-      if (reaches(below.getValue(), range.end())) return true;
+      if (reaches(below.getValue(), range.end())) return null;
       key = below.getValue().end;
     }
-    return false;
+    return new KeyRange(key, range.end());
   }
 }

@@ -41,9 +41,10 @@ import org.slf4j.LoggerFactory;
  * target. A store that has not received the new safe point may still accept such a lock; the lock is therefore resolved
  * correctly, and before the next move.
  *
- * Searching for locks and feeds wakes every region. The safe point therefore rests when it has passed the last write
- * reported by the stores, because there is nothing to drop. It also rests at the position of a feed, which changes only
- * with a write. Entries that expire in the meantime are dropped after the next move, at the latest after an hour.
+ * Searching for locks and feeds lets most regions sleep, but costs each store a pass over its regions. The safe point
+ * therefore rests when it is well past the last write reported by the stores, because there is nothing to drop. It also
+ * rests at the position of a feed, which changes only with a write. Entries that expire in the meantime are dropped
+ * after the next move, at the latest after an hour.
  */
 /**
  * Moves the cluster's safe point while this store leads the register's region, for one term. Thread-safe; no method
@@ -53,6 +54,8 @@ final class SafePointManager {
   private static final Logger LOG = LoggerFactory.getLogger(SafePointManager.class);
 
   private static final Duration MAX_REST = Duration.ofHours(1);
+  /** An engine compacts deleted ranges only when the safe point has been past them for a while. */
+  private static final Duration PAST_LAST_WRITE = Duration.ofMinutes(2);
 
   private final Clock clock;
   private final Oracle oracle;
@@ -102,7 +105,8 @@ final class SafePointManager {
       heldByFeed = false;
     }
     hasNewWrites = false;
-    if ((heldByFeed || safePoint > lastWriteTimestamp) && lastMoveTimestamp > subtract(now, MAX_REST)) return true;
+    boolean passed = subtract(safePoint, PAST_LAST_WRITE) > lastWriteTimestamp;
+    if ((heldByFeed || passed) && lastMoveTimestamp > subtract(now, MAX_REST)) return true;
     lastMoveTimestamp = now;
     return false;
   }

@@ -265,7 +265,7 @@ final class SafePointSimulationTest {
   @Test
   void theSafePointRestsWhileNothingIsWritten() {
     overwrite(2);
-    pass(PLACEMENT.lease().multipliedBy(4));
+    pass(PLACEMENT.lease().multipliedBy(4).plusMinutes(2));
     long passed = cluster.stores.getFirst().store.safePoint().get();
     pass(PLACEMENT.lease().multipliedBy(10));
     assertEquals(passed, cluster.stores.getFirst().store.safePoint().get());

@@ -1,9 +1,13 @@
 package nokv.raftstore.txn.client;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import nokv.api.ColumnFamily;
+import nokv.api.KeyRange;
 import nokv.api.UnavailableException;
 import nokv.raftstore.client.Router;
+import nokv.raftstore.client.UnchangedRegions;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.LockInfo;
 import nokv.raftstore.proto.Request;
@@ -13,8 +17,9 @@ import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Resolves all locks of transactions that started before a given version, region by region. Thread-safe; never blocks
- * the caller.
+ * Resolves all locks of transactions that started before a given version, region by region. Regions that a majority
+ * confirms to be free of locks stay asleep; all others are scanned at their leaders. Thread-safe; never blocks the
+ * caller.
  */
 public final class LockGarbageCollector {
   private static final int PAGE = 256;
@@ -28,14 +33,19 @@ public final class LockGarbageCollector {
   }
 
   /**
-   * Completes when every region has been scanned without finding such a lock. Fails if a lock cannot be resolved now.
+   * Completes when every region was found without such a lock. Fails if a lock cannot be resolved now.
    */
   public CompletionStage<@Nullable Void> resolveLocksBelow(long version) {
-    return Stages.plain(resolveFrom(new byte[0], version));
+    return Stages
+        .plain(router.storeChanges().empty(router.stores().ids(), ColumnFamily.LOCK.id(), KeyRange.ALL, version)
+            .thenCompose(unlocked -> resolveFrom(new byte[0], version, unlocked)));
   }
 
-  private CompletableFuture<@Nullable Void> resolveFrom(byte[] key, long version) {
-    var regions = router.sendEach(java.util.List.of(key), each -> each, (region, one) -> Request.newBuilder()
+  private CompletableFuture<@Nullable Void> resolveFrom(byte[] from, long version, UnchangedRegions unlocked) {
+    KeyRange unknown = unlocked.skip(KeyRange.from(from));
+    if (unknown == null) return CompletableFuture.completedFuture(null);
+    byte[] key = unknown.start();
+    var regions = router.sendEach(List.of(key), each -> each, (region, one) -> Request.newBuilder()
         .setScanLocks(
             ScanLocks.newBuilder().setStartKey(ProtoConversions.bytes(key)).setMaxVersion(version - 1).setLimit(PAGE)));
     return regions.thenCompose(answers -> {
@@ -47,7 +57,7 @@ public final class LockGarbageCollector {
       var ended = CompletableFuture.allOf(found.stream().map(this::forceResolve).toArray(CompletableFuture[]::new));
       return next == null
           ? ended.<@Nullable Void>thenApply(ignored -> null)
-          : ended.thenCompose(ignored -> resolveFrom(next, version));
+          : ended.thenCompose(ignored -> resolveFrom(next, version, unlocked));
     }).toCompletableFuture();
   }
 

@@ -1,10 +1,14 @@
 package nokv.raftstore.txn.server;
 
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.Context;
@@ -13,6 +17,7 @@ import nokv.raftstore.proto.FindChangesResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.store.RecentWrites;
 import nokv.raftstore.store.RegionAccess;
+import nokv.spi.EngineCursor;
 
 /*
  * How a store confirms that regions have no changes, without waking them
@@ -26,11 +31,17 @@ import nokv.raftstore.store.RegionAccess;
  * the client got its timestamp. A leader that is elected afterwards commits only above it (MaxReadTimestamp). And this
  * one has applied its whole log, which ends with an entry of its own term, so it has every earlier commit.
  *
+ * A request without `since` asks for regions that have no version at all, or with the family of the locks, no lock.
+ * Stores of earlier releases confirm none.
+ *
  * No clock is involved, and nothing is promised beyond the timestamp of one request.
  */
 
 /** Answers {@link FindChanges} for all regions of a store. Thread-safe; never blocks the caller. */
 final class ChangeFinder {
+  /** A leader without locks, and the part of the range in its region. */
+  private record Unlocked(RegionAccess.PeerState peer, KeyRange part, FindChangesResult.PeerState.Builder answer) {}
+
   private final Executor io;
   private final RegionAccess regions;
   private final MvccReader reader;
@@ -46,7 +57,7 @@ final class ChangeFinder {
   CompletionStage<FindChangesResult> find(FindChanges request) {
     var range = new KeyRange(request.getStartKey().toByteArray(), RegionRange.end(request.getEndKey()));
     reader.maxReadTimestamp().raise(request.getVersion());
-    reader.recentWrites().want();
+    if (request.getSince() != 0) reader.recentWrites().want();
     // By region without pending writes: its epoch version.
     var calm = new HashMap<Long, Long>();
     for (Region region : regions.ledRegions()) {
@@ -64,24 +75,26 @@ final class ChangeFinder {
     var result = FindChangesResult.newBuilder();
     Map<Long, Long> known = withoutLocks;
     var unlocked = new HashMap<Long, Long>();
+    var candidates = new ArrayList<Unlocked>();
     for (RegionAccess.PeerState peer : peers) {
       Region region = peer.region();
       long id = region.getId();
       if (known.getOrDefault(id, 0L) == peer.applied()) unlocked.put(id, peer.applied());
       KeyRange part = RegionRange.clip(range, region);
       if (part.isEmpty()) continue;
-      var state = FindChangesResult.PeerState.newBuilder().setRegionId(id).setPeerId(peer.peerId())
-          .setTerm(peer.term());
+      var state = result.addPeersBuilder().setRegionId(id).setPeerId(peer.peerId()).setTerm(peer.term());
       if (peer.leads()) state.setLed(region);
       boolean settled = peer.leads() && peer.applied() == peer.last() && !region.hasMerge()
           && calm.getOrDefault(id, -1L) == region.getEpoch().getVersion();
       if (settled && (unlocked.containsKey(id) || !hasLocks(region))) {
         unlocked.put(id, peer.applied());
-        state.setUnchanged(isUnchanged(request, part, peer));
+        candidates.add(new Unlocked(peer, part, state));
       }
-      result.addPeers(state);
     }
     withoutLocks = unlocked;
+    for (Unlocked each : request.getSince() == 0 ? empty(request, range, candidates) : unchanged(request, candidates)) {
+      each.answer.setUnchanged(stillLeads(each.peer));
+    }
     return result.build();
   }
 
@@ -95,12 +108,36 @@ final class ChangeFinder {
     return found[0];
   }
 
-  private boolean isUnchanged(FindChanges request, KeyRange part, RegionAccess.PeerState peer) {
+  private List<Unlocked> unchanged(FindChanges request, List<Unlocked> candidates) {
+    return candidates.stream().filter(each -> {
+      List<RecentWrites.Span> written = reader.recentWrites().since(each.peer.region().getId(), request.getFamily(),
+          each.part, request.getSince());
+      return written != null && written.isEmpty() && request.getSince() - 1 >= reader.safePoint().get();
+    }).toList();
+  }
+
+  /** One cursor serves all regions, and moves only for those that have versions. */
+  private List<Unlocked> empty(FindChanges request, KeyRange range, List<Unlocked> candidates) {
+    if (request.getFamily() == ColumnFamily.LOCK.id() || candidates.isEmpty()) return candidates;
+    if (request.getFamily() == RecentWrites.EVERY_FAMILY) return List.of();
+    candidates.sort(Comparator.comparing(each -> each.part.start(), Arrays::compareUnsigned));
+    var empty = new ArrayList<Unlocked>();
+    try (EngineCursor cursor = reader.records().engine.versions(request.getFamily(), range, null)) {
+      byte[] next = cursor.next() ? cursor.key() : null;
+      for (Unlocked each : candidates) {
+        if (next != null && Arrays.compareUnsigned(next, each.part.start()) < 0) {
+          cursor.seek(each.part.start());
+          next = cursor.next() ? cursor.key() : null;
+        }
+        if (next == null || !each.part.contains(next)) empty.add(each);
+      }
+    }
+    return request.getVersion() < reader.safePoint().get() ? List.of() : empty;
+  }
+
+  /** After a split or a move, locks and writes could have been elsewhere. */
+  private boolean stillLeads(RegionAccess.PeerState peer) {
     Region region = peer.region();
-    List<RecentWrites.Span> written = reader.recentWrites().since(region.getId(), request.getFamily(), part,
-        request.getSince());
-    if (written == null || !written.isEmpty() || request.getSince() - 1 < reader.safePoint().get()) return false;
-    // After a split or a move, locks and writes could have been elsewhere.
     var lead = regions.knownLeadership(
         Context.newBuilder().setRegionId(region.getId()).setEpoch(region.getEpoch()).build());
     return lead != null && lead.term() == peer.term();
