@@ -39,7 +39,7 @@ final class Candidate implements NodeRole {
 
   /** Another node has won this term. */
   private void follow(Message message) {
-    if (pre && message.term() == node.term()) node.onSlowNode();
+    if (pre && node.hasTimedOut() && message.term() == node.term()) node.onSlowNode();
     node.becomeFollower(message.term(), message.from());
     node.role().step(message);
   }

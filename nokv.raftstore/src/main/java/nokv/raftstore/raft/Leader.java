@@ -83,9 +83,12 @@ final class Leader implements NodeRole {
     node.electionElapsed(node.electionElapsed() + 1);
     if (node.electionElapsed() >= node.quorumTicks()) {
       node.electionElapsed(0);
-      if (options.checkQuorum() && !isQuorumActive()) {
-        node.becomeFollower(node.term(), 0);
-        return;
+      if (options.checkQuorum()) {
+        if (!isQuorumActive()) {
+          node.becomeFollower(node.term(), 0);
+          return;
+        }
+        forgetActivity();
       }
       transferee = 0;
       if (isNewVoter()) maybeLeaveJoint();
@@ -98,14 +101,27 @@ final class Leader implements NodeRole {
     ticks += missed;
   }
 
-  /** Returns true if a majority has responded since the last call. */
-  private boolean isQuorumActive() {
+  /** Continues after the group has slept. The next tick sends heartbeats. */
+  void resume(int slept) {
+    skip(slept);
+    heartbeatElapsed = options.heartbeatTicks();
+    forgetActivity();
+  }
+
+  /** Returns true if a majority has responded since {@link #forgetActivity}. */
+  boolean isQuorumActive() {
     var active = new HashMap<Long, Boolean>();
-    for (var peer : peers.all()) {
-      active.put(peer.id, peer.isRecentlyActive());
-      peer.recentlyActive(peer.id == node.id());
-    }
+    for (var peer : peers.all()) active.put(peer.id, peer.isRecentlyActive());
     return quorum.voteResult(active) == VoteResult.WON;
+  }
+
+  private void forgetActivity() {
+    for (var peer : peers.all()) peer.recentlyActive(peer.id == node.id());
+  }
+
+  boolean isIdle() {
+    for (var peer : peers.all()) if (peer.state() == Progress.State.SNAPSHOT) return false;
+    return transferee == 0;
   }
 
   @Override

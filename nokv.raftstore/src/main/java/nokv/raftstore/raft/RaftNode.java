@@ -60,6 +60,8 @@ public final class RaftNode {
   private int termTicks;
   /** Ticks since {@link #patience} has changed. */
   private int calmTicks;
+  /** True if the current campaign has begun because no leader was heard for an election timeout. */
+  private boolean timedOut;
 
   /**
    * Starts a node from its stored state.
@@ -100,6 +102,21 @@ public final class RaftNode {
    */
   public void skip(int ticks) {
     if (role instanceof Leader leading) leading.skip(ticks);
+  }
+
+  /**
+   * Adds ticks in which the whole group has slept. They end a lease and the promise given for one, but do not count as
+   * silence of the other nodes: the timeouts start anew.
+   */
+  public void resume(long ticks) {
+    int slept = (int) Math.min(ticks, options.electionTicks());
+    leasePromiseTicks = Math.max(0, leasePromiseTicks - slept);
+    termTicks += slept;
+    long calmPeriod = (long) CALM_ELECTIONS * options.electionTicks();
+    patience = (int) Math.max(0, patience - (calmTicks + ticks) / calmPeriod);
+    calmTicks = (int) ((calmTicks + ticks) % calmPeriod);
+    restartElectionTimeout();
+    if (role instanceof Leader leading) leading.resume(slept);
   }
 
   /** Processes a message. Returns false if it was ignored because it is a response from a node that is not a member. */
@@ -153,7 +170,7 @@ public final class RaftNode {
   }
 
   /** Returns the ticks after which a leader that hears from no majority steps down. */
-  int quorumTicks() {
+  public int quorumTicks() {
     return options.electionTicks() << patience;
   }
 
@@ -217,6 +234,7 @@ public final class RaftNode {
    * lease that is still valid.
    */
   public void campaign() {
+    timedOut = false;
     if (leasePromiseTicks == 0) campaign(options.preVote() ? CampaignType.PRE : CampaignType.REAL);
   }
 
@@ -246,7 +264,12 @@ public final class RaftNode {
     if (isElectable() && electionElapsed >= electionTimeout) {
       electionElapsed = 0;
       campaign();
+      timedOut = true;
     }
+  }
+
+  boolean hasTimedOut() {
+    return timedOut;
   }
 
   private void reset(long newTerm) {
@@ -256,6 +279,10 @@ public final class RaftNode {
       vote = 0;
     }
     leader = 0;
+    restartElectionTimeout();
+  }
+
+  private void restartElectionTimeout() {
     electionElapsed = 0;
     electionTimeout = (options.electionTicks() + random.nextInt(options.electionTicks())) << patience;
   }
@@ -286,6 +313,14 @@ public final class RaftNode {
    */
   public void forgetLeader() {
     if (role instanceof Follower && !options.leaseReads()) leader = 0;
+  }
+
+  /**
+   * Makes a follower drop its leader as if its election timeout had passed. It grants votes as soon as no lease that it
+   * has confirmed can be valid.
+   */
+  public void dropLeader() {
+    if (role instanceof Follower) leader = 0;
   }
 
   // Commands
@@ -451,13 +486,22 @@ public final class RaftNode {
   }
 
   /**
-   * Returns true if this node is the leader, all members have its complete log, and everything is committed and
-   * applied. The group is then idle until the next request.
+   * Returns true if this node is the leader, has applied its whole log, and neither transfers its leadership nor sends
+   * a snapshot.
    */
   public boolean isIdle() {
-    if (!(role instanceof Leader leading) || log.applied() != log.lastIndex()) return false;
-    for (var peer : leading.peers().all()) if (peer.match() != log.lastIndex()) return false;
-    return true;
+    return role instanceof Leader leading && log.applied() == log.lastIndex() && leading.isIdle();
+  }
+
+  /** Returns true if this node is the leader, and a peer has its whole log and has responded since the quorum check. */
+  public boolean isUpToDate(long peer) {
+    var progress = role instanceof Leader leading ? leading.peers().find(peer) : null;
+    return progress != null && progress.match() == log.lastIndex() && progress.isRecentlyActive();
+  }
+
+  /** Returns true if this node is the leader and a majority has responded since the last quorum check. */
+  public boolean isQuorumActive() {
+    return role instanceof Leader leading && leading.isQuorumActive();
   }
 
   /** Returns true if this node is the leader and all other members have responded since the last quorum check. */

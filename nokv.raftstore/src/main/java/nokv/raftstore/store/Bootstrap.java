@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 import nokv.api.ConfigException;
 import nokv.api.Timestamp;
 import nokv.raftstore.proto.Epoch;
@@ -110,10 +112,16 @@ public final class Bootstrap {
     return states;
   }
 
-  /** Returns the regions that this store should lead at first. */
-  static List<RegionState> initialLeaders(List<RegionState> states, NodeConfig config, long storeId) {
-    return states.stream().filter(state -> config.topology().regions().stream()
-        .anyMatch(region -> region.id() == state.region().getId() && region.leaderStoreId() == storeId)).toList();
+  /** Returns by region id the store that should lead at first. */
+  static Map<Long, Long> initialLeaders(NodeConfig config) {
+    return config.topology().regions().stream()
+        .collect(Collectors.toMap(Topology.Region::id, Topology.Region::leaderStoreId));
+  }
+
+  /** Returns the different sets of stores that have the peers of a region at first. */
+  static Set<List<Long>> initialGroups(NodeConfig config) {
+    return config.topology().regions().stream()
+        .map(region -> region.peers().stream().map(Topology.Peer::storeId).toList()).collect(Collectors.toSet());
   }
 
   private static Region descriptor(Topology.Region region) {

@@ -46,6 +46,7 @@ final class DiskHealth {
   private final StoreLoop loop;
   private final StoreOptions options;
   private final RaftLogWriter logWriter;
+  private final StoreLiveness liveness;
   private final PeerRegistry peers;
   private final EventLog events;
   private final Map<Long, WriteProbe> probes = new HashMap<>();
@@ -54,10 +55,12 @@ final class DiskHealth {
   private @Nullable DiskFullException diskFull;
   private long problemTick;
 
-  DiskHealth(StoreLoop loop, StoreOptions options, RaftLogWriter logWriter, PeerRegistry peers, EventLog events) {
+  DiskHealth(StoreLoop loop, StoreOptions options, RaftLogWriter logWriter, StoreLiveness liveness, PeerRegistry peers,
+      EventLog events) {
     this.loop = loop;
     this.options = options;
     this.logWriter = logWriter;
+    this.liveness = liveness;
     this.peers = peers;
     this.events = events;
   }
@@ -86,7 +89,9 @@ final class DiskHealth {
   private @Nullable DiskFullException findDiskFull() {
     DiskFullException log = logWriter.diskFull();
     if (log != null) return log;
-    for (RegionPeer peer : peers.all()) if (peer.applier.diskFull() != null) return peer.applier.diskFull();
+    for (RegionPeer peer : peers.busy()) {
+      if (!peer.isClosed() && peer.applier.diskFull() != null) return peer.applier.diskFull();
+    }
     return null;
   }
 
@@ -111,20 +116,24 @@ final class DiskHealth {
       problemTick = loop.ticks();
       events.report(EventLog.Level.WARNING, "store-unwritable", "store " + peers.storeId
           + " cannot write and transfers its leaders to stores that can: " + now);
+      for (RegionPeer peer : peers.all()) if (peer.leads()) peer.ticker.wakeInTurn();
     }
     problem = now;
-    for (RegionPeer peer : peers.activePeers()) if (peer.leads()) transferLeadership(peer);
+    for (RegionPeer peer : peers.busy()) {
+      if (PeerRegistry.isActive(peer) && peer.leads() && !peer.ticker.isAsleep()) transferLeadership(peer);
+    }
   }
 
   private void transferLeadership(RegionPeer peer) {
+    // The region may sleep until another store can write; its return wakes the region.
+    if (successors(peer, 0).stream().noneMatch(other -> liveness.isPresent(other.getStoreId()))) return;
+    peer.ticker.wake();
     long region = peer.region().getId();
     long ticks = loop.ticks();
     WriteProbe probe = probes.get(region);
     if (probe == null || probe.term != peer.node.term()) {
-      if (successors(peer, 0).isEmpty() || !(peer.node.propose(EMPTY_ENTRY) instanceof Proposal.Appended appended))
-        return;
+      if (!(peer.node.propose(EMPTY_ENTRY) instanceof Proposal.Appended appended)) return;
       probes.put(region, new WriteProbe(appended.term(), appended.index(), ticks));
-      peer.ticker.wake();
       peer.scheduleWork();
       return;
     }

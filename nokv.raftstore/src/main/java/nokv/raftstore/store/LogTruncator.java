@@ -17,6 +17,8 @@ final class LogTruncator {
   private final RaftLogWriter logWriter;
   private final PeerRegistry peers;
   private long nextTick;
+  /** True until all logs were checked after the start or a flush. Only a flush lets a sleeping peer release entries. */
+  private boolean flushed = true;
 
   LogTruncator(StoreLoop loop, StoreOptions options, StorageEngine engine, RaftLogs logs, RaftLogWriter logWriter,
       PeerRegistry peers) {
@@ -28,18 +30,27 @@ final class LogTruncator {
     this.peers = peers;
   }
 
+  /** Called when the engine has flushed everything up to a sequence number. */
+  void onFlushed(long sequence) {
+    peers.flushed(sequence);
+    flushed = true;
+  }
+
   /** Called once per round, before the log writer. */
   void work() {
     if (logWriter.isAppending() || loop.ticks() < nextTick) return;
     nextTick = loop.ticks() + TICKS_BETWEEN_TRUNCATIONS;
     boolean overLimit = logs.pinnedBytes() > options.pinnedBytes();
+    boolean all = flushed || overLimit;
+    flushed = false;
     var batch = logs.batch();
     boolean unflushed = false;
-    for (RegionPeer peer : peers.all()) {
-      long flushed = Math.min(peer.applier.flushedIndex(), peer.appliedIndex());
-      long index = peer.log.truncationIndex(flushed, overLimit ? 0 : options.keepBytes());
+    for (RegionPeer peer : all ? peers.all() : peers.busy()) {
+      if (!all && peer.isClosed()) continue;
+      long durable = Math.min(peer.applier.flushedIndex(), peer.appliedIndex());
+      long index = peer.log.truncationIndex(durable, overLimit ? 0 : options.keepBytes());
       if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
-      unflushed |= flushed < peer.appliedIndex();
+      unflushed |= durable < peer.appliedIndex();
     }
     unflushed |= peers.removedRegions.isUnflushed();
     peers.removedRegions.removeLogs(batch);
@@ -48,7 +59,7 @@ final class LogTruncator {
       if (unflushed) engine.flush();
       else logs.regionsPinningOldestSegment().forEach(batch::appendAgain);
     }
-    if (batch.isEmpty()) logs.release();
-    else logWriter.append(batch, logs::release);
+    if (!batch.isEmpty()) logWriter.append(batch, logs::release);
+    else if (all) logs.release();
   }
 }

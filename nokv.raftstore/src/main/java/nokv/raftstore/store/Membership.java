@@ -29,22 +29,29 @@ final class Membership {
 
   private final StoreLoop loop;
   private final StoreIdentities identities;
+  private final StoreLiveness liveness;
   private final RegionPeer peer;
   /** By peer id: futures that complete when the peer has become a voter. */
   private final Map<Long, List<CompletableFuture<Region>>> awaitingPromotion = new HashMap<>();
   private @Nullable CompletableFuture<Region> promotion;
   private @Nullable CompletableFuture<Region> removal;
 
-  Membership(StoreLoop loop, StoreIdentities identities, RegionPeer peer) {
+  Membership(StoreLoop loop, StoreIdentities identities, StoreLiveness liveness, RegionPeer peer) {
     this.loop = loop;
     this.identities = identities;
+    this.liveness = liveness;
     this.peer = peer;
   }
 
-  /** Returns true if no peer waits for promotion or has to be removed because its disk is lost. */
+  /** Returns true if no request waits, and no peer on a present store has to be promoted or removed. */
   boolean isQuiet() {
     return awaitingPromotion.isEmpty() && peer.region().getPeersList().stream()
-        .noneMatch(each -> each.getPromote() || identities.mayBeLost(each));
+        .noneMatch(each -> needsChange(each) && liveness.isPresent(each.getStoreId()));
+  }
+
+  /** Returns true if a peer waits for promotion or has to be removed because its disk is lost. */
+  private boolean needsChange(Peer member) {
+    return member.getPromote() || identities.mayBeLost(member);
   }
 
   /**
@@ -53,6 +60,7 @@ final class Membership {
    */
   void add(Peer requested, CompletableFuture<Region> done) {
     Region region = peer.region();
+    peer.ticker.wake();
     Peer known = region.getPeersList().stream().filter(each -> each.getStoreId() == requested.getStoreId()).findFirst()
         .orElse(null);
     Peer placed = identities.withDirectory(requested);
@@ -95,7 +103,7 @@ final class Membership {
     } else if (requested.getPeerId() == peer.peerId) {
       region.getPeersList().stream().filter(each -> each.getPeerId() != peer.peerId && !each.getLearner())
           .max(Comparator.comparingLong(each -> peer.node.matchIndex(each.getPeerId())))
-          .ifPresent(other -> peer.node.transferLeadership(other.getPeerId()));
+          .ifPresent(peer::transferLeadership);
       loop.fail(done, RegionErrors.busy("the leader of region " + region.getId()
           + " transfers its leadership before it is removed; retry"));
     } else {
@@ -111,7 +119,8 @@ final class Membership {
 
   /** Removes peers whose data are lost and promotes learners that have caught up, one change at a time. */
   void work() {
-    if (isQuiet() || !peer.leads() || isUnderWay(promotion) || isUnderWay(removal)) return;
+    if (!peer.leads() || peer.ticker.isAsleep() || isUnderWay(promotion) || isUnderWay(removal)) return;
+    if (awaitingPromotion.isEmpty() && peer.region().getPeersList().stream().noneMatch(this::needsChange)) return;
     for (Peer each : peer.region().getPeersList()) {
       if (peer.region().hasMerge() || !identities.isLost(each)) continue;
       removal = new CompletableFuture<>();

@@ -2,9 +2,6 @@ package nokv.raftstore.store;
 
 import com.codahale.metrics.Counter;
 import com.codahale.metrics.MetricRegistry;
-import java.util.HashMap;
-import java.util.Map;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.CorruptException;
@@ -20,7 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Receives the messages of other stores: those of the regions' raft groups, and notes without a raft message. A note
- * says that a store is alive, that a region falls asleep, or that a peer's region is gone. Also detects silent stores.
+ * says that a store is alive, that a region falls asleep, or that a peer's region is gone.
  * Used by the store loop only, except for {@link #receive}.
  */
 final class MessageReceiver {
@@ -29,18 +26,18 @@ final class MessageReceiver {
   private final StoreLoop loop;
   private final StoreOptions options;
   private final StoreIdentities identities;
+  private final StoreLiveness liveness;
   private final StoreMessenger messenger;
   private final PeerRegistry peers;
   private final DiskHealth disk;
   private final Counter dropped;
-  /** By store id: the tick of the last message received. */
-  private final Map<Long, Long> lastReceivedTicks = new HashMap<>();
 
-  MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreMessenger messenger,
-      PeerRegistry peers, DiskHealth disk, MetricRegistry metrics) {
+  MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreLiveness liveness,
+      StoreMessenger messenger, PeerRegistry peers, DiskHealth disk, MetricRegistry metrics) {
     this.loop = loop;
     this.options = options;
     this.identities = identities;
+    this.liveness = liveness;
     this.messenger = messenger;
     this.peers = peers;
     this.disk = disk;
@@ -80,7 +77,7 @@ final class MessageReceiver {
   CompletionStage<Long> pendingEntryBytes() {
     var sum = new CompletableFuture<Long>();
     loop.post(() -> sum.complete(
-        peers.all().stream().filter(peer -> !peer.leads()).mapToLong(peer -> peer.node.pendingBytes()).sum()));
+        peers.busy().stream().filter(peer -> !peer.leads()).mapToLong(peer -> peer.node.pendingBytes()).sum()));
     return sum;
   }
 
@@ -92,7 +89,7 @@ final class MessageReceiver {
   }
 
   private void step(RaftMessage message, Message decoded) {
-    lastReceivedTicks.put(message.getFrom().getStoreId(), loop.ticks());
+    liveness.onMessage(message.getFrom().getStoreId());
     // Snapshots arrive in a separate stream.
     if (loop.stopReason() != null || decoded instanceof Message.InstallSnapshot) return;
     RegionPeer peer = peers.findRegistered(message.getRegionId());
@@ -104,7 +101,12 @@ final class MessageReceiver {
       notifyRemoved(peer, message);
       if (peer == null) peers.keepForSplit(message, request);
     }
-    if (peer == null || peer.peerId != message.getTo().getPeerId()) return;
+    if (peer == null) return;
+    if (peer.peerId != message.getTo().getPeerId()) {
+      // This peer may have slept through its removal, and blocks its successor.
+      peer.ticker.rouse();
+      return;
+    }
     RegionPeer receiver = peer;
     receiver.handle(() -> {
       // A store that cannot write must not become the leader.
@@ -113,41 +115,27 @@ final class MessageReceiver {
     });
   }
 
-  // Silent stores
+  // Silence
 
-  /** Called when raft messages to another store are being lost. */
+  /** Called when raft messages to another store are being lost. Sleeping leaders learn of it when they wake. */
   void unreachable(long other) {
-    for (RegionPeer peer : peers.all()) peer.unreachable(other);
+    liveness.onUnreachable(other);
+    for (RegionPeer peer : peers.busy()) peer.unreachable(other);
   }
 
   /** Returns true if a store has sent nothing for two election timeouts. */
   boolean isSilent(long other, long now) {
-    Long last = lastReceivedTicks.get(other);
-    return last != null && now - last > 2L * options.electionTicks();
+    return liveness.quietTicks(other) > 2L * options.electionTicks();
   }
 
   /**
-   * Sends a sign of life to every store that has received no message for {@code period} ticks, and wakes sleeping
-   * regions whose leader is on a silent store.
+   * A learner does not campaign, and neither does a peer whose store cannot write. It asks the other peers for the
+   * leader, because it would not learn of its removal otherwise, and would receive nothing from a sleeping leader until
+   * the next write.
    */
-  void checkStores(long now, long period) {
-    var others = new TreeSet<Long>();
-    for (RegionPeer peer : peers.all()) {
-      for (Peer other : peer.region().getPeersList()) others.add(other.getStoreId());
-    }
-    others.remove(identities.own().getStoreId());
-    for (long other : others) {
-      messenger.sendSignOfLife(other, now, period);
-      Long last = lastReceivedTicks.putIfAbsent(other, now);
-      if (last != null && now - last > options.electionTicks()) {
-        peers.all().forEach(peer -> peer.ticker.onStoreSilent(other));
-      }
-    }
-    // A learner does not campaign, and neither does a peer whose store cannot write. It asks the other peers for the
-    // leader, because it would not learn of its removal otherwise, and would receive nothing from a sleeping leader
-    // until the next write.
+  void askForLeaders(long now) {
     boolean writes = disk.problem() == null;
-    for (RegionPeer peer : peers.all()) {
+    for (RegionPeer peer : peers.busy()) {
       if (peer.isIsolated(now, writes)) peer.notifyOthers(note -> note.setLost(true));
     }
   }
@@ -155,7 +143,8 @@ final class MessageReceiver {
   // Notes
 
   private void receiveNote(RaftMessage note) {
-    lastReceivedTicks.put(note.getFrom().getStoreId(), loop.ticks());
+    liveness.onMessage(note.getFrom().getStoreId());
+    if (note.getRegionId() == 0) liveness.onSignOfLife(note.getFrom().getStoreId(), note.getAbsent());
     if (note.getRegionId() == 0 || loop.stopReason() != null) return;
     if (note.getLost()) {
       receiveLost(note);
@@ -163,7 +152,7 @@ final class MessageReceiver {
     }
     RegionPeer peer = peers.findActive(note.getRegionId());
     if (peer == null || peer.peerId != note.getTo().getPeerId()) return;
-    if (note.getSleep()) peer.ticker.onLeaderSleeps(note.getFrom());
+    if (note.getSleep()) peer.ticker.onLeaderSleeps(note);
     else if (note.getCommittedIndex() == 0) receiveRemoved(peer, note);
     else peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());
   }
@@ -171,7 +160,7 @@ final class MessageReceiver {
   private void receiveLost(RaftMessage note) {
     RegionPeer peer = peers.findRegistered(note.getRegionId());
     notifyRemoved(peer, note);
-    if (peer != null && RegionTransitions.contains(peer.region(), note.getFrom().getPeerId())) peer.ticker.wake();
+    if (peer != null && RegionTransitions.contains(peer.region(), note.getFrom().getPeerId())) peer.ticker.rouse();
   }
 
   /**
@@ -184,7 +173,7 @@ final class MessageReceiver {
     if (peer != null) {
       boolean removed = message.getEpoch().getConfVersion() < peer.region().getEpoch().getConfVersion()
           && !RegionTransitions.contains(peer.region(), sender.getPeerId());
-      if (removed) messenger.sendNote(peer.messageTo(sender));
+      if (removed) messenger.send(peer.messageTo(sender));
       return;
     }
     RegionState tombstone = peers.removedRegions.find(message.getRegionId());
@@ -192,10 +181,10 @@ final class MessageReceiver {
     Region last = tombstone.region();
     var note = RaftMessage.newBuilder().setRegionId(last.getId()).setFrom(message.getTo()).setTo(sender);
     if (last.hasMerge()) {
-      messenger.sendNote(note.setEpoch(last.getEpoch()).setMergedInto(last.getMerge().getRegionId())
+      messenger.send(note.setEpoch(last.getEpoch()).setMergedInto(last.getMerge().getRegionId())
           .setStartKey(last.getMerge().getIntoStart()));
     } else if (tombstone.appliedTerm() > 0 && RegionTransitions.contains(last, sender.getPeerId())) {
-      messenger.sendNote(note.setCommittedIndex(tombstone.appliedIndex()).setCommittedTerm(tombstone.appliedTerm()));
+      messenger.send(note.setCommittedIndex(tombstone.appliedIndex()).setCommittedTerm(tombstone.appliedTerm()));
     }
   }
 

@@ -3,15 +3,22 @@ package nokv.raftstore.store;
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongUnaryOperator;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.proto.Context;
@@ -38,12 +45,26 @@ final class PeerRegistry {
 
   private record EarlyVoteRequest(Peer from, Peer to, Message.VoteRequest request) {}
 
+  /** The first key of a region, which never changes. During a merge or a split, two regions may have the same. */
+  private record Start(ByteString key, long region) {
+    static final Comparator<Start> ORDER = Comparator
+        .comparing(Start::key, ByteString.unsignedLexicographicalComparator()).thenComparingLong(Start::region);
+
+    static Start of(Region region) {
+      return new Start(region.getStartKey(), region.getId());
+    }
+  }
+
   final long storeId;
   private final StoreLoop loop;
   private final SnapshotInstaller snapshotInstaller;
   private final EventLog eventLog;
   private final BiFunction<PeerRegistry, RegionState, RegionPeer> peerFactory;
   private final Map<Long, RegionPeer> peers = new TreeMap<>();
+  private final TreeMap<Start, RegionPeer> byStart = new TreeMap<>(Start.ORDER);
+  /** Contains all peers that are awake or wait for the disk. Periodic work visits only these. */
+  private final Set<RegionPeer> busy = new LinkedHashSet<>();
+  final ElectionQueue elections;
   final LeadershipTable leadership;
   final RegionTombstones removedRegions;
   final RegionEventPublisher events;
@@ -58,29 +79,36 @@ final class PeerRegistry {
       return size() > MAX_EARLY_VOTE_REQUESTS;
     }
   };
-  private boolean changed = true;
-  private volatile List<Region> regions = List.of();
+  private final List<LongConsumer> listeners = new ArrayList<>();
+  /** Ids of the regions that have changed in this round. */
+  private final Set<Long> changed = new TreeSet<>();
+  private final Map<Long, Region> published = new ConcurrentSkipListMap<>();
 
   /**
    * @param peerFactory creates a peer of this registry from the state of its region
    */
-  PeerRegistry(long storeId, Environment environment, StoreLoop loop, RaftLogs logs,
+  PeerRegistry(long storeId, Environment environment, StoreLoop loop, StoreOptions options, RaftLogs logs,
       SnapshotInstaller snapshotInstaller, BiFunction<PeerRegistry, RegionState, RegionPeer> peerFactory) {
     this.storeId = storeId;
     this.loop = loop;
     this.snapshotInstaller = snapshotInstaller;
     this.peerFactory = peerFactory;
+    elections = new ElectionQueue(loop, options);
     leadership = new LeadershipTable(storeId);
     removedRegions = new RegionTombstones(logs);
     eventLog = environment.events();
     events = new RegionEventPublisher(environment.io());
   }
 
-  /** Creates peers and tombstones from the stored region states. */
-  void restore(List<RegionState> states) {
+  /**
+   * Creates sleeping peers and tombstones from the stored region states.
+   *
+   * @param firstLeaders by region id: the store that should lead it at first, or 0
+   */
+  void restore(List<RegionState> states, LongUnaryOperator firstLeaders) {
     for (RegionState state : states) {
       switch (state.status()) {
-        case NORMAL -> add(state);
+        case NORMAL -> add(state).ticker.startAsleep(firstLeaders.applyAsLong(state.region().getId()));
         case TOMBSTONE -> removedRegions.add(state);
         case ERASING -> {
           RegionState tombstone = state.with(RegionState.Status.TOMBSTONE);
@@ -111,7 +139,27 @@ final class PeerRegistry {
 
   /** Returns the regions with a peer on this store, as of the last round. Thread-safe. */
   List<Region> regions() {
-    return regions;
+    return List.copyOf(published.values());
+  }
+
+  /** Returns the size of {@link #regions}. Thread-safe. */
+  int regionCount() {
+    return published.size();
+  }
+
+  /** Returns all peers that are awake or wait for the disk, and some that have just fallen asleep or ended. */
+  List<RegionPeer> busy() {
+    return List.copyOf(busy);
+  }
+
+  int asleepCount() {
+    return peers.size() - (int) busy.stream().filter(peer -> !peer.isClosed() && !peer.ticker.isAsleep()).count();
+  }
+
+  /** Returns the last peer whose region begins at or before a key, or null. */
+  private @Nullable RegionPeer floor(ByteString key) {
+    var below = byStart.floorEntry(new Start(key, Long.MAX_VALUE));
+    return below == null ? null : below.getValue();
   }
 
   Collection<RegionPeer> all() {
@@ -120,8 +168,11 @@ final class PeerRegistry {
 
   /** Returns the running peers whose region is known and which their groups have not removed. */
   List<RegionPeer> activePeers() {
-    return peers.values().stream()
-        .filter(peer -> peer.region().getPeersCount() > 0 && !peer.isClosed() && !peer.isRemovedByGroup()).toList();
+    return peers.values().stream().filter(PeerRegistry::isActive).toList();
+  }
+
+  static boolean isActive(RegionPeer peer) {
+    return peer.region().getPeersCount() > 0 && !peer.isClosed() && !peer.isRemovedByGroup();
   }
 
   /** Returns the running peer of a region, or null. */
@@ -152,9 +203,9 @@ final class PeerRegistry {
     var current = new ArrayList<>(List.of(region));
     while (current.size() < MAX_REPORTED_REGIONS && !current.getLast().getEndKey().isEmpty()) {
       ByteString end = current.getLast().getEndKey();
-      var next = peers.values().stream().map(RegionPeer::region)
-          .filter(each -> each.getPeersCount() > 0 && each.getStartKey().equals(end)
-              && each.getEpoch().getVersion() > askedVersion)
+      var next = byStart.subMap(new Start(end, Long.MIN_VALUE), true, new Start(end, Long.MAX_VALUE), true).values()
+          .stream().map(RegionPeer::region)
+          .filter(each -> each.getPeersCount() > 0 && each.getEpoch().getVersion() > askedVersion)
           .findFirst();
       if (next.isEmpty()) break;
       current.add(next.get());
@@ -169,11 +220,11 @@ final class PeerRegistry {
   RegionException missingRegion(long region) {
     RegionState tombstone = removedRegions.find(region);
     if (tombstone == null || !tombstone.region().hasMerge()) return RegionErrors.notFound(region);
-    byte[] start = tombstone.region().getStartKey().toByteArray();
-    var holder = peers.values().stream().filter(peer -> RegionState.range(peer.region()).contains(start)).findFirst();
-    return holder.isEmpty()
+    ByteString start = tombstone.region().getStartKey();
+    RegionPeer holder = floor(start);
+    return holder == null || !RegionState.range(holder.region()).contains(start.toByteArray())
         ? RegionErrors.notFound(region)
-        : epochNotMatch(holder.get().region(), tombstone.region().getEpoch().getVersion() - 1);
+        : epochNotMatch(holder.region(), tombstone.region().getEpoch().getVersion() - 1);
   }
 
   // Requests
@@ -212,25 +263,62 @@ final class PeerRegistry {
 
   // Events
 
+  /**
+   * Adds a listener that receives the id of a region whenever its peer was added or removed, or the peer's region,
+   * leader or role has changed. It may be called during the change.
+   */
+  void listen(LongConsumer listener) {
+    listeners.add(listener);
+  }
+
   /** Called when a region was added or removed, or its bounds or peers have changed. */
-  void markChanged() {
-    changed = true;
+  void markChanged(long region) {
+    changed.add(region);
+    for (LongConsumer listener : listeners) listener.accept(region);
+  }
+
+  /** Called when the role of a peer or the leader that it knows has changed. */
+  void onLeaderChanged(Region region, @Nullable Peer leader) {
+    events.onLeaderChanged(region, leader == null ? 0 : leader.getStoreId());
+    for (LongConsumer listener : listeners) listener.accept(region.getId());
+  }
+
+  /** Called when a peer has work. */
+  void markBusy(RegionPeer peer) {
+    busy.add(peer);
   }
 
   /** Publishes changed regions, once per round. */
   void publish() {
-    if (!changed) return;
-    changed = false;
-    var now = activePeers().stream().map(RegionPeer::region).toList();
-    events.onRegionsChanged(regions, now);
-    regions = now;
+    if (changed.isEmpty()) return;
+    var before = new ArrayList<Region>();
+    var now = new ArrayList<Region>();
+    for (long id : changed) {
+      Region region = peers.get(id) instanceof RegionPeer peer && isActive(peer) ? peer.region() : null;
+      Region old = region == null ? published.remove(id) : published.put(id, region);
+      if (old != null) before.add(old);
+      if (region != null) now.add(region);
+    }
+    changed.clear();
+    events.onRegionsChanged(before, now);
   }
 
-  /** Called once per tick. Sleeping peers have nothing to do. */
+  /** Called once per tick. */
   void tick(long now) {
-    for (RegionPeer peer : List.copyOf(peers.values())) {
+    elections.tick();
+    busy.removeIf(peer -> !peer.isBusy());
+    for (RegionPeer peer : busy()) {
       if (peer.isAbandoned(now)) dropEmpty(peer);
       else if (!peer.ticker.isAsleep()) peer.scheduleWork();
+    }
+  }
+
+  /** Called when a store has left or returned. */
+  void onStoreChanged(StoreLiveness.Change change) {
+    for (RegionPeer peer : peers.values()) {
+      if (!peer.isClosed() && RegionTransitions.isOnStore(peer.region(), change.store())) {
+        peer.ticker.onStoreChanged(change.event());
+      }
     }
   }
 
@@ -243,8 +331,11 @@ final class PeerRegistry {
 
   private RegionPeer add(RegionState state) {
     RegionPeer peer = peerFactory.apply(this, state);
-    peers.put(state.region().getId(), peer);
-    changed = true;
+    RegionPeer replaced = peers.put(state.region().getId(), peer);
+    if (replaced != null) byStart.remove(Start.of(replaced.region()));
+    byStart.put(Start.of(state.region()), peer);
+    markBusy(peer);
+    markChanged(state.region().getId());
     return peer;
   }
 
@@ -284,14 +375,22 @@ final class PeerRegistry {
 
   /**
    * Returns true if no other region on this store contains keys of {@code region} or is still being erased from its
-   * range. Ignores regions that end when this region's snapshot is installed.
+   * range. Ignores regions that end when this region's snapshot is installed. Wakes a region that is in the way.
    */
   boolean isRangeFree(Region region, @Nullable RegionPeer own) {
-    for (RegionPeer peer : peers.values()) {
-      if (peer != own && RegionState.overlap(peer.region(), region) && !isLeftoverOfMerge(peer, region, own))
-        return false;
+    // The usual obstacle is the region before a split. Others can hide behind the leftovers of a merge.
+    RegionPeer obstacle = floor(region.getStartKey());
+    if (obstacle == null || !occupies(obstacle, region, own)) {
+      obstacle = peers.values().stream().filter(peer -> occupies(peer, region, own)).findFirst().orElse(null);
     }
-    return removedRegions.isRangeFree(region);
+    if (obstacle == null) return removedRegions.isRangeFree(region);
+    // It may have slept through a split, a merge or its removal.
+    obstacle.ticker.rouse();
+    return false;
+  }
+
+  private boolean occupies(RegionPeer peer, Region region, @Nullable RegionPeer own) {
+    return peer != own && RegionState.overlap(peer.region(), region) && !isLeftoverOfMerge(peer, region, own);
   }
 
   /**
@@ -309,9 +408,17 @@ final class PeerRegistry {
 
   // Removing peers
 
+  /** Returns false if the peer was not registered. */
+  private boolean remove(RegionPeer peer) {
+    if (!peers.remove(peer.region().getId(), peer)) return false;
+    byStart.remove(Start.of(peer.region()));
+    markChanged(peer.region().getId());
+    return true;
+  }
+
   /** Drops an empty peer that no group uses. Its vote stays in the log. */
   private void dropEmpty(RegionPeer peer) {
-    peers.remove(peer.region().getId(), peer);
+    remove(peer);
     peer.close(RegionErrors.notFound(peer.region().getId()));
   }
 
@@ -321,18 +428,14 @@ final class PeerRegistry {
     long id = peer.region().getId();
     eventLog.report(EventLog.Level.ERROR, "region-stopped",
         "region " + id + " is stopped on store " + storeId + " until it is restarted", error);
-    if (peers.remove(id, peer)) removedRegions.addBroken(peer.region());
-    changed = true;
+    if (remove(peer)) removedRegions.addBroken(peer.region());
     peer.close(RegionErrors.notFound(id));
   }
 
   /** Called when a peer was removed from its group. Its log is truncated later, by {@link RaftLogWriter}. */
   void onRemoved(RegionPeer peer, RegionState state) {
-    long id = state.region().getId();
-    if (peers.get(id) != peer) return;
-    peers.remove(id);
-    changed = true;
-    peer.close(RegionErrors.notFound(id));
+    if (!remove(peer)) return;
+    peer.close(RegionErrors.notFound(state.region().getId()));
     erase(state);
   }
 
@@ -357,6 +460,8 @@ final class PeerRegistry {
   void stopAll(RegionException reason) {
     peers.values().forEach(peer -> peer.close(reason));
     peers.clear();
+    byStart.clear();
+    busy.clear();
   }
 
   void flushed(long sequence) {
@@ -387,9 +492,8 @@ final class PeerRegistry {
    * then, so that no message creates it again.
    */
   void replaceByTombstone(RegionState tombstone, long sequence) {
-    peers.remove(tombstone.region().getId());
+    if (peers.get(tombstone.region().getId()) instanceof RegionPeer ended) remove(ended);
     removedRegions.addUnflushed(tombstone, sequence);
-    changed = true;
   }
 
   /**
@@ -417,7 +521,7 @@ final class PeerRegistry {
   void removeMergedRegions(Region region, RegionPeer own) {
     for (RegionPeer peer : List.copyOf(peers.values())) {
       if (peer == own || !peer.isClosed() || !RegionRange.hasMerged(region, peer.region())) continue;
-      peers.remove(peer.region().getId());
+      remove(peer);
       removedRegions.add(RegionTransitions.mergedTombstone(peer.region(), peer.peerId, region));
     }
   }

@@ -1,14 +1,25 @@
 package nokv.raftstore.store;
 
+import java.util.List;
 import nokv.raftstore.proto.Peer;
+import nokv.raftstore.proto.RaftMessage;
+import nokv.raftstore.raft.Message;
 
 /*
- * How regions hibernate
+ * How regions sleep
  *
- * A region without activity falls asleep: its leader notifies the other peers, and all of them stop ticking. Any
- * message or request wakes a peer, and so does the silence of the leader's store (see
- * {@link MessageReceiver}). The leader's lease does not survive: on waking, the peer first advances its ticks past the
- * end of the lease.
+ * A sleeping peer gets no ticks. It wakes for a request or a message, or in its turn (ElectionQueue). Peers start
+ * asleep. On waking, the node learns how long it has slept, so a lease and the promise not to vote end on time.
+ *
+ * A leader falls asleep soon after its work, and notifies the others. It does not wait for members whose stores are not
+ * present (StoreLiveness). A peer that gets nowhere falls asleep too: a leader with a member that does not catch up,
+ * and any other peer that hears from no leader.
+ *
+ * What keeps a sleeping region available: a peer that sleeps with something left to do is *unsettled*, and waits for a
+ * turn whenever that has a chance of success. It is unsettled after a start, after a failed attempt, if it has left a
+ * member behind, and when its leader is gone or a store of its region was away for long. A request wakes any peer. A
+ * woken peer without a leader campaigns at once if it is its group's candidate; any other wakes the rest of the group
+ * and campaigns after its timeout, as usual. So peers that wake together do not split their votes.
  *
  * How a busy processor is told apart from a silent leader
  *
@@ -17,26 +28,41 @@ import nokv.raftstore.proto.Peer;
  * elections take longer accordingly.
  */
 
-/** Ticks the raft node of a peer, unless the peer is asleep. Used by the store loop only. */
+/** Ticks the raft node of a peer, and decides when the peer sleeps and wakes. Used by the store loop only. */
 final class PeerTicker {
-  /** Election timeouts without activity before the peer falls asleep. */
-  private static final int SLEEP_AFTER_ELECTIONS = 4;
+  /** Election timeouts after which a peer without requests gives up and waits for another turn. */
+  static final int ATTEMPT_ELECTIONS = 4;
+  /** Heartbeat intervals without work before a leader falls asleep. */
+  private static final int SLEEP_AFTER_HEARTBEATS = 2;
   /** Minimum number of rounds in an election timeout. */
   private static final int ROUNDS_PER_ELECTION = 4;
+  /** Spreads region ids, which are allocated in steps, evenly (Fibonacci hashing). */
+  private static final long SPREAD = 0x9E3779B97F4A7C15L;
 
   private final StoreLoop loop;
+  private final StoreOptions options;
   private final RaftLogWriter logWriter;
+  private final StoreLiveness liveness;
+  private final ElectionQueue queue;
   private final RegionPeer peer;
-  private final int electionTicks;
   private long lastTick;
-  private int quietTicks;
+  /** Ticks without a request, and without work of this leader or a message of another. */
+  private long quietTicks;
   private boolean asleep;
+  /** The value of {@link StoreLoop#ticksRun} when the peer fell asleep. */
+  private long asleepSince;
+  private boolean unsettled;
+  /** The store that should lead in the first term, according to the topology; 0 if there is none. */
+  private long firstLeader;
 
-  PeerTicker(StoreLoop loop, RaftLogWriter logWriter, RegionPeer peer, int electionTicks) {
+  PeerTicker(StoreLoop loop, StoreOptions options, RaftLogWriter logWriter, StoreLiveness liveness,
+      ElectionQueue queue, RegionPeer peer) {
     this.loop = loop;
+    this.options = options;
     this.logWriter = logWriter;
+    this.liveness = liveness;
+    this.queue = queue;
     this.peer = peer;
-    this.electionTicks = electionTicks;
     lastTick = loop.ticks();
   }
 
@@ -44,67 +70,223 @@ final class PeerTicker {
     return asleep;
   }
 
-  /** Suspends time for a number of ticks, or until a message arrives. */
-  void suspend(int ticks) {
-    lastTick = loop.ticks() + ticks;
+  /** Returns true if the peer waits for its turn to wake. */
+  boolean isWaiting() {
+    return unsettled && queue.contains(peer);
   }
 
-  /** Resumes time. */
+  // Waking
+
+  /** Wakes the peer for a request or a command, and keeps it awake. An election may have to wait for its turn. */
   void wake() {
     quietTicks = 0;
-    lastTick = Math.min(lastTick, loop.ticks());
     if (!asleep) return;
+    if (lacksLeader() && hasMajority()) {
+      unsettled = true;
+      queue.addRequested(peer);
+    } else {
+      rouse();
+    }
+  }
+
+  /** Wakes the peer now, so that it gets in contact with its group. */
+  void rouse() {
+    if (!asleep || peer.isClosed()) return;
+    resume();
+    if (lacksLeader()) peer.node.dropLeader();
+    seekLeader();
+  }
+
+  /** Lets a sleeping peer wake in its turn, as soon as a majority of its group is present. */
+  void wakeInTurn() {
+    if (!asleep || peer.isClosed()) return;
+    unsettled = true;
+    if (hasMajority()) {
+      queue.add(peer, lacksLeader() && isCandidate());
+      return;
+    }
+    queue.remove(peer);
+    if (peer.leader() != null && lacksLeader()) {
+      peer.node.dropLeader();
+      peer.scheduleWork();
+    }
+  }
+
+  /** Called before the node gets a message. Returns false if the message is to be dropped. */
+  boolean onMessage(Message message) {
+    // A response to the last heartbeat needs no reaction.
+    if (message instanceof Message.HeartbeatResponse) return !asleep;
+    boolean slept = asleep;
+    if (slept) resume();
+    if (message instanceof Message.Append || message instanceof Message.Heartbeat
+        || message instanceof Message.InstallSnapshot) {
+      quietTicks = 0;
+      return true;
+    }
+    Peer leading = peer.leader();
+    if (leading == null || peer.leads()) return true;
+    // A leader that asks for votes has restarted or stepped down.
+    boolean resigned = message instanceof Message.VoteRequest && message.from() == leading.getPeerId()
+        && message.term() > peer.node.term();
+    if (resigned || (slept && liveness.isOverdue(leading))) peer.node.dropLeader();
+    else if (slept) seekLeader();
+    return true;
+  }
+
+  /** Called when the state of a store has changed that has a peer of this region. */
+  void onStoreChanged(StoreLiveness.Event event) {
+    boolean returned = event != StoreLiveness.Event.LEFT;
+    if (!asleep) {
+      // The vote of that store may have been missing.
+      if (returned && peer.leader() == null) seekLeader();
+      return;
+    }
+    unsettled |= event == StoreLiveness.Event.RETURNED_LATE
+        || (peer.leads() ? !hasMajority() : peer.leader() != null && lacksLeader());
+    if (unsettled && (returned || !peer.leads())) wakeInTurn();
+  }
+
+  /** Called when the peer has applied a change of its region. A majority may be present now. */
+  void onRegionChanged() {
+    if (unsettled) wakeInTurn();
+  }
+
+  private void resume() {
     asleep = false;
-    // Enough ticks to end a lease, but too few to start an election against peers that were asleep as well.
-    lastTick = Math.max(lastTick, loop.ticks() - (electionTicks - 2));
-    tickTo(loop.ticks());
+    if (unsettled) queue.remove(peer);
+    unsettled = false;
+    quietTicks = 0;
+    long now = loop.ticks();
+    peer.node.resume(now - lastTick);
+    lastTick = now;
+    if (peer.leads()) {
+      for (Peer other : peer.region().getPeersList()) {
+        if (liveness.hasLostMessages(other.getStoreId(), asleepSince)) peer.node.reportUnreachable(other.getPeerId());
+      }
+    }
     peer.scheduleWork();
   }
 
-  /** Called when the leader has announced that it falls asleep. */
-  void onLeaderSleeps(Peer leading) {
-    asleep = peer.isCaughtUpWith(leading);
-  }
-
-  /** Called when a store is silent. Wakes the peer if its leader may be on that store. */
-  void onStoreSilent(long storeId) {
+  private void seekLeader() {
+    if (peer.leads()) return;
     Peer leading = peer.leader();
-    if (asleep && (leading == null || leading.getStoreId() == storeId)) wake();
+    if (leading != null) peer.notify(leading, note -> note.setLost(true));
+    else if (isCandidate()) peer.node.campaign();
+    else peer.notifyOthers(note -> note.setLost(true));
+    peer.scheduleWork();
   }
 
-  /** Advances time, unless the peer is asleep. */
-  void tick() {
-    if (asleep) return;
-    long now = loop.ticks();
-    long missed = now - lastTick - Math.max(1, electionTicks / ROUNDS_PER_ELECTION);
-    if (missed > 0) {
-      peer.node.skip((int) Math.min(missed, Integer.MAX_VALUE));
-      lastTick += missed;
+  private boolean lacksLeader() {
+    Peer leading = peer.leader();
+    return leading == null || liveness.isGone(leading);
+  }
+
+  private boolean hasMajority() {
+    int surplus = 0;
+    for (Peer member : peer.region().getPeersList()) {
+      if (!member.getLearner()) surplus += member.getPeerId() == peer.peerId || isAvailable(member) ? 1 : -1;
     }
-    tickTo(now);
+    return surplus > 0;
   }
 
-  /** Ticks beyond three election timeouts have no further effect, so they are skipped. */
-  private void tickTo(long ticks) {
-    long due = Math.min(ticks - lastTick, 3L * electionTicks);
-    if (due <= 0) return;
-    lastTick = ticks;
-    // While a peer stores a vote, another election would only make that vote useless. While it cannot store one, it
-    // must not campaign.
-    if (!peer.leads() && (peer.isStoring() || !logWriter.canStoreVotes())) return;
-    quietTicks = peer.isQuiet() ? quietTicks + (int) due : 0;
-    for (; due > 0; due--) peer.node.tick();
-    peer.sendDelayedCommits();
+  private boolean isAvailable(Peer member) {
+    return liveness.isPresent(member.getStoreId()) && !liveness.isGone(member);
   }
 
   /**
-   * Falls asleep at the end of a round in which the peer has sent no message. Otherwise a heartbeat could arrive after
-   * the sleep notice and wake the other peers again.
+   * Returns true if this peer should be the first to campaign. All peers usually agree on it: the last leader keeps its
+   * role if it can, and the others share the regions of one that is gone.
    */
-  void sleepIfQuiet() {
-    if (quietTicks < SLEEP_AFTER_ELECTIONS * electionTicks || !peer.node.areAllMembersActive()) return;
-    quietTicks = 0;
+  private boolean isCandidate() {
+    if (!liveness.isPresent(peer.self().getStoreId())) return false;
+    if (firstLeader != 0 && peer.node.term() == RegionTransitions.FIRST_TERM) {
+      return firstLeader == peer.self().getStoreId();
+    }
+    List<Peer> voters = peer.region().getPeersList().stream().filter(each -> !each.getLearner() && isAvailable(each))
+        .toList();
+    long vote = peer.node.hardState().vote();
+    if (voters.stream().anyMatch(each -> each.getPeerId() == vote)) return vote == peer.peerId;
+    long spread = (peer.region().getId() * SPREAD) >>> Integer.SIZE;
+    return !voters.isEmpty() && voters.get((int) (spread % voters.size())).getPeerId() == peer.peerId;
+  }
+
+  // Falling asleep
+
+  /**
+   * Lets a new peer sleep until its turn.
+   *
+   * @param leader the store that the topology names as the first leader; 0 after the first start. The peers on other
+   *     stores do not wait for a turn yet
+   */
+  void startAsleep(long leader) {
+    firstLeader = leader;
+    sleep(leader == 0 || leader == peer.self().getStoreId());
+  }
+
+  /** Called when a leader has announced that it falls asleep. If this peer lags, the leader will wake it again. */
+  void onLeaderSleeps(RaftMessage note) {
+    if (!peer.follows(note.getFrom())) return;
+    // Leaders of earlier releases send no commit index.
+    if (note.getCommittedIndex() != 0) peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());
+    if (!asleep && peer.mayFallAsleep()) sleep(false);
+  }
+
+  private void sleep(boolean workLeft) {
     asleep = true;
-    peer.notifyOthers(note -> note.setSleep(true));
+    asleepSince = loop.ticksRun();
+    unsettled = workLeft;
+    // The last message of a leader may have arrived after the last tick, and its promise counts from then.
+    if (!peer.leads()) lastTick = loop.ticks();
+    queue.endTurn(peer);
+  }
+
+  private void sleepIfQuiet() {
+    if (quietTicks < (long) SLEEP_AFTER_HEARTBEATS * options.heartbeatTicks() || !peer.mayFallAsleep()) return;
+    boolean givesUp = quietTicks >= (long) ATTEMPT_ELECTIONS * peer.node.quorumTicks();
+    if (peer.leads()) {
+      sleepAsLeader(givesUp);
+    } else if (givesUp || (quietTicks >= options.electionTicks() - 1 && lacksLeader() && !hasMajority())) {
+      peer.node.dropLeader();
+      sleep(true);
+      wakeInTurn();
+    }
+  }
+
+  private void sleepAsLeader(boolean givesUp) {
+    if (!peer.isQuiet() || !peer.node.isQuorumActive()) return;
+    boolean lagging = false;
+    boolean missing = false;
+    for (Peer member : peer.region().getPeersList()) {
+      if (member.getPeerId() == peer.peerId) continue;
+      if (liveness.isPresent(member.getStoreId())) lagging |= !peer.node.isUpToDate(member.getPeerId());
+      else missing = true;
+    }
+    if (lagging && !givesUp) return;
+    sleep(lagging || missing);
+    peer.notifyOthers(
+        note -> note.setSleep(true).setCommittedIndex(peer.node.committed()).setCommittedTerm(peer.node.term()));
+    if (lagging) wakeInTurn();
+  }
+
+  // Ticks
+
+  /** Advances time, unless the peer is asleep. */
+  void tick() {
+    long now = loop.ticks();
+    if (asleep || now <= lastTick) return;
+    // Before the tick: its heartbeat could arrive after the sleep notice and wake the other peers again.
+    sleepIfQuiet();
+    if (asleep) return;
+    long due = Math.min(now - lastTick, Math.max(1, options.electionTicks() / ROUNDS_PER_ELECTION));
+    peer.node.skip((int) Math.min(now - lastTick - due, Integer.MAX_VALUE));
+    lastTick = now;
+    // While a peer stores a vote, another election would only make that vote useless. While it cannot store one, it
+    // must not campaign.
+    boolean waits = !peer.leads() && (peer.isStoring() || !logWriter.canStoreVotes());
+    if (peer.leads()) quietTicks = peer.isQuiet() ? quietTicks + due : 0;
+    else if (!waits || !logWriter.canStoreVotes()) quietTicks += due;
+    if (waits) return;
+    for (; due > 0; due--) peer.node.tick();
+    peer.sendDelayedCommits();
   }
 }

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Derives region events from successive lists of a store's regions and passes them to the hooks. The store loop calls
+ * Derives region events from the changes of a store's regions and passes them to the hooks. The store loop calls
  * {@link #onRegionsChanged} and {@link #onLeaderChanged} and never waits for a hook; any thread may call {@link #add}.
  */
 final class RegionEventPublisher {
@@ -47,6 +47,7 @@ final class RegionEventPublisher {
     }
   }
 
+  /** Receives the regions that have changed in one round, as they were before it and as they are now. */
   void onRegionsChanged(List<Region> before, List<Region> now) {
     if (hooks.isEmpty()) return;
     var old = before.stream().collect(Collectors.toMap(Region::getId, Function.identity()));

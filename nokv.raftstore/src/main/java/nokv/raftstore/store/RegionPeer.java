@@ -84,7 +84,6 @@ final class RegionPeer {
   /** True once the group has reported that it removed this peer, which may not be applied here yet. */
   private boolean removedByGroup;
   private long lastMessageTick;
-  private boolean sentInRound;
   /**
    * Completed when the peer has applied all entries up to {@link #catchUpIndex} and can be merged into another region.
    */
@@ -95,7 +94,7 @@ final class RegionPeer {
    * @param applier creates the applier, which reports its results to this peer
    */
   RegionPeer(StoreLoop loop, StoreOptions options, PeerRegistry peers, StoreIdentities identities,
-      StoreMessenger messenger, RaftLogWriter logWriter, RegionLog log, RegionState state,
+      StoreLiveness liveness, StoreMessenger messenger, RaftLogWriter logWriter, RegionLog log, RegionState state,
       RandomGenerator random, Function<RegionPeer, Applier> applier) {
     this.loop = loop;
     this.options = options;
@@ -107,11 +106,11 @@ final class RegionPeer {
     region = state.region();
     appliedIndex = state.appliedIndex();
     lastMessageTick = loop.ticks();
-    ticker = new PeerTicker(loop, logWriter, this, options.electionTicks());
+    ticker = new PeerTicker(loop, options, logWriter, liveness, peers.elections, this);
     proposals = new PeerProposals(loop, this, options.entryBytes());
     reads = new PeerReads(loop, peers, this);
     snapshots = new PeerSnapshots(loop, peers, messenger, this);
-    membership = new Membership(loop, identities, this);
+    membership = new Membership(loop, identities, liveness, this);
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);
@@ -161,10 +160,18 @@ final class RegionPeer {
         && proposals.isQuiet() && stepsInFlight == 0;
   }
 
-  /** Returns true if this peer follows {@code leading} and has applied everything the leader has. */
-  boolean isCaughtUpWith(Peer leading) {
-    return !leads() && !region.hasMerge() && node.softState().leader() == leading.getPeerId()
-        && appliedIndex == node.lastIndex() && node.committed() == appliedIndex && stepsInFlight == 0;
+  /** Returns true if the peer needs no ticks, or only for elections. An empty peer needs them to be dropped. */
+  boolean mayFallAsleep() {
+    return region.getPeersCount() > 0 && !region.hasMerge() && snapshots.isIdle();
+  }
+
+  boolean follows(Peer leading) {
+    return !leads() && node.softState().leader() == leading.getPeerId();
+  }
+
+  /** Returns true if the peer is awake, or has entries that are still being stored or applied. */
+  boolean isBusy() {
+    return !closed && (!ticker.isAsleep() || isStoring() || appliedIndex < node.committed());
   }
 
   /**
@@ -192,13 +199,16 @@ final class RegionPeer {
 
   /** Records that the group has removed this peer. A peer that is added later has another id. */
   void onRemovedByGroup() {
-    if (!removedByGroup) peers.markChanged();
+    if (!removedByGroup) peers.markChanged(region.getId());
     removedByGroup = true;
   }
 
   /** Schedules the peer's work for the end of this round. */
   void scheduleWork() {
-    if (!dirty && !closed) loop.atEndOfRound(() -> guard(this::work));
+    if (!dirty && !closed) {
+      peers.markBusy(this);
+      loop.atEndOfRound(() -> guard(this::work));
+    }
     dirty = true;
   }
 
@@ -219,9 +229,7 @@ final class RegionPeer {
   // Events
 
   void receive(Peer from, Message message) {
-    if (closed) return;
-    // The response to the last heartbeat before hibernation needs no reaction.
-    if (!(message instanceof Message.HeartbeatResponse)) ticker.wake();
+    if (closed || !ticker.onMessage(message)) return;
     lastMessageTick = loop.ticks();
     knownPeers.putIfAbsent(from.getPeerId(), from);
     node.step(message);
@@ -229,11 +237,7 @@ final class RegionPeer {
 
   /** Called when messages to a store are being lost. */
   void unreachable(long store) {
-    ticker.onStoreSilent(store);
-    if (leads()) {
-      for (Peer peer : region.getPeersList()) if (peer.getStoreId() == store) node.reportUnreachable(peer.getPeerId());
-    }
-    scheduleWork();
+    for (Peer peer : region.getPeersList()) if (peer.getStoreId() == store) node.reportUnreachable(peer.getPeerId());
   }
 
   /** Transfers leadership. */
@@ -246,7 +250,6 @@ final class RegionPeer {
 
   void work() {
     dirty = false;
-    sentInRound = false;
     if (closed) return;
     ticker.tick();
     updateRole();
@@ -259,14 +262,10 @@ final class RegionPeer {
       updateRole();
     }
     snapshots.endUnneededOffer();
-    if (!sentInRound) ticker.sleepIfQuiet();
   }
 
   private void handleReady(Ready ready) {
-    if (ready.softState() != null && region.getPeersCount() > 0) {
-      Peer leading = leader();
-      peers.events.onLeaderChanged(region, leading == null ? 0 : leading.getStoreId());
-    }
+    if (ready.softState() != null && region.getPeersCount() > 0) peers.onLeaderChanged(region, leader());
     for (Message message : ready.messages()) send(message);
     for (ReadState state : ready.readStates()) reads.onConfirmed(state);
     reads.completeApplied();
@@ -306,7 +305,6 @@ final class RegionPeer {
 
   private void sendNow(Message message) {
     Peer to = knownPeers.get(message.to());
-    sentInRound = true;
     if (message instanceof Message.InstallSnapshot install) snapshots.send(to, install);
     else if (to != null) messenger.send(messageTo(to).setMessage(MessageCodec.encode(message)));
   }
@@ -319,12 +317,13 @@ final class RegionPeer {
 
   /** Sends a note to all other peers. */
   void notifyOthers(Consumer<RaftMessage.Builder> contents) {
-    for (Peer other : region.getPeersList()) {
-      if (other.getPeerId() == peerId) continue;
-      var note = messageTo(other);
-      contents.accept(note);
-      messenger.sendNote(note);
-    }
+    for (Peer other : region.getPeersList()) if (other.getPeerId() != peerId) notify(other, contents);
+  }
+
+  void notify(Peer other, Consumer<RaftMessage.Builder> contents) {
+    var note = messageTo(other);
+    contents.accept(note);
+    messenger.send(note);
   }
 
   private void append(Ready.StorageAppend append) {
@@ -434,10 +433,12 @@ final class RegionPeer {
 
   @SuppressWarnings("ReferenceEquality") // states share the region until it changes
   private void updateState(RegionState state) {
-    if (region != state.region()) peers.markChanged();
-    region = state.region();
     appliedIndex = state.appliedIndex();
+    if (region == state.region()) return;
+    region = state.region();
     rememberPeers(region);
+    peers.markChanged(region.getId());
+    ticker.onRegionChanged();
   }
 
   // Leadership
@@ -474,6 +475,7 @@ final class RegionPeer {
   void close(RegionException reason) {
     if (closed) return;
     closed = true;
+    peers.elections.remove(this);
     deferredApplies.forEach(each -> each.work.ownProposals().forEach(proposals::failUndetermined));
     deferredApplies.clear();
     boolean wasAnnounced = announced;

@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
@@ -21,6 +23,8 @@ final class RegionTombstones {
 
   private final RaftLogs logs;
   private final Map<Long, RegionState> tombstones = new HashMap<>();
+  /** Ids of the regions with a durable tombstone whose logs may still exist. */
+  private final Set<Long> withLogs = new TreeSet<>();
   private final Map<Long, UnflushedTombstone> unflushed = new HashMap<>();
   /** Regions whose keys are being erased, or written by the resumed installation of a snapshot. */
   private final List<Region> erasingRegions = new ArrayList<>();
@@ -34,6 +38,7 @@ final class RegionTombstones {
   /** Adds a durable tombstone. */
   void add(RegionState tombstone) {
     tombstones.put(tombstone.region().getId(), tombstone);
+    withLogs.add(tombstone.region().getId());
   }
 
   /**
@@ -87,6 +92,7 @@ final class RegionTombstones {
     boolean late = peer == tombstone.peerId() || confVersion <= tombstone.region().getEpoch().getConfVersion();
     if (late || tombstone.region().hasMerge() || logs.region(region).hasState()) return false;
     tombstones.remove(region);
+    withLogs.remove(region);
     // A region that was split off and removed before it wrote any state still has its initial log.
     logs.forget(region);
     return true;
@@ -108,10 +114,11 @@ final class RegionTombstones {
 
   /** Removes the logs of regions whose tombstones are durable. */
   void removeLogs(LogBatch batch) {
-    for (RegionState tombstone : tombstones.values()) {
-      RegionLog log = logs.region(tombstone.region().getId());
+    withLogs.removeIf(region -> {
+      RegionLog log = logs.region(region);
       if (log.hasState()) batch.remove(log);
-      else logs.forget(log.region());
-    }
+      else logs.forget(region);
+      return !log.hasState();
+    });
   }
 }

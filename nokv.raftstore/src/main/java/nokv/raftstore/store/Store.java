@@ -25,10 +25,10 @@ import nokv.spi.StorageEngine;
  *
  * Each part gets in its constructor the parts that it uses, and knows no others:
  * - every part posts to the StoreLoop
- * - the regions (PeerRegistry, RegionPeer) use StoreIdentities, StoreMessenger and RaftLogWriter
+ * - the regions (PeerRegistry, RegionPeer) use StoreIdentities, StoreLiveness, StoreMessenger and RaftLogWriter
  * - MessageReceiver, SnapshotReceiver, StoreGreeter, LocalRegionAccess and AdminHandler pass on to the regions what
  *   other processes send
- * - DiskHealth, RegionMonitor and LogTruncator check all regions from time to time
+ * - DiskHealth, RegionMonitor and LogTruncator check the regions that are awake or have changed
  *
  * Two calls go the other way, as functions: the loop calls this class at the end of each round and when it stops, and
  * the registry has new peers created here.
@@ -46,6 +46,7 @@ public final class Store implements AutoCloseable {
 
   final StoreLoop loop;
   final StoreIdentities identities;
+  private final StoreLiveness liveness;
   final PeerRegistry peers;
   final DiskHealth disk;
   private final RaftLogWriter logWriter;
@@ -73,10 +74,11 @@ public final class Store implements AutoCloseable {
     identities = new StoreIdentities(loop, engine, own, known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
     var messenger = new StoreMessenger(loop, network, identities, engine, safePoint, environment.metrics());
+    liveness = new StoreLiveness(loop, options, stores, identities, messenger, !states.isEmpty());
     var installer = new SnapshotInstaller(environment, engine, config.directory());
     var random = new SplittableRandom(environment.random().getAsLong());
-    peers = new PeerRegistry(storeId, environment, loop, logs, installer,
-        (registry, state) -> new RegionPeer(loop, options, registry, identities, messenger, logWriter,
+    peers = new PeerRegistry(storeId, environment, loop, options, logs, installer,
+        (registry, state) -> new RegionPeer(loop, options, registry, identities, liveness, messenger, logWriter,
             logs.region(state.region().getId()), state, random.split(),
             peer -> new Applier(environment, tasks, engine, installer, recentWrites, state,
                 done -> onApplied(peer, done),
@@ -84,25 +86,26 @@ public final class Store implements AutoCloseable {
                 error -> loop.post(() -> registry.stopBroken(peer, error)),
                 commit -> registry.catchUpSource(commit.step().getOther()))));
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers);
-    disk = new DiskHealth(loop, options, logWriter, peers, events);
-    messages = new MessageReceiver(loop, options, identities, messenger, peers, disk, environment.metrics());
+    disk = new DiskHealth(loop, options, logWriter, liveness, peers, events);
+    messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, peers, events);
     regionAccess = new LocalRegionAccess(loop, peers, disk);
     admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory());
     metrics = new OwnMetrics(environment.metrics());
     monitor = new RegionMonitor(options, stores, peers, messages, events, metrics);
-    metrics.gauge("region.count", () -> peers.regions().size());
+    metrics.gauge("region.count", peers::regionCount);
     metrics.gauge("region.mailbox_bytes", loop::pendingBytes);
     metrics.gauge("region.disk_unwritable", () -> disk.problem() == null ? 0 : 1);
     metrics.gauge("feed.lag_millis", feedHistory::lagMillis);
     metrics.gauge("feed.held_bytes", feedHistory::heldBytes);
     metrics.gauge("feed.ended", feedHistory::endedFeeds);
-    peers.restore(states);
-    engine.onFlush(sequence -> loop.post(() -> peers.flushed(sequence)));
+    peers.restore(states, region -> 0);
+    engine.onFlush(sequence -> loop.post(() -> logTruncator.onFlushed(sequence)));
     stores.listen(list -> {
       StoreListRecord.save(engine, list);
       loop.post(greeter::onStoresChanged);
+      loop.post(liveness::onStoresChanged);
     });
     network.onUnreachable(store -> loop.post(() -> messages.unreachable(store)));
   }
@@ -152,6 +155,7 @@ public final class Store implements AutoCloseable {
   public void start() {
     loop.post(() -> {
       greeter.start();
+      // Sleeping peers, too, apply the entries that are committed in their logs.
       peers.all().forEach(RegionPeer::scheduleWork);
     });
     loop.startTicks(this::tick);
@@ -182,12 +186,13 @@ public final class Store implements AutoCloseable {
     long now = loop.ticks();
     greeter.tick(now);
     disk.check();
+    if (loop.stopReason() == null) liveness.check(disk.problem() == null).forEach(peers::onStoreChanged);
     peers.tick(now);
     int period = options.electionTicks() / 3;
     if (now - lastCheckTick < period) return;
     lastCheckTick = now;
     monitor.check(now);
-    messages.checkStores(now, period);
+    messages.askForLeaders(now);
   }
 
   // The parts that others use

@@ -5,7 +5,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -40,6 +39,7 @@ final class StoreGreeter {
   private static final int MAX_PAUSE_TICKS = 20;
   /** Ticks after which a waiting store logs what it waits for. */
   private static final int REPORT_AFTER_TICKS = 100;
+  /** Election timeouts for which peers leave the first election to the leader that the topology names. */
   private static final int INITIAL_ELECTION_DELAY = 16;
 
   /** Retry state of the greeting to one store. */
@@ -62,10 +62,10 @@ final class StoreGreeter {
   private final Map<Long, Attempt> attempts = new HashMap<>();
   /** Stores that have confirmed that this directory may be the store's first. */
   private final Set<Long> confirmingStores = new HashSet<>();
+  /** The different sets of stores on which the topology places a region. */
+  private final Set<List<Long>> initialGroups;
   private final Set<String> loggedWarnings = new HashSet<>();
   private boolean originDecided;
-  /** Regions of the first start that this store should lead, until they have a leader. */
-  private List<RegionState> initialLeaders = List.of();
   private volatile String startupObstacle = "";
   /** Completes when another store has answered and has not refused this one. */
   final CompletableFuture<Void> admitted = new CompletableFuture<>();
@@ -83,6 +83,7 @@ final class StoreGreeter {
     this.peers = peers;
     this.events = events;
     storeId = identities.own().getStoreId();
+    initialGroups = Bootstrap.initialGroups(config);
     greetAll();
     if (identities.unidentified().isEmpty()) admitted.complete(null);
   }
@@ -209,17 +210,15 @@ final class StoreGreeter {
     attempts.remove(other);
     events.solved(part(other), "store-identified", "store " + other + " takes part again");
     wakeRegionsWithLostPeers(other);
-    campaignForInitialRegions();
     if (isUndecided()) tryFirstStart();
   }
 
-  /** Wakes regions whose peer on a store is lost, because it may have been the leader before they hibernated. */
+  /** Wakes regions whose peer on a store is lost, because it may have been the leader before they fell asleep. */
   private void wakeRegionsWithLostPeers(long store) {
     for (RegionPeer peer : peers.all()) {
       if (peer.region().getPeersList().stream()
           .anyMatch(each -> each.getStoreId() == store && identities.mayBeLost(each))) {
-        peer.ticker.wake();
-        peer.scheduleWork();
+        peer.ticker.wakeInTurn();
       }
     }
   }
@@ -298,8 +297,7 @@ final class StoreGreeter {
 
   /** A store that was added later must not vote at once, even if its own config file gives it peers. */
   private boolean isInitialVoter(long other) {
-    return config.topology().regions().stream().flatMap(region -> region.peers().stream())
-        .anyMatch(peer -> peer.storeId() == other);
+    return initialGroups.stream().anyMatch(voters -> voters.contains(other));
   }
 
   /**
@@ -321,8 +319,7 @@ final class StoreGreeter {
   /** Returns the stores whose answers are required before this store may become a voter of its regions. */
   private Set<Long> missingAnswers() {
     var missing = new TreeSet<Long>();
-    for (Topology.Region region : config.topology().regions()) {
-      var voters = region.peers().stream().map(Topology.Peer::storeId).toList();
+    for (List<Long> voters : initialGroups) {
       if (!voters.contains(storeId)) continue;
       // A region that started with one peer may have added peers on any store.
       var asked = voters.size() > 1
@@ -366,27 +363,10 @@ final class StoreGreeter {
    * topology win even if their stores start a little later.
    */
   private void addInitialRegions(List<RegionState> regions) {
-    peers.restore(regions);
-    for (RegionPeer peer : peers.all()) peer.ticker.suspend(INITIAL_ELECTION_DELAY * options.electionTicks());
-    initialLeaders = Bootstrap.initialLeaders(regions, config, storeId);
-    for (RegionState state : initialLeaders)
-      Objects.requireNonNull(peers.findRegistered(state.region().getId())).ticker.suspend(0);
-    campaignForInitialRegions();
-    peers.all().forEach(RegionPeer::scheduleWork);
-  }
-
-  /**
-   * Starts elections for the regions of the first start that have no leader. Called again whenever another store has
-   * started, because its vote may have been missing.
-   */
-  private void campaignForInitialRegions() {
-    initialLeaders = initialLeaders.stream()
-        .filter(state -> peers.findActive(state.region().getId()) instanceof RegionPeer peer && peer.leader() == null)
-        .toList();
-    for (RegionState state : initialLeaders) {
-      RegionPeer peer = Objects.requireNonNull(peers.findActive(state.region().getId()));
-      peer.node.campaign();
-      peer.scheduleWork();
-    }
+    Map<Long, Long> leaders = Bootstrap.initialLeaders(config);
+    peers.restore(regions, region -> leaders.getOrDefault(region, 0L));
+    loop.postLater(options.tick().multipliedBy((long) INITIAL_ELECTION_DELAY * options.electionTicks()), () -> {
+      for (RegionPeer peer : peers.all()) if (peer.leader() == null) peer.ticker.wakeInTurn();
+    });
   }
 }

@@ -2,8 +2,6 @@ package nokv.raftstore.store;
 
 import com.codahale.metrics.Counter;
 import com.codahale.metrics.MetricRegistry;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.function.Consumer;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Peer;
@@ -23,8 +21,6 @@ final class StoreMessenger {
   private final SafePoint safePoint;
   private final Counter snapshotsSent;
   private final Counter snapshotsFailed;
-  /** By store id: the tick of the last message sent. */
-  private final Map<Long, Long> lastSentTicks = new HashMap<>();
   private int snapshotsInProgress;
 
   StoreMessenger(StoreLoop loop, Network network, StoreIdentities identities, StorageEngine engine,
@@ -38,28 +34,19 @@ final class StoreMessenger {
     snapshotsFailed = metrics.counter("transport.snapshots_failed");
   }
 
-  /** Sends a raft message. */
+  /** Sends a raft message or a note, see {@link MessageReceiver}. */
   void send(RaftMessage.Builder message) {
-    lastSentTicks.put(message.getTo().getStoreId(), loop.ticks());
-    sendNote(message);
-  }
-
-  /** Sends a message that is not a raft message, see {@link MessageReceiver}. */
-  void sendNote(RaftMessage.Builder note) {
-    network.send(note.getTo().getStoreId(), fromHere(note));
+    network.send(message.getTo().getStoreId(), fromHere(message));
   }
 
   private RaftMessage fromHere(RaftMessage.Builder message) {
     return message.setFromDirectory(identities.own().getDirectoryId()).build();
   }
 
-  /** Sends a sign of life to a store that was sent no message for {@code period} ticks. */
-  void sendSignOfLife(long other, long now, long period) {
-    Long last = lastSentTicks.get(other);
-    if (last != null && now - last < period) return;
-    lastSentTicks.put(other, now);
-    sendNote(RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
-        .setTo(Peer.newBuilder().setStoreId(other)));
+  /** Sends a sign of life, see {@link StoreLiveness}. */
+  void sendSignOfLife(long other, boolean absent) {
+    send(RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
+        .setTo(Peer.newBuilder().setStoreId(other)).setAbsent(absent));
   }
 
   /** A region's state in a pinned view of the engine, ready to be sent with its data. */

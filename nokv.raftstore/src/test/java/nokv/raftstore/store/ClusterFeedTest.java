@@ -125,7 +125,10 @@ final class ClusterFeedTest {
       long last = put(script, "z", bytes("1"));
       assertEquals(1, read(script, stream, last).size());
       script.partition(List.of(Set.of(1L), Set.of(2L), Set.of(3L)));
-      script.pass(Duration.ofSeconds(5));
+      script.pass(Duration.ofSeconds(2));
+      // Only a request makes the sleeping leader step down.
+      script.client.getAsync(FAMILY, bytes("a"));
+      script.pass(Duration.ofSeconds(3));
       var failure = assertThrows(CompletionException.class, () -> {
         while (true) script.get(stream.nextAsync());
       });
@@ -258,7 +261,6 @@ final class ClusterFeedTest {
     var script = new ScriptedCluster(7, 3);
     try (var stream = script.client.changes(FAMILY, KeyRange.ALL, put(script, "a", bytes("0")))) {
       idle(script, stream, Duration.ofSeconds(5));
-      script.store(1).store.loop.post(() -> script.peer(1, 1).ticker.suspend(1_000_000));
       script.partition(List.of(Set.of(1L), Set.of(2L, 3L)));
       script.elect(2, 1, (from, to, said) -> to == 1 && said instanceof Request request && !request.hasFindChanges()
           || from > 1 && said instanceof Response response && response.getFindChanges().getPeersCount() > 0

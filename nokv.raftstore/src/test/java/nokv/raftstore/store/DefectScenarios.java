@@ -2,6 +2,7 @@ package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import com.google.protobuf.ByteString;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ColumnFamily;
+import nokv.api.Timestamp;
 import nokv.api.TransactionOptions;
 import nokv.raftstore.proto.Commit;
 import nokv.raftstore.proto.Key;
@@ -18,6 +20,7 @@ import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 
@@ -43,7 +46,7 @@ enum DefectScenarios {
       campaignUntil(script, 2, voted);
       script.store(3).crash(0);
       script.runUntil("the election of store 2", () -> script.peer(2, 1).leads());
-      script.runUntil("the end of the first leader", () -> !script.peer(1, 1).leads());
+      awaitEndOfFirstLeader(script);
       script.partition(List.of(Set.of(1L, 3L)));
       script.store(3).start();
       script.elect(1, 1);
@@ -94,7 +97,7 @@ enum DefectScenarios {
       script.store(2).crash();
       script.store(3).crash();
       script.store(2).loseDisk();
-      script.runUntil("the end of the first leader", () -> !script.peer(1, 1).leads());
+      awaitEndOfFirstLeader(script);
       script.partition(List.of(Set.of(1L, 2L, 3L)));
       script.store(2).start();
       script.pass(Duration.ofSeconds(5));
@@ -109,6 +112,43 @@ enum DefectScenarios {
     void run(long seed) {
       var script = new ScriptedCluster(seed, 3);
       staleRead(script, seed, List.of(Set.of(2L, 3L)), 2);
+    }
+  },
+
+  /** Store 1 sleeps through its isolation and the election of store 2. */
+  A_LEASE_ENDS_IN_SLEEP {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      deposeSleepingLeader(script);
+      write(script, 2);
+      script.runUntil("a write at the new leader", () -> script.cluster.writes == 1);
+      script.cluster.read(script.store(1), script.peer(1, 1).region(), 0);
+      script.pass(Duration.ofMillis(300));
+      script.settle();
+    }
+  },
+
+  /**
+   * Store 1 sleeps as a leader without locks, while store 2 has the lock of a committed transaction. The safe point
+   * would let the proof of that commit be dropped.
+   */
+  A_SWEEP_FINDS_THE_LOCKS_OF_A_NEW_LEADER {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      deposeSleepingLeader(script);
+      script.cluster.network.filter = (from, to, said) -> to == 1 && said instanceof Request request
+          && !request.hasFindChanges();
+      long start = script.get(script.cluster.oracle.next());
+      for (char key : new char[] {'a', 'z'}) {
+        script.get(script.router.send(new byte[] {(byte) key}, prewrite(start, key)));
+      }
+      commitPrimary(script, start);
+      script.get(new LockGarbageCollector(script.router, script.cluster.oracle)
+          .resolveLocksBelow(script.get(script.cluster.oracle.next())));
+      assertNotNull(script.store(2).engine.get(0, new byte[] {'z'}, Timestamp.MAX),
+          "a sweep has missed the lock of a committed write, seed " + seed);
     }
   },
 
@@ -267,6 +307,18 @@ enum DefectScenarios {
       }
       return happened.get();
     });
+  }
+
+  /** A sleeping leader does not notice that it is alone. */
+  private static void awaitEndOfFirstLeader(ScriptedCluster script) {
+    script.store(1).store.loop.post(() -> script.peer(1, 1).ticker.wake());
+    script.runUntil("the end of the first leader", () -> !script.peer(1, 1).leads());
+  }
+
+  private static void deposeSleepingLeader(ScriptedCluster script) {
+    script.pass(Duration.ofSeconds(3));
+    script.partition(List.of(Set.of(2L, 3L)));
+    script.elect(2, 1);
   }
 
   private static void write(ScriptedCluster script, long store) {

@@ -57,6 +57,14 @@ public final class InjectedDefects {
     return Integer.MAX_VALUE;
   }
 
+  /** Lets no time pass for a leader while it sleeps. */
+  public static void notSkipped(Object leader, int ticks) {}
+
+  /** Believes every peer that claims to lead. */
+  public static boolean anyLeader(Object answers, Object leader) {
+    return true;
+  }
+
   /** Confirms all pending reads with a single heartbeat response. */
   public static void byAnyAnswer(Object reads, long round, Object answer) {
     try {

@@ -191,19 +191,26 @@ final class SimulatedCluster {
 
   /** Writes the next version of a key through a store, if that leads the region. */
   void write(SimulatedStore store, Region region, int key) {
+    RegionAccess access = store.regions;
+    access.confirmLeadership(context(region)).whenComplete((lead, error) -> {
+      if (error == null) propose(access, lead, key);
+      else refusal(error);
+    });
+  }
+
+  /** Chooses the version only now: confirmations complete in any order, but the versions of a key must ascend. */
+  private void propose(RegionAccess access, RegionAccess.Leadership lead, int key) {
     long version = nextVersion++;
-    store.regions.confirmLeadership(context(region))
-        .thenCompose(lead -> store.regions.propose(lead, List.of(put(key, version))))
-        .whenComplete((done, error) -> {
-          if (error == null) {
-            acknowledged[key] = Math.max(acknowledged[key], version);
-            writes++;
-          } else {
-            RegionError refusal = refusal(error);
-            if (refusal.hasUndetermined()) undetermined++;
-            else refused.add(version);
-          }
-        });
+    access.propose(lead, List.of(put(key, version))).whenComplete((done, error) -> {
+      if (error == null) {
+        acknowledged[key] = Math.max(acknowledged[key], version);
+        writes++;
+      } else if (refusal(error).hasUndetermined()) {
+        undetermined++;
+      } else {
+        refused.add(version);
+      }
+    });
   }
 
   private static EngineBatch.Entry put(int key, long version) {

@@ -59,10 +59,15 @@ class UnwritableStoreTest {
 
   /** Fills the current log segment with deletes that have no effect. */
   private void fillLog(SimulatedStore store) {
+    fillLog(store, 100);
+    fillLog(store, 1);
+  }
+
+  private void fillLog(SimulatedStore store, int deletesPerWrite) {
     var refused = new AtomicBoolean();
     while (!refused.get()) {
       var batch = new EngineBatch();
-      for (int i = 0; i < 100; i++) batch.delete(0, "none".getBytes(), 1, 0);
+      for (int i = 0; i < deletesPerWrite; i++) batch.delete(0, "none".getBytes(), 1, 0);
       var done = new AtomicBoolean();
       store.engine.writeAsync(batch).whenComplete((sequence, error) -> {
         refused.set(error != null);

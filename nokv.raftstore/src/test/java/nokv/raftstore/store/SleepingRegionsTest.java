@@ -1,0 +1,341 @@
+package nokv.raftstore.store;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.google.protobuf.ByteString;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import nokv.api.ColumnFamily;
+import nokv.api.WriteBatch;
+import nokv.raftstore.client.Router;
+import nokv.raftstore.placement.PlacementOptions;
+import nokv.raftstore.proto.ChangePeer;
+import nokv.raftstore.proto.Commit;
+import nokv.raftstore.proto.Key;
+import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.proto.Prewrite;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
+import nokv.raftstore.txn.client.LockGarbageCollector;
+import nokv.raftstore.txn.client.RaftStore;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Goal: idle regions cost nothing, and yet no failure leaves one without a leader. Method: simulated clusters of three
+ * stores with many regions, in which every fault meets sleeping peers.
+ */
+@Execution(ExecutionMode.CONCURRENT)
+final class SleepingRegionsTest {
+  private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
+  private static final Duration SOON = Duration.ofSeconds(3);
+  private static final Duration ALL_REGIONS = Duration.ofSeconds(15);
+  /** More than the queues of all stores wake at a time. */
+  private static final int MANY = 1_500;
+  private static final int FEW = 30;
+
+  private SimulatedCluster cluster;
+  private Router router;
+  private RaftStore client;
+  private int regions;
+  /** The greatest number of peers that were awake on one store. */
+  private long mostAwake;
+
+  private void start(int count, @Nullable PlacementOptions placement) {
+    regions = count;
+    String[] bounds = IntStream.range(1, count).mapToObj(i -> "r%06d".formatted(i)).toArray(String[]::new);
+    cluster = new SimulatedCluster(count, 3, Map.of(), placement, bounds);
+    cluster.start();
+    var environment = cluster.world.start().environment();
+    router = new Router(environment, cluster.network.of(99), cluster.topology, Router.Settings.of(cluster.topology));
+    client = new RaftStore(environment, router, cluster.oracle, 1 << 20, Duration.ofSeconds(10));
+    awaitLeaders(1, 2, 3);
+    // The region of placement is busy with reports.
+    await("sleep", ALL_REGIONS, () -> awake() <= (placement == null ? 0 : 3));
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.stop();
+  }
+
+  private SimulatedStore store(long id) {
+    return cluster.stores.get((int) id - 1);
+  }
+
+  /** Returns a key of a region, which store {@code 1 + index % 3} leads at first. */
+  private static byte[] key(int index) {
+    return "r%06d-key".formatted(index).getBytes(StandardCharsets.US_ASCII);
+  }
+
+  private <T> T get(Duration most, CompletionStage<T> stage) {
+    var future = stage.toCompletableFuture();
+    cluster.await("an answer", most, future::isDone);
+    return future.join();
+  }
+
+  private void write(int index, Duration most) {
+    get(most, client.writeAsync(new WriteBatch().put(FAMILY, key(index), key(index))));
+  }
+
+  private long awake() {
+    long sum = 0;
+    for (SimulatedStore store : cluster.stores) {
+      long awake = store.isUp() ? store.store.peers.all().size() - store.store.peers.asleepCount() : 0;
+      mostAwake = Math.max(mostAwake, awake);
+      sum += awake;
+    }
+    return sum;
+  }
+
+  private void await(String what, Duration most, BooleanSupplier holds) {
+    cluster.await(what, most, () -> {
+      cluster.pass(Duration.ofMillis(100));
+      awake();
+      return holds.getAsBoolean();
+    });
+  }
+
+  private Stream<RegionPeer> peers(long... stores) {
+    return java.util.Arrays.stream(stores).boxed().flatMap(id -> store(id).store.peers.all().stream());
+  }
+
+  private void awaitLeaders(long... stores) {
+    await("a leader of every region", ALL_REGIONS,
+        () -> peers(stores).filter(RegionPeer::leads).map(peer -> peer.region().getId()).distinct().count() == regions);
+  }
+
+  /** Waits until no peer has been awake for longer than any timeout. */
+  private void awaitLastingSleep() {
+    long[] since = {cluster.world.nanos()};
+    await("lasting sleep", ALL_REGIONS.multipliedBy(3), () -> {
+      if (awake() > 0) since[0] = cluster.world.nanos();
+      return cluster.world.nanos() - since[0] > SOON.toNanos();
+    });
+  }
+
+  private void awaitEqualSleepingReplicas() {
+    awaitLastingSleep();
+    cluster.awaitEqualReplicas();
+    assertEquals(regions, peers(1, 2, 3).filter(RegionPeer::leads).count());
+  }
+
+  @Test
+  void aRegionSleepsSoonAfterItsWork() {
+    start(FEW, null);
+    write(7, SOON);
+    assertEquals(3, awake());
+    cluster.pass(Duration.ofMillis(600));
+    assertEquals(0, awake());
+  }
+
+  private void loseStoreAndGetItBack(int count) {
+    start(count, null);
+    store(1).crash();
+    // Among the last in the queue.
+    int requested = count / 3 * 3 - 6;
+    write(requested, SOON);
+    awaitLeaders(2, 3);
+    assertEquals(regions / 2.0, peers(2).filter(RegionPeer::leads).count(), regions / 20.0, "leaders on store 2");
+    awaitLastingSleep();
+    write(1, SOON);
+    cluster.pass(Duration.ofSeconds(1));
+    assertEquals(0, awake(), "a dead replica keeps its region awake");
+    store(1).start();
+    awaitEqualSleepingReplicas();
+    assertEquals(0, peers(1).filter(RegionPeer::leads).count(), "the returning store has deposed leaders");
+    assertArrayEquals(key(requested), get(SOON, client.getAsync(FAMILY, key(requested))));
+    assertTrue(mostAwake <= 4 * ElectionQueue.MAX_TURNS, mostAwake + " peers of a store were awake at once");
+  }
+
+  @Test
+  void theLossAndTheReturnOfAStoreWakeItsRegionsInTurns() {
+    loseStoreAndGetItBack(MANY);
+  }
+
+  @Test
+  @Tag("long")
+  void theLossAndTheReturnOfAStoreWakeTenThousandRegionsInTurns() {
+    loseStoreAndGetItBack(10_000);
+  }
+
+  @Test
+  void afterACrashOfAllStoresTimestampsAndRequestedRegionsElectFirstAndLeadersKeepTheirRoles() {
+    start(900, null);
+    cluster.stores.forEach(SimulatedStore::crash);
+    cluster.start();
+    write(regions - 5, Duration.ofSeconds(2));
+    await("a leader for timestamps", Duration.ofMillis(500),
+        () -> peers(1, 2, 3).anyMatch(peer -> peer.leads() && peer.region().getId() == regions));
+    assertTrue(peers(1, 2, 3).filter(RegionPeer::leads).count() < regions / 2);
+    awaitLeaders(1, 2, 3);
+    long moved = peers(1, 2, 3)
+        .filter(peer -> peer.leads() && peer.self().getStoreId() != 1 + (peer.region().getId() - 1) % 3).count();
+    assertTrue(moved < regions / 20, moved + " leaders have moved");
+  }
+
+  /** The other stores notice no silence. */
+  @Test
+  void theRegionsOfAStoreThatRestartsAtOnceGetLeaders() {
+    start(FEW, null);
+    store(1).crash();
+    store(1).start();
+    awaitLeaders(1, 2, 3);
+    awaitEqualSleepingReplicas();
+  }
+
+  @Test
+  void sleepingPeersElectInAPartitionSleepOnBothSidesAndAgreeAfterIt() {
+    start(FEW, null);
+    cluster.network.isolated = 1;
+    awaitLeaders(2, 3);
+    write(0, SOON);
+    awaitLastingSleep();
+    cluster.network.isolated = 0;
+    awaitEqualSleepingReplicas();
+  }
+
+  @Test
+  void regionsWithoutAMajoritySleepUntilItReturns() {
+    start(FEW, null);
+    store(2).crash();
+    store(3).crash();
+    for (int index = 0; index < 3; index++) client.getAsync(FAMILY, key(index));
+    awaitLastingSleep();
+    store(2).start();
+    awaitLeaders(1, 2);
+    awaitLastingSleep();
+  }
+
+  /** Store 2 hears nothing from store 1, so its peers look for a leader again and again. */
+  @Test
+  void aLinkThatIsBrokenInOneDirectionDeposesNoLeaderAndWakesNotAllRegions() {
+    start(MANY, null);
+    mostAwake = 0;
+    cluster.network.brokenLinks.add(new NetworkLink(1, 2));
+    long end = cluster.world.nanos() + Duration.ofSeconds(7).toNanos();
+    await("some turns", ALL_REGIONS, () -> cluster.world.nanos() > end);
+    assertTrue(mostAwake <= 3 * ElectionQueue.MAX_TURNS, mostAwake + " peers of a store were awake at once");
+    assertEquals(regions / 3, peers(1).filter(RegionPeer::leads).count());
+    write(0, SOON);
+    cluster.network.brokenLinks.clear();
+    awaitEqualSleepingReplicas();
+  }
+
+  /** The store goes on sending signs of life. */
+  @Test
+  void sleepingLeadersLeaveAHangingDiskAndTheirRegionsSleepAgain() {
+    start(FEW, null);
+    store(1).hangLog(true);
+    write(0, Duration.ofSeconds(8));
+    awaitLeaders(2, 3);
+    awaitLastingSleep();
+    store(1).hangLog(false);
+    awaitEqualSleepingReplicas();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aPeerThatHasSleptThroughItsRemovalEnds(boolean paused) {
+    start(FEW, null);
+    if (paused) store(3).pause(Duration.ofSeconds(8));
+    cluster.network.isolated = 3;
+    // Store 3 follows in the first region, and leads the third.
+    for (long region : new long[] {1, 3}) {
+      await("another leader", SOON,
+          () -> peers(1, 2).anyMatch(peer -> peer.leads() && peer.region().getId() == region));
+      get(SOON,
+          router.send(key((int) region - 1), RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, region * 100 + 3)));
+    }
+    cluster.pass(Duration.ofSeconds(1));
+    if (paused) cluster.pass(Duration.ofSeconds(3));
+    cluster.network.isolated = 0;
+    await("the end of both peers", ALL_REGIONS, () -> store(3).store.peers.all().size() == regions - 2);
+  }
+
+  // Sweeps
+
+  /** Returns the ids of the regions whose leaders send heartbeats until a stage is complete. */
+  private Set<Long> wokenBy(CompletionStage<?> stage) {
+    var woken = new HashSet<Long>();
+    cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Message.Heartbeat heartbeat) woken.add(heartbeat.from() / 100);
+      return false;
+    };
+    get(ALL_REGIONS, stage);
+    cluster.pass(Duration.ofMillis(200));
+    cluster.network.filter = null;
+    return woken;
+  }
+
+  private CompletionStage<?> sweep() {
+    return new LockGarbageCollector(router, cluster.oracle).resolveLocksBelow(get(SOON, cluster.oracle.next()));
+  }
+
+  /** Leaves a transaction that is committed in one region and still has its lock in another. */
+  private void commitHalf(int primary, int secondary) {
+    long start = get(SOON, cluster.oracle.next());
+    var first = Key.newBuilder().setKey(ByteString.copyFrom(key(primary)));
+    for (int index : new int[] {primary, secondary}) {
+      var put = Mutation.newBuilder().setOp(Mutation.Op.PUT).setValue(ByteString.copyFrom(key(index)))
+          .setKey(Key.newBuilder().setKey(ByteString.copyFrom(key(index))));
+      get(SOON, router.send(key(index), Request.newBuilder().setPrewrite(
+          Prewrite.newBuilder().addMutations(put).setPrimary(first).setStartVersion(start).setLockTtlMillis(1000))));
+    }
+    get(SOON, router.send(key(primary), Request.newBuilder().setCommit(
+        Commit.newBuilder().addKeys(first).setStartVersion(start).setCommitVersion(get(SOON, cluster.oracle.next())))));
+  }
+
+  private void assertCommitted(int index) {
+    cluster.pass(Duration.ofSeconds(1));
+    assertArrayEquals(key(index), store(2).engine.get(FAMILY.id(), key(index), nokv.api.Timestamp.MAX));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSweepWakesOnlyTheRegionsOfTheLocks(boolean storeDown) {
+    start(FEW, null);
+    if (storeDown) store(1).crash();
+    awaitLastingSleep();
+    assertEquals(Set.of(), wokenBy(sweep()));
+    commitHalf(4, 20);
+    awaitLastingSleep();
+    assertEquals(Set.of(5L, 21L), wokenBy(sweep()));
+    assertCommitted(20);
+  }
+
+  @Test
+  void aSweepScansRegionsThatHaveNoLeaderYet() {
+    start(FEW, null);
+    commitHalf(4, 20);
+    cluster.stores.forEach(SimulatedStore::crash);
+    cluster.start();
+    get(ALL_REGIONS, sweep());
+    assertCommitted(20);
+  }
+
+  @Test
+  void aSweepScansEveryRegionIfNoStoreConfirmsAnything() {
+    start(FEW, null);
+    commitHalf(4, regions - 1);
+    cluster.network.filter = (from, to, said) -> said instanceof Request request && request.hasFindChanges();
+    get(ALL_REGIONS, sweep());
+    assertCommitted(regions - 1);
+  }
+}
