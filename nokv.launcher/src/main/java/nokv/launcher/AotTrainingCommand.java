@@ -1,19 +1,17 @@
 package nokv.launcher;
 
-import java.io.BufferedInputStream;
-import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.ServerSocket;
-import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import nokv.launcher.cli.ExitCode;
 import nokv.spi.PluginRegistry;
 import picocli.CommandLine.Command;
@@ -26,73 +24,10 @@ import picocli.CommandLine.Parameters;
 @Command(name = "rehearse", hidden = true,
     description = "Runs every kind of node in one process, to train the AOT cache.")
 final class AotTrainingCommand implements Callable<Integer> {
-  private static final int TIMEOUT_SECONDS = 60;
-  /** One round in this many sends its requests one by one, the others all at once. */
-  private static final int SINGLE_REQUEST_INTERVAL = 10;
-  private static final int LARGE_BYTES = 100 << 10;
-  /** One command a line, in which # stands for the number of the round. What no round has used starts slowly. */
-  private static final List<String> COMMANDS = """
-      PING
-      INFO
-      SET string:# value
-      GET string:#
-      SET string:# value EX 100 NX
-      MSET string:1 a string:2 b
-      MGET string:1 string:2 string:3
-      INCR counter
-      EXPIRE string:# 100
-      TTL string:#
-      EXISTS string:#
-      HSET hash:# name value other 1
-      HGET hash:# name
-      HGETALL hash:#
-      HINCRBY hash:# other 1
-      RPUSH list # b c d
-      LRANGE list 0 99
-      LPOP list
-      SADD set # b
-      SISMEMBER set b
-      SMEMBERS set
-      ZADD sorted # member:# 1 b
-      ZRANGE sorted 0 9 WITHSCORES
-      ZRANGEBYSCORE sorted 0 9 LIMIT 0 5
-      ZREM sorted member:#
-      XADD stream MAXLEN ~ 100 * field value
-      XRANGE stream - + COUNT 5
-      XREADGROUP GROUP group consumer COUNT 5 STREAMS stream >
-      XACK stream group 1-1
-      PUBLISH channel message
-      MULTI
-      INCR counter
-      EXEC
-      SCAN 0 COUNT 10
-      DEL string:# hash:#
-      """.lines().toList();
-  private static final String SCRIPT = "local n = redis.call('INCR', KEYS[1]) redis.call('HSET', KEYS[2], ARGV[1], n)"
-      + " return {redis.call('HGET', KEYS[2], ARGV[1]), tostring(n)}";
-  /** Adds a job, takes one and completes it, with the commands and libraries that job queues such as BullMQ use. */
-  private static final String JOB_SCRIPT = """
-      local options = cmsgpack.unpack(cmsgpack.pack({'job', 1766000000000, {delay = 0, attempts = 3}, false}))
-      local id = redis.call('INCR', 'jobs:id') .. ''
-      local job = 'jobs:' .. id
-      redis.call('HMSET', job, 'name', options[1], 'time', options[2], 'options', cjson.encode(options[3]))
-      redis.call('XADD', 'jobs:events', 'MAXLEN', '~', 10000, '*', 'event', 'waiting', 'job', id)
-      redis.call('HMGET', 'jobs:meta', 'paused', 'concurrency')
-      redis.call('LPUSH', 'jobs:wait', id)
-      redis.call('ZADD', 'jobs:marker', 0, '0')
-      redis.call('ZRANGE', 'jobs:marker', 0, 0, 'WITHSCORES')
-      local taken = redis.call('RPOPLPUSH', 'jobs:wait', 'jobs:active')
-      redis.call('SET', job .. ':lock', 'token', 'PX', 30000)
-      redis.call('HSET', job, 'processed', options[2] + 0.5)
-      local fields = redis.call('HGETALL', job)
-      redis.call('LREM', 'jobs:active', -1, taken)
-      redis.call('ZADD', 'jobs:completed', options[2], taken)
-      redis.call('DEL', job .. ':lock')
-      if redis.call('LLEN', 'jobs:wait') == 0 then redis.call('ZPOPMIN', 'jobs:marker') end
-      return {fields, cjson.decode(cjson.encode(options[3])).attempts}
-      """;
+  private static final int STORES = 3;
 
   private final PluginRegistry plugins;
+  private final List<Integer> adminPorts = new ArrayList<>();
   @Parameters(paramLabel = "DIR", index = "0")
   private Path directory = Path.of("");
   @Parameters(paramLabel = "ROUNDS", index = "1", arity = "0..1", description = "How often each command is sent.")
@@ -104,24 +39,31 @@ final class AotTrainingCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    List<Integer> ports = freePorts();
+    Iterator<Integer> ports = freePorts().iterator();
+    var stores = new StringJoiner(",");
+    var peers = new StringJoiner(",");
+    for (int id = 1; id <= STORES; id++) {
+      stores.add("{ \"store_id\": %s, \"listen_addr\": \"127.0.0.1:%s\" }".formatted(id, ports.next()));
+      peers.add("{ \"store_id\": %1$s, \"peer_id\": 10%1$s }".formatted(id));
+    }
     String file = Files.writeString(Files.createDirectories(directory).resolve("cluster.json"), """
         { "tso": { "listen_addr": "127.0.0.1:%1$s", "advertise_url": "127.0.0.1:%1$s", "standby_port_offset": 0 },
-          "stores": [{ "store_id": 1, "listen_addr": "127.0.0.1:%2$s" }],
-          "regions": [{ "id": 1, "epoch": { "version": 1, "conf_version": 1 },
-                        "peers": [{ "store_id": 1, "peer_id": 101 }] }] }
-        """.formatted(ports.get(0), ports.get(1))).toString();
-    startNode(ports.get(2), "serve", "--workdir", directory.resolve("embedded").toString(),
-        "-Dresp.listen_addr=127.0.0.1:" + ports.get(6));
-    startNode(ports.get(3), "serve", "--config", file, "--store-id", "1", "--workdir",
-        directory.resolve("store").toString());
-    startNode(ports.get(4), "tso", "--config", file);
-    startNode(ports.get(5), "gateway", "--config", file, "-Dresp.listen_addr=127.0.0.1:" + ports.get(7));
-    for (int port : ports.subList(6, 8)) {
-      awaitReady(port);
-      sendRequests(port);
+          "stores": [%2$s],
+          "regions": [{ "id": 1, "epoch": { "version": 1, "conf_version": 1 }, "peers": [%3$s] }] }
+        """.formatted(ports.next(), stores, peers)).toString();
+    int node = ports.next();
+    int gateway = ports.next();
+    startNode(ports.next(), "serve", "--workdir", directory.resolve("embedded").toString(),
+        "-Dresp.listen_addr=127.0.0.1:" + node);
+    for (int id = 1; id <= STORES; id++) {
+      startNode(ports.next(), "serve", "--config", file, "--store-id", Integer.toString(id), "--workdir",
+          directory.resolve("store-" + id).toString());
     }
-    for (int port : ports.subList(2, 6)) {
+    startNode(ports.next(), "tso", "--config", file);
+    startNode(ports.next(), "gateway", "--config", file, "-Dresp.listen_addr=127.0.0.1:" + gateway);
+    new AotTrainingLoad(node, rounds).run();
+    new AotTrainingLoad(gateway, rounds).run();
+    for (int port : adminPorts) {
       for (String page : new String[] {"/metrics", "/stats"}) {
         URI.create("http://127.0.0.1:" + port + page).toURL().openStream().readAllBytes();
       }
@@ -129,81 +71,20 @@ final class AotTrainingCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
+  /** Returns two ports for each process: the stores, a node, a gateway and the timestamp service. */
   private static List<Integer> freePorts() throws IOException {
     var sockets = new ArrayList<ServerSocket>();
-    for (int i = 0; i < 8; i++) sockets.add(new ServerSocket(0));
+    for (int i = 0; i < 2 * (STORES + 3); i++) sockets.add(new ServerSocket(0));
     for (var socket : sockets) socket.close();
     return sockets.stream().map(ServerSocket::getLocalPort).toList();
   }
 
   private void startNode(int adminPort, String... arguments) {
+    adminPorts.add(adminPort);
     var all = new ArrayList<>(List.of(arguments));
     all.add("-Dmetrics.listen_addr=127.0.0.1:" + adminPort);
     var out = new PrintWriter(System.out, true, StandardCharsets.UTF_8);
     var err = new PrintWriter(System.err, true, StandardCharsets.UTF_8);
     Thread.ofPlatform().daemon().start(() -> Main.run(plugins, out, err, all.toArray(String[]::new)));
-  }
-
-  private static void awaitReady(int port) throws InterruptedException, IOException {
-    long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
-    while (true) {
-      try (var socket = new Socket("127.0.0.1", port)) {
-        call(socket, List.of(List.of("SET", "ready", "1")));
-        return;
-      } catch (IOException e) {
-        if (System.nanoTime() > limit) throw e;
-        TimeUnit.MILLISECONDS.sleep(50);
-      }
-    }
-  }
-
-  private void sendRequests(int port) throws IOException {
-    try (var socket = new Socket("127.0.0.1", port)) {
-      socket.setTcpNoDelay(true);
-      // The second run finds the data of the first.
-      call(socket, List.of(List.of("DEL", "stream"), List.of("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")));
-      for (int round = 0; round < rounds; round++) {
-        String number = Integer.toString(round);
-        var requests = new ArrayList<List<String>>();
-        for (String command : COMMANDS) requests.add(List.of(command.replace("#", number).split(" ")));
-        requests.add(List.of("EVAL", SCRIPT, "2", "counter", "hash", "field"));
-        requests.add(List.of("EVAL", JOB_SCRIPT, "0"));
-        if (round % SINGLE_REQUEST_INTERVAL > 0) {
-          call(socket, requests);
-          continue;
-        }
-        requests.add(List.of("SET", "large", "x".repeat(LARGE_BYTES)));
-        requests.add(List.of("GET", "large"));
-        for (List<String> request : requests) call(socket, List.of(request));
-      }
-    }
-  }
-
-  /** Sends requests at once and reads their replies. */
-  private static void call(Socket socket, List<List<String>> requests) throws IOException {
-    var bytes = new StringBuilder();
-    for (List<String> request : requests) {
-      bytes.append('*').append(request.size()).append("\r\n");
-      for (String word : request) bytes.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
-    }
-    socket.getOutputStream().write(bytes.toString().getBytes(StandardCharsets.US_ASCII));
-    var in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
-    for (List<String> request : requests) skipReply(in, request);
-  }
-
-  private static void skipReply(DataInputStream in, List<String> request) throws IOException {
-    char type = (char) in.readByte();
-    var line = new StringBuilder();
-    for (int next; (next = in.readByte()) != '\n';) if (next != '\r') line.append((char) next);
-    switch (type) {
-      case '-' -> throw new IOException(request.getFirst() + " replied " + line);
-      case '$' -> in.skipNBytes(line.toString().equals("-1") ? 0 : Integer.parseInt(line.toString()) + 2);
-      case '*' -> {
-        for (int i = 0; i < Integer.parseInt(line.toString()); i++) skipReply(in, request);
-      }
-      default -> {
-        // the line is the whole reply
-      }
-    }
   }
 }
