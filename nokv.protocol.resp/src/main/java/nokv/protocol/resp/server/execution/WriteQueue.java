@@ -37,7 +37,10 @@ import org.jspecify.annotations.Nullable;
  */
 /** Decides which jobs run when, and which share a commit. Thread-safe. */
 final class WriteQueue {
-  static final Duration GATHER = Duration.ofMillis(5);
+  /** Far above the time of a commit: batches that overtake each other are smaller, which makes all of them slower. */
+  private static final Duration GATHER = Duration.ofMillis(50);
+  private static final long MAX_PATIENCE_NANOS = 5_000_000;
+  private static final Duration ROOM_CHECK = Duration.ofMillis(5);
   /** A batch has the deadline of its first job. Jobs that came this much later wait for the next one. */
   private static final long MAX_SPREAD_NANOS = 1_000_000_000;
   /** Fewer clients gain too little by sharing a commit to wait for each other. */
@@ -119,7 +122,7 @@ final class WriteQueue {
     int answered = batch.jobs.size() - unexecuted.size() - following.size();
     if (next != null && answered >= MIN_AWAITED && started.contains(next)) {
       next.expected = answered;
-      next.patienceNanos = Math.min(GATHER.toNanos(), (next.startNanos - batch.startNanos) / 2);
+      next.patienceNanos = Math.min(MAX_PATIENCE_NANOS, (next.startNanos - batch.startNanos) / 2);
       next.complete = new CompletableFuture<>();
     }
     return started;
@@ -140,11 +143,11 @@ final class WriteQueue {
     return waiting.size();
   }
 
-  /** Looks at the queue again after {@link #GATHER}, because a job may be able to start by then. */
-  private void startLater() {
+  /** Looks at the queue again after a delay, because a job may be able to start by then. */
+  private void startLater(Duration delay) {
     if (timerSet) return;
     timerSet = true;
-    environment.timer().completeAfter(GATHER).thenRun(() -> {
+    environment.timer().completeAfter(delay).thenRun(() -> {
       List<Batch> started;
       synchronized (this) {
         timerSet = false;
@@ -159,7 +162,7 @@ final class WriteQueue {
     if (allOwned || waiting.isEmpty()) return List.of();
     boolean paused = mustWait.getAsBoolean();
     if (!paused && waiting.getFirst().keys == null) return running > 0 ? List.of() : List.of(begin(waiting.remove()));
-    if (paused) startLater();
+    if (paused) startLater(ROOM_CHECK);
     var started = new ArrayList<Batch>();
     boolean behindSweep = false;
     for (int left = waiting.size(); left > 0; left--) {
@@ -232,7 +235,7 @@ final class WriteQueue {
   private boolean isGathering(WriteJob job) {
     Batch last = job.group == null ? null : newest.get(job.group);
     boolean gathers = last != null && clock.nanos() - last.startNanos < GATHER.toNanos();
-    if (gathers) startLater();
+    if (gathers) startLater(GATHER);
     return gathers;
   }
 }
