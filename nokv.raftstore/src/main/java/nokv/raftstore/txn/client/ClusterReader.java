@@ -69,7 +69,7 @@ final class ClusterReader {
     return get(family, key.clone(), version, parts.begin());
   }
 
-  private CompletionStage<@Nullable Entry> get(int family, byte[] key, long version, Operation operation) {
+  CompletionStage<@Nullable Entry> get(int family, byte[] key, long version, Operation operation) {
     var request = Request.newBuilder()
         .setGet(Get.newBuilder().setKey(ProtoConversions.key(family, key)).setVersion(version));
     return operation.router.send(key, request, followers(operation)).thenCompose(response -> {

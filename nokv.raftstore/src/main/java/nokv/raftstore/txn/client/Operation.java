@@ -53,6 +53,11 @@ final class Operation {
     return new Operation(parts, router.endingEarlier(ENDING));
   }
 
+  /** Returns an operation with the same deadline, for steps that run beside those of this one. */
+  Operation fork() {
+    return new Operation(parts, router);
+  }
+
   boolean hasTime() {
     return router.remainingNanos() > 0;
   }

@@ -44,6 +44,7 @@ import nokv.spi.Backup;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.feed.Feeds;
+import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
@@ -57,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  * committed state. Reads of several keys use a timestamp of the oracle. A write outside a transaction overwrites newer
  * versions: in one phase if its keys belong to one region, otherwise as a transaction that is repeated on a conflict.
  */
-public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup {
+public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup, BatchReader {
   private static final int BLIND_ATTEMPTS = 32;
   /** Stands for a version in reads of the newest committed state. */
   private static final long NEWEST = 0;
@@ -193,6 +194,14 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
   @Override
   public long regionOf(byte[] key) {
     return router.cachedRegionId(key);
+  }
+
+  @Override
+  public List<CompletionStage<byte @Nullable []>> getEach(ColumnFamily family, List<byte[]> keys) {
+    boolean refused = closed;
+    for (byte[] key : keys) refused |= key.length > MAX_KEY_BYTES;
+    if (refused) return keys.stream().map(key -> getAsync(family, key)).toList();
+    return new CombinedGets(clusterReader, operationParts.begin(), family.id()).read(keys);
   }
 
   // Writes

@@ -20,6 +20,7 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
+import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -159,9 +160,14 @@ public final class Keyspace {
     view.reader.prefetch(REDIS, encoded);
   }
 
-  /** Starts to read the metadata record of a key, outside a transaction; see {@link #useFetched}. Does not block. */
-  public CompletionStage<byte @Nullable []> fetch(byte[] key, int database) {
-    return view.store.getAsync(REDIS, RedisKey.metadata(key, database));
+  /**
+   * Starts to read metadata records by their encoded keys, outside a transaction; see {@link #useFetched}. Does not
+   * block.
+   */
+  public List<CompletionStage<byte @Nullable []>> fetch(List<byte[]> encoded) {
+    return view.store instanceof BatchReader cluster
+        ? cluster.getEach(REDIS, encoded)
+        : encoded.stream().map(key -> view.store.getAsync(REDIS, key)).toList();
   }
 
   /**

@@ -1,18 +1,14 @@
 package nokv.protocol.resp.server.execution;
 
 import io.netty.util.concurrent.FastThreadLocal;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandContext;
-import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.spi.txn.RequestDeadline;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the thread that executes a pipeline. Units without access to the store run on the calling thread, and so do
@@ -20,9 +16,6 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class PipelineExecutor {
-  /** A longer key may exceed the limit when it is encoded, for which the command has its own error. */
-  private static final int MAX_FETCHED_KEY_BYTES = 1024;
-
   private final CommandContext context;
   private final Keyspace sessionKeyspace;
   private final Supplier<Call> calls;
@@ -38,10 +31,10 @@ public final class PipelineExecutor {
       return new EventLoopReader(reads, calls, io);
     }
   };
-  private final FastThreadLocal<Call> loopCalls = new FastThreadLocal<>() {
+  private final FastThreadLocal<GetBatcher> getBatchers = new FastThreadLocal<>() {
     @Override
-    protected Call initialValue() {
-      return calls.get();
+    protected GetBatcher initialValue() {
+      return new GetBatcher(reads, calls.get(), PipelineExecutor.this::executeRemotely);
     }
   };
 
@@ -77,8 +70,8 @@ public final class PipelineExecutor {
       eventLoopReaders.get().execute(pipeline);
     } else if (local) {
       io.execute(() -> reads.execute(pipeline, calls.get()));
-    } else if (isSingleGet(pipeline) && pipeline.connection.eventLoop().inEventLoop()) {
-      executeGet(pipeline);
+    } else if (GetBatcher.accepts(pipeline) && pipeline.connection.eventLoop().inEventLoop()) {
+      getBatchers.get().add(pipeline);
     } else {
       executeRemotely(pipeline);
     }
@@ -86,32 +79,5 @@ public final class PipelineExecutor {
 
   private void executeRemotely(Pipeline pipeline) {
     io.execute(() -> RequestDeadline.run(context.clock(), () -> reads.executeRemotely(pipeline, calls.get())));
-  }
-
-  private static boolean isSingleGet(Pipeline pipeline) {
-    Request first = pipeline.requests.getFirst();
-    return pipeline.requests.size() == 1 && first.command() != null && first.command().name().equals("get")
-        && !first.isTracked() && first.args()[1].length <= MAX_FETCHED_KEY_BYTES;
-  }
-
-  /**
-   * The most frequent read needs no thread that waits for the cluster: its event loop replies when the record is here.
-   */
-  private void executeGet(Pipeline pipeline) {
-    Request get = pipeline.requests.getFirst();
-    Call call = loopCalls.get();
-    CompletableFuture<byte @Nullable []> record = call.keys.fetch(get.args()[1], get.db()).toCompletableFuture();
-    Runnable reply = () -> {
-      if (call.keys.useFetched(record)) reads.execute(pipeline, call);
-      else executeRemotely(pipeline);
-      call.keys.useStore();
-    };
-    var _ = record.whenComplete((found, failure) -> {
-      try {
-        pipeline.connection.eventLoop().execute(reply);
-      } catch (RejectedExecutionException e) { // the server has stopped
-        pipeline.connection.onExecuted(pipeline);
-      }
-    });
   }
 }
