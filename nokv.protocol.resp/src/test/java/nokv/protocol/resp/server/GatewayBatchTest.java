@@ -20,6 +20,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Transaction;
@@ -30,6 +32,8 @@ import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Goal: the connections of a gateway share commits, and still get their own results. Method: a store that holds the
@@ -192,6 +196,55 @@ final class GatewayBatchTest {
         assertEquals(client.pipeline(2, i -> "GET " + key).getFirst(),
             client.pipeline(1, i -> "GET " + key).getFirst());
       }
+    }
+  }
+
+  @Test
+  void getsOfManyConnectionsHaveTheirOwnReplies() throws Exception {
+    List<String> keys = List.of("whole", "list", "absent", "pieces", "whole", "other");
+    try (var client = gateway.client()) {
+      client.call("MSET whole value other another");
+      client.call("RPUSH list item");
+      client.call("SETRANGE pieces 300000 end");
+      for (int i = 0; i < 5 * keys.size(); i++) clients.add(gateway.client());
+      for (int round = 0; round < 10; round++) {
+        for (int i = 0; i < clients.size(); i++) clients.get(i).send("GET " + keys.get(i % keys.size()) + "\r\n");
+        for (int i = 0; i < clients.size(); i++) {
+          assertEquals(client.call("GET " + keys.get(i % keys.size())), clients.get(i).reply());
+        }
+      }
+    }
+  }
+
+  /** The script conflicts with every INCR that is committed between its read and its commit. */
+  @ParameterizedTest
+  @CsvSource({"1 hot, true", "0, true", "0, false"})
+  void aLongScriptSucceedsBesideABusyWriter(String declared, boolean atAnotherGateway) throws Exception {
+    KvStore slow = InterceptedStore.of(store, (target, method, arguments) -> {
+      if (method.equals("put") && arguments[1] instanceof byte[] key && key[0] == 'w') Thread.sleep(200);
+    });
+    var done = new AtomicBoolean();
+    try (var one = TestServer.gatewayOn(slow);
+        var other = one.startAnother();
+        var client = one.client();
+        var writer = (atAnotherGateway ? other : one).client();
+        var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      var increments = threads.submit(() -> {
+        int count = 0;
+        for (; !done.get(); count++) assertTrue(writer.call("INCR hot").startsWith(":"));
+        return count;
+      });
+      String reply;
+      try {
+        Await.until("the writer has begun", () -> store.scanAsync(ColumnFamily.REDIS, KeyRange.ALL,
+            Direction.FORWARD, 1).toCompletableFuture().join().size() == 1);
+        reply = client
+            .call("EVAL \"redis.call('incrby', 'hot', 1000000) return redis.call('incr', 'wait')\" " + declared);
+      } finally {
+        done.set(true);
+      }
+      assertEquals(":1\r\n", reply);
+      assertEquals(":" + (1_000_001 + increments.get()) + "\r\n", client.call("INCR hot"));
     }
   }
 

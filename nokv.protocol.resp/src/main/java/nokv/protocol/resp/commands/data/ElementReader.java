@@ -45,6 +45,7 @@ public final class ElementReader implements Reader {
   private static final long MAX_BYTES = 4 << 20;
   /** Number of list items that are read on each side of a missing one: a queue is read item by item. */
   private static final int ITEMS_AHEAD = 32;
+  private static final int MAX_NOTED_READS = 1000;
 
   /** A collection that the transaction has touched. */
   private static final class Touched {
@@ -65,6 +66,8 @@ public final class ElementReader implements Reader {
   private final long start;
   private final Map<ByteString, Touched> collections = new HashMap<>();
   private final List<ElementCursor> openCursors = new ArrayList<>();
+  /** The keys of the first records that were read and are no cached elements. */
+  private final List<byte[]> reads = new ArrayList<>();
   private long bytes;
   private boolean full;
 
@@ -84,6 +87,12 @@ public final class ElementReader implements Reader {
       });
       return version;
     }));
+  }
+
+  /** Returns the keys that the transaction has read, as clients name them; of very many, the first ones. */
+  public List<ByteString> usedKeys() {
+    return reads.stream().filter(key -> RedisKey.findTerminator(key) >= 0)
+        .map(key -> new ByteString(RedisKey.userKey(key))).toList();
   }
 
   /** Returns the length of an element key without the element itself; 0 = the record is not of a cached kind. */
@@ -172,7 +181,10 @@ public final class ElementReader implements Reader {
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
     checkSize();
     int prefixLength = prefixLength(family, key);
-    if (prefixLength == 0) return transaction.getEntry(family, key);
+    if (prefixLength == 0) {
+      if (family.equals(Keyspace.REDIS) && reads.size() < MAX_NOTED_READS) reads.add(key);
+      return transaction.getEntry(family, key);
+    }
     Touched touched = touch(key, prefixLength);
     Entry known = touched.elements.get(key);
     if (known == null && key[prefixLength - Long.BYTES - 1] == RedisCollection.LIST_ITEM) {

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import nokv.api.BusyException;
 import nokv.api.ConflictException;
 import nokv.api.KvStore;
@@ -130,7 +131,9 @@ public final class CommandBatch {
   private boolean sweeps;
   private boolean limitsTime;
   private long startNanos;
-  private Runnable onConflict = () -> {};
+  /** The reader of the last transaction on a shared store. */
+  private @Nullable ElementReader reader;
+  private Consumer<List<ByteString>> onConflict = used -> {};
 
   /** @param elements for a store to which other gateways write too; null = it belongs to this frontend alone */
   public CommandBatch(CommandContext context, KvStore store, Keyspace keys, @Nullable ElementCache elements,
@@ -151,10 +154,10 @@ public final class CommandBatch {
   /**
    * Executes the slices and commits their writes. Updates the progress of each slice. Blocks.
    *
-   * @param beforeRetry runs after each conflict; it may block
+   * @param beforeRetry runs after each conflict, with the keys that were read; it may block
    * @return false if several slices have failed together, without an effect or a reply
    */
-  boolean execute(List<PipelineSlice> slices, Runnable beforeRetry) {
+  boolean execute(List<PipelineSlice> slices, Consumer<List<ByteString>> beforeRetry) {
     onConflict = beforeRetry;
     Throwable failure = tryExecute(slices);
     return failure == null || recover(slices, failure);
@@ -188,11 +191,15 @@ public final class CommandBatch {
         replyFailure(slices, failure instanceof NoKVException known ? known : runner.toInternalError(failure));
         return true;
       }
-      if (conflict) onConflict.run();
+      if (conflict) onConflict.accept(usedKeys());
       if (sharedStore && conflict || failure instanceof BusyException) backOff(conflicts);
       failure = tryExecute(slices);
     }
     return true;
+  }
+
+  private List<ByteString> usedKeys() {
+    return reader == null ? List.of() : reader.usedKeys();
   }
 
   /** Ends the waits that this batch may have served: their items may be gone, so they must not go on waiting. */
@@ -282,7 +289,6 @@ public final class CommandBatch {
         || sharedStore && (serves || !slices.stream().allMatch(CommandBatch::hasOneKey));
     Transaction transaction = store.begin(
         serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE);
-    ElementReader reader;
     boolean performed = false;
     try {
       reader = keys.useTransaction(transaction, elements);
@@ -444,15 +450,15 @@ public final class CommandBatch {
    * Serves the requests blocked on a key that was written outside of a batch. While the store is unavailable they keep
    * waiting, and another attempt follows: there may be no further write to trigger it.
    *
-   * @param beforeRetry runs after each conflict; it may block
+   * @param beforeRetry as for {@link #execute}
    */
-  void serveWaitersOf(ByteString key, Runnable beforeRetry) {
+  void serveWaitersOf(ByteString key, Consumer<List<ByteString>> beforeRetry) {
     for (int conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       parkedWaiters.clear();
       servedWaiters.clear();
       if (!blocked.beginRetry(key)) return;
       try (Transaction transaction = store.begin(TransactionOptions.SERIALIZABLE)) {
-        ElementReader reader = keys.useTransaction(transaction, elements);
+        reader = keys.useTransaction(transaction, elements);
         keys.changes.recordKeys(true);
         servedChanges = 0;
         servedBytes = 0;
@@ -479,7 +485,7 @@ public final class CommandBatch {
         keys.useStore();
         call.clear();
       }
-      beforeRetry.run();
+      beforeRetry.accept(usedKeys());
       backOff(conflicts);
     }
     blocked.retryLater(key);

@@ -40,8 +40,8 @@ import org.slf4j.LoggerFactory;
  *
  * On a cluster, batches on different keys run at the same time, each for its own regions, so that a region without a
  * leader stalls no other. The store's transactions make them atomic. Owning the declared keys only avoids conflicts
- * within this gateway, and `KeyTurns` those with others: a command that uses further keys is just more likely to be
- * repeated. The time limit of a request includes its wait in the queue.
+ * within this gateway, and `KeyTurns` those with others: a command that uses further keys may be repeated.
+ * The time limit of a request includes its wait in the queue.
  *
  * Scripts and EXEC may take long, so they are batched only with each other, unless a script was short so far or a
  * transaction has few commands. WATCH and FLUSHALL run alone. Pipelines that only read never come here.
@@ -211,7 +211,7 @@ public final class WriteExecutor {
     queue.fill(batch, job -> true);
     if (regions != null) return executeOnCluster(batch);
     List<PipelineSlice> slices = slices(batch);
-    return finish(batch, slices, batches.get().execute(slices, () -> {}), null);
+    return finish(batch, slices, batches.get().execute(slices, used -> {}), null);
   }
 
   private List<Batch> executeOnCluster(Batch batch) {

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -31,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  * before its first attempt. A new claim is younger than all that its gateway has seen, whatever the clocks say.
  * Gateways that keep writing a key therefore alternate batch by batch, without conflicts.
  *
+ * A script may use keys that it does not declare. The batch claims those of its failed attempts too, also at its own
+ * gateway, where it does not own them.
+ *
  * Claims only change who goes first. Transactions make the commands atomic, also when a message is lost.
  */
 
@@ -50,7 +54,7 @@ public final class KeyTurns {
 
   private final Environment environment;
   private final Consumer<LinkMessage> send;
-  /** The claims of other gateways, by their IDs. */
+  /** The claims of other gateways, and those of this one with undeclared keys, by their IDs. */
   private final Map<Long, Claim> claims = new ConcurrentHashMap<>();
   /** The greatest {@link Claim#since} that has arrived. */
   private final AtomicLong youngest = new AtomicLong();
@@ -81,7 +85,8 @@ public final class KeyTurns {
 
   /** The attempts of one batch. Belongs to one thread. */
   public final class Turn implements AutoCloseable {
-    private final Collection<ByteString> keys;
+    private Collection<ByteString> keys;
+    private boolean hasUndeclaredKeys;
     private long attemptStartNanos;
     private long id;
     /** The greatest value = there is no claim. */
@@ -96,8 +101,17 @@ public final class KeyTurns {
       return hasWaited;
     }
 
-    /** Claims the keys, and waits for older claims. */
-    public void onConflict() {
+    /**
+     * Claims the keys, and waits for older claims.
+     *
+     * @param used the keys that the failed attempt has read
+     */
+    public void onConflict(Collection<ByteString> used) {
+      if (keys.size() < MAX_CLAIMED_KEYS && !keys.containsAll(used)) {
+        keys = new LinkedHashSet<>(keys);
+        keys.addAll(used);
+        hasUndeclaredKeys = true;
+      }
       claim();
       // Lets the commits end that are under way when the claim arrives. That is worth it if attempts take long.
       long nanos = Math.min(MAX_PAUSE_NANOS, (environment.clock().nanos() - attemptStartNanos) / 10);
@@ -116,7 +130,12 @@ public final class KeyTurns {
       }
       var words = new ArrayList<Object>(List.of(id, since));
       keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
-      send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
+      announce(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
+    }
+
+    private void announce(LinkMessage claim) {
+      send.accept(claim);
+      if (hasUndeclaredKeys) onClaim(claim);
     }
 
     private void awaitOlderClaims() {
@@ -136,7 +155,7 @@ public final class KeyTurns {
 
     private @Nullable Claim olderClaim() {
       for (Claim claim : claims.values()) {
-        if (claim.since > since || claim.since == since && claim.id > id) continue;
+        if (claim.since > since || claim.since == since && claim.id >= id) continue;
         for (ByteString key : keys) {
           if (!claim.hashes.contains(key.hashCode())) continue;
           if (contended.size() >= MAX_CONTENDED_KEYS) contended.clear();
@@ -149,11 +168,11 @@ public final class KeyTurns {
 
     @Override
     public void close() {
-      if (since != Long.MAX_VALUE) send.accept(LinkMessage.of(LinkMessage.Type.CLAIM, id, since));
+      if (since != Long.MAX_VALUE) announce(LinkMessage.of(LinkMessage.Type.CLAIM, id, since));
     }
   }
 
-  /** Processes a {@link LinkMessage.Type#CLAIM} of another gateway. Does not block. */
+  /** Processes a {@link LinkMessage.Type#CLAIM}. Does not block. */
   void onClaim(LinkMessage message) {
     var hashes = new HashSet<Integer>();
     for (int i = 3; i < message.count(); i++) hashes.add(message.integer(i));

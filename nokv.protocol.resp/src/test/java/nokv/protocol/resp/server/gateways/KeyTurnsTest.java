@@ -37,7 +37,7 @@ final class KeyTurnsTest {
   void aBatchClaimsItsKeysFromItsFirstConflictToItsEnd() {
     try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
       assertEquals(List.of(), sent);
-      turn.onConflict();
+      turn.onConflict(List.of());
     }
     assertEquals(2, sent.size());
     var other = new KeyTurns(clock.environment(), message -> {});
@@ -84,11 +84,11 @@ final class KeyTurnsTest {
   @Test
   void ofTwoClaimsTheOlderGoesFirst() {
     try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
-      turn.onConflict();
+      turn.onConflict(List.of());
       claimElsewhere(clock.millis() + 100);
-      turn.onConflict();
+      turn.onConflict(List.of());
       claimElsewhere(clock.millis() - 100);
-      Thread waiting = startWaiting(turn::onConflict);
+      Thread waiting = startWaiting(() -> turn.onConflict(List.of()));
       clock.advance(Duration.ofSeconds(5));
       Await.until("the command runs", () -> !waiting.isAlive());
     }
