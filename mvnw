@@ -7,6 +7,9 @@ version=3.9.16
 dependency_plugin=3.11.0 # as in pom.xml
 
 tree=$(cd "$(dirname "$(readlink -f "$0")")" && pwd)
+case "${NOKV_GROUP_IS_SET:-no} $*" in
+  no*" -Drelease.group="*) exec sh "$tree/packaging/src/release/in-group.sh" "$@" ;;
+esac
 users_java=${JAVA_HOME:-}
 nokv_tool=javac
 . "$tree/.mvn/find-jdk.sh"

@@ -10,6 +10,8 @@
 
   <properties>
     <release.skip>true</release.skip>
+    <!-- The check expects this group. mvnw gives it to the artifacts. -->
+    <release.group>${project.groupId}</release.group>
     <distribution>${maven.multiModuleProjectDirectory}/nokv.launcher/target/nokv</distribution>
     <documentation>${project.build.directory}/documentation</documentation>
   </properties>
@@ -126,7 +128,7 @@
                 <id>check-release</id><phase>deploy</phase><goals><goal>exec</goal></goals>
                 <configuration>
                   <executable>/bin/sh</executable>
-                  <arguments><argument>${project.basedir}/src/release/check.sh</argument><argument>${release.directory}</argument><argument>${project.version}</argument></arguments>
+                  <arguments><argument>${project.basedir}/src/release/check.sh</argument><argument>${release.directory}</argument><argument>${release.group}</argument><argument>${project.version}</argument></arguments>
                 </configuration>
               </execution>
             </executions>

@@ -32,11 +32,11 @@
                   <message>Every application with an embedded store would get this dependency. Put what needs it into an artifact of its own.</message>
                   <excludes><exclude>*</exclude></excludes>
                   <includes>
-                    <include>nokv:nokv.spi</include>
-                    <include>nokv:nokv.config</include>
-                    <include>nokv:nokv.engine.lsm</include>
-                    <include>nokv:nokv.vfs</include>
-                    <include>nokv:nokv.vlog</include>
+                    <include>${project.groupId}:nokv.spi</include>
+                    <include>${project.groupId}:nokv.config</include>
+                    <include>${project.groupId}:nokv.engine.lsm</include>
+                    <include>${project.groupId}:nokv.vfs</include>
+                    <include>${project.groupId}:nokv.vlog</include>
                     <include>com.typesafe:config</include>
                     <include>io.airlift:aircompressor-v3</include>
                     <include>io.dropwizard.metrics:metrics-core</include>

@@ -1,17 +1,18 @@
 #!/bin/sh
-# check.sh REPOSITORY VERSION: names all that a public Maven repository would miss in a release. It holds exactly the BOM
-# and what the BOM lists. The signatures must be those of the key in MAVEN_GPG_KEY.
+# check.sh REPOSITORY GROUP VERSION: names all that a public Maven repository would miss in a release. It holds exactly
+# the BOM and what the BOM lists. The signatures must be those of the key in MAVEN_GPG_KEY.
 set -eu
-repository=$1; version=$2
+repository=$1; group=$2; version=$3
+artifacts=$repository/$(echo "$group" | tr . /)
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 : >"$work/problems"
 problem() { echo "release: $*" >>"$work/problems"; }
-pom() { tr -d ' \t\r\n' <"$repository/nokv/$1/$version/$1-$version.pom"; } # pom ARTIFACT: prints it without white space
-own_artifacts() { pom "$1" | grep -o '<dependency><groupId>nokv</groupId><artifactId>[^<]*' | sed 's/.*>//'; }
+pom() { tr -d ' \t\r\n' <"$artifacts/$1/$version/$1-$version.pom"; } # pom ARTIFACT: prints it without white space
+own_artifacts() { pom "$1" | grep -o "<dependency><groupId>$group</groupId><artifactId>[^<]*" | sed 's/.*>//'; }
 gpg() { command gpg --homedir "$work" --batch --quiet --no-autostart "$@" >/dev/null 2>&1; }
 
-[ -f "$repository/nokv/nokv-bom/$version/nokv-bom-$version.pom" ] || {
-  echo "release: $repository has no BOM; build all modules with ./mvnw clean deploy -Prelease" >&2
+[ -f "$artifacts/nokv-bom/$version/nokv-bom-$version.pom" ] || {
+  echo "release: $repository has no BOM in the group $group; build all modules with ./mvnw clean deploy -Prelease" >&2
   exit 1
 }
 { echo nokv-bom; own_artifacts nokv-bom; } >"$work/published"
@@ -27,16 +28,18 @@ else
   signed=yes
 fi
 
-for directory in "$repository"/nokv/*; do
+for directory in "$artifacts"/*; do
   grep -qxF "${directory##*/}" "$work/published" ||
     problem "${directory##*/} is not in the BOM; add it there, or set release.skip in its POM"
 done
+[ "$(find "$repository" -type f | wc -l)" -eq "$(find "$artifacts" -type f | wc -l)" ] ||
+  problem "$repository has files outside the group $group; build with clean"
 
 field() { # field PATTERN REMEDY: the POM of $artifact matches the pattern
   pom "$artifact" | grep -Eq "$1" || problem "$2"
 }
 for artifact in $(cat "$work/published"); do
-  base=$repository/nokv/$artifact/$version/$artifact-$version
+  base=$artifacts/$artifact/$version/$artifact-$version
   [ -f "$base.pom" ] || { problem "$artifact is in the BOM, but not in $repository"; continue; }
   files=".pom -cyclonedx.json"
   [ "$artifact" = nokv-bom ] || files="$files .jar -sources.jar -javadoc.jar"
@@ -56,6 +59,8 @@ for artifact in $(cat "$work/published"); do
   field '<url>[^<]+</url></scm>' "POMs lack the address of the sources; set -Drelease.scm.url"
   ! pom "$artifact" | sed 's/${project.version}//g' | grep -Eq '<parent>|\$\{|SNAPSHOT' ||
     problem "the POM of $artifact has a parent, a variable or a snapshot"
+  [ "$group" = nokv ] || ! grep -sqE '<groupId>nokv</groupId>|pkg:maven/nokv/' "$base.pom" "$base-cyclonedx.json" ||
+    problem "$artifact refers to the group nokv instead of $group"
   for needed in $(own_artifacts "$artifact"); do
     grep -qxF "$needed" "$work/published" || problem "$artifact needs $needed, which is not in the BOM"
   done

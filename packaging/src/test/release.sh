@@ -1,9 +1,11 @@
 #!/bin/sh
-# release.sh [OPTION OF MAVEN…]: builds a release twice, from copies of the tree in different directories and with a
-# throwaway key. Both must be complete and have the same bytes, and the check must find damage. Publishes nothing.
+# release.sh [OPTION OF MAVEN…]: builds a release twice, from copies of the tree in different directories, in another
+# group and with a throwaway key. Both must be complete and have the same bytes, and the check must find damage.
+# Publishes nothing.
 set -eu
 tree=$(cd "$(dirname "$0")/../../.." && pwd)
 work=$(mktemp -d); keys=$work/keys
+group=invalid.project.nokv
 trap 'gpgconf --homedir "$keys" --kill gpg-agent; rm -rf "$work"' EXIT
 fail() { echo "release: $*" >&2; tail -n 60 "$work/log" >&2; exit 1; }
 
@@ -16,7 +18,7 @@ for copy in first second; do
   mkdir "$work/$copy"
   tar -C "$tree" --exclude=target --exclude=.git --exclude=nokv-data -cf - . | tar -C "$work/$copy" -xmf -
   (cd "$work/$copy" && ./mvnw -B -ntp "$@" deploy -Prelease -Dmaven.test.skip -DskipTests -Dmaven.install.skip \
-    -Drelease.url=https://project.invalid -Drelease.scm.url=https://sources.invalid \
+    -Drelease.group=$group -Drelease.url=https://project.invalid -Drelease.scm.url=https://sources.invalid \
     -Drelease.scm.connection=scm:git:https://sources.invalid -Drelease.developer.name=Test \
     -Drelease.developer.email=test@project.invalid) >"$work/log" 2>&1 || fail "the $copy build failed"
   grep 'complete artifacts' "$work/log" || fail "the $copy build did not check its result"
@@ -27,15 +29,17 @@ release=$work/first/target/release
 diff -rq -x '*.asc' -x '*.asc.*' -x 'maven-metadata.xml*' "$release" "$work/second/target/release" >"$work/log" ||
   fail "two builds differ"
 
-version=$(basename "$release"/nokv/nokv-bom/*/)
-spi=$release/nokv/nokv.spi/$version/nokv.spi-$version
+artifacts=$release/invalid/project/nokv
+version=$(basename "$artifacts"/nokv-bom/*/)
+spi=$artifacts/nokv.spi/$version/nokv.spi-$version
 echo >>"$spi.jar"
 rm "$spi-sources.jar"
-grep -v '<email>' "$spi.pom" >"$work/pom" && mv "$work/pom" "$spi.pom"
-mv "$release/nokv/nokv.vfs" "$release/nokv/bench"
-! sh "$tree/packaging/src/release/check.sh" "$release" "$version" 2>"$work/log" || fail "the check accepts damage"
+grep -v '<email>' "$spi.pom" | sed "s/>$group</>nokv</" >"$work/pom" && mv "$work/pom" "$spi.pom"
+mv "$artifacts/nokv.vfs" "$artifacts/bench"
+mkdir "$release/nokv" && : >"$release/nokv/earlier.pom"
+! sh "$tree/packaging/src/release/check.sh" "$release" $group "$version" 2>"$work/log" || fail "the check accepts damage"
 for expected in "$version.jar has no valid signature" 'sources.jar is missing' 'set -Drelease.developer.email' \
-  'nokv.vfs is in the BOM, but not in' 'bench is not in the BOM'; do
+  'nokv.vfs is in the BOM, but not in' 'bench is not in the BOM' 'refers to the group nokv' 'outside the group'; do
   grep -qF "$expected" "$work/log" || fail "the check does not say \"$expected\""
 done
 echo "release: two builds have the same bytes"
