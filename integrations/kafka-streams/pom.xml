@@ -10,6 +10,16 @@
   <name>nokv-kafka-streams</name>
   <description>State stores for Kafka Streams</description>
 
+  <properties>
+    <!-- The same classes also run with these versions. Spring Boot 3.5 brings the first, and 4.0 the second. -->
+    <kafka-3.9.version>3.9.2</kafka-3.9.version>
+    <kafka-4.1.version>4.1.2</kafka-4.1.version>
+    <newest.kafka.libraries>org.apache.kafka:*,org.rocksdb:*,com.fasterxml.jackson.*:*,com.github.luben:*,org.xerial.snappy:*,at.yawk.lz4:*</newest.kafka.libraries>
+    <older.kafka.tests>KafkaVersionTest</older.kafka.tests>
+    <!-- What these tests need besides the test utilities. -->
+    <older.kafka.artifact>kafka-streams</older.kafka.artifact>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
@@ -22,6 +32,53 @@
 
   <build>
     <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>entry-point-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>/bin/sh</executable>
+              <classpathScope>compile</classpathScope>
+              <arguments>
+                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
+                <argument>nokv.kafka.NoKVStores</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>kafka-3.9</id><goals><goal>test</goal></goals>
+            <configuration>
+              <reportNameSuffix>kafka-3.9</reportNameSuffix>
+              <test>${older.kafka.tests}</test>
+              <classpathDependencyExcludes>${newest.kafka.libraries}</classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams-test-utils</artifactId><version>${kafka-3.9.version}</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.apache.kafka</groupId><artifactId>${older.kafka.artifact}</artifactId><version>${kafka-3.9.version}</version></additionalClasspathDependency>
+              </additionalClasspathDependencies>
+              <systemPropertyVariables><expected.kafka>${kafka-3.9.version}</expected.kafka></systemPropertyVariables>
+            </configuration>
+          </execution>
+          <execution>
+            <id>kafka-4.1</id><goals><goal>test</goal></goals>
+            <configuration>
+              <reportNameSuffix>kafka-4.1</reportNameSuffix>
+              <test>${older.kafka.tests}</test>
+              <classpathDependencyExcludes>${newest.kafka.libraries}</classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams-test-utils</artifactId><version>${kafka-4.1.version}</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.apache.kafka</groupId><artifactId>${older.kafka.artifact}</artifactId><version>${kafka-4.1.version}</version></additionalClasspathDependency>
+              </additionalClasspathDependencies>
+              <systemPropertyVariables><expected.kafka>${kafka-4.1.version}</expected.kafka></systemPropertyVariables>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <!-- No module descriptor: Kafka's jars have no module names that it could rely on. -->
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
@@ -33,10 +90,14 @@
   </build>
 
   <profiles>
-    <!-- The long tests start a broker, which has large libraries. -->
+    <!-- The long tests start a broker, which has large libraries, and do more with each older Kafka. -->
     <profile>
       <id>broker</id>
       <activation><property><name>test.excludedGroups</name><value>none</value></property></activation>
+      <properties>
+        <older.kafka.tests>KafkaVersionTest,ModelTest,DslTest,BrokerTest</older.kafka.tests>
+        <older.kafka.artifact>kafka_2.13</older.kafka.artifact>
+      </properties>
       <dependencies>
         <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>${kafka.version}</version><scope>test</scope></dependency>
       </dependencies>

@@ -5,6 +5,7 @@ import java.util.Objects;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.utils.Bytes;
+import org.apache.kafka.streams.processor.ProcessorContext;
 import org.apache.kafka.streams.processor.StateStore;
 import org.apache.kafka.streams.processor.StateStoreContext;
 import org.apache.kafka.streams.query.Position;
@@ -62,6 +63,11 @@ abstract class AbstractStore implements StateStore {
     state.open(context, root);
   }
 
+  /** Abstract in Kafka 3, whose contexts implement both interfaces. */
+  public final void init(ProcessorContext context, StateStore root) {
+    init((StateStoreContext) context, root);
+  }
+
   @Override
   public final boolean persistent() {
     return true;
@@ -81,6 +87,12 @@ abstract class AbstractStore implements StateStore {
   @Override
   public final void commit(Map<TopicPartition, Long> changelogOffsets) {
     state.commit(changelogOffsets);
+  }
+
+  @Override
+  @SuppressWarnings("deprecation") // Older versions of Kafka call it instead of commit.
+  public final void flush() {
+    if (!KafkaVersion.STORES_KEEP_OFFSETS) state.flush();
   }
 
   @Override

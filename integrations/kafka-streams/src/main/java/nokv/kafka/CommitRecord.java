@@ -9,49 +9,49 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.TooNewException;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.streams.DslStoreFormat;
 
 /**
  * The last commit of a store, see {@code docs/reference/formats/kafka-streams.md}.
  * <pre>
  *  0         1      2        3               4         12            20
  *  +---------+------+--------+---------------+---------+-------------+---------+----------+
- *  | version | kind | format |   guarantee   | segment | stream time | offsets | position |
+ *  | version | kind | format |   guarantee   | segment |   unused    | offsets | position |
  *  +---------+------+--------+---------------+---------+-------------+---------+----------+
  * </pre>
  * Little-endian. Both lists are a count (4), then for each partition the length of the topic (2), the topic, the
  * partition (4) and the offset (8).
  *
  * @param guarantee that of the writes after this commit
- * @param streamTime the greatest time of a window or session; -1 = none
  * @param offsets how far the store has the records of its changelog
  * @param position how far the store has the effects of its task's input
  */
-record CommitRecord(Layout layout, Guarantee guarantee, long streamTime, Map<TopicPartition, Long> offsets,
+record CommitRecord(Layout layout, Guarantee guarantee, Map<TopicPartition, Long> offsets,
     Map<TopicPartition, Long> position) {
   private static final byte FORMAT_VERSION = 1;
   private static final int HEADER_BYTES = 20;
+  /** For earlier releases, which read a stream time from the unused field. */
+  private static final long NO_STREAM_TIME = -1;
   /** The index in each of these lists is stored. */
   private static final List<Layout.Kind> KINDS = List.of(Layout.Kind.KEY_VALUE, Layout.Kind.WINDOW,
       Layout.Kind.SESSION);
-  private static final List<DslStoreFormat> FORMATS = List.of(DslStoreFormat.PLAIN, DslStoreFormat.TIMESTAMPED,
-      DslStoreFormat.HEADERS);
+  private static final List<ValueFormat> FORMATS = List.of(ValueFormat.PLAIN, ValueFormat.TIMESTAMPED,
+      ValueFormat.HEADERS);
   private static final List<Guarantee> GUARANTEES = List.of(Guarantee.AT_LEAST_ONCE, Guarantee.EXACTLY_ONCE,
       Guarantee.TRANSACTIONAL);
 
   static CommitRecord empty(Layout layout, Guarantee guarantee) {
-    return new CommitRecord(layout, guarantee, -1, Map.of(), Map.of());
+    return new CommitRecord(layout, guarantee, Map.of(), Map.of());
   }
 
   CommitRecord with(Guarantee changed) {
-    return new CommitRecord(layout, changed, streamTime, offsets, position);
+    return new CommitRecord(layout, changed, offsets, position);
   }
 
   byte[] encode() {
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + bytes(offsets) + bytes(position))
         .order(ByteOrder.LITTLE_ENDIAN);
     out.put(FORMAT_VERSION).put((byte) KINDS.indexOf(layout.kind())).put((byte) FORMATS.indexOf(layout.format()))
-        .put((byte) GUARANTEES.indexOf(guarantee)).putLong(layout.segmentMillis()).putLong(streamTime);
+        .put((byte) GUARANTEES.indexOf(guarantee)).putLong(layout.segmentMillis()).putLong(NO_STREAM_TIME);
     write(offsets, out);
     write(position, out);
     return out.array();
@@ -65,9 +65,11 @@ record CommitRecord(Layout layout, Guarantee guarantee, long streamTime, Map<Top
           + FORMAT_VERSION + "; use a newer nokv-kafka-streams");
     }
     Layout.Kind kind = KINDS.get(in.get());
-    DslStoreFormat format = FORMATS.get(in.get());
+    ValueFormat format = FORMATS.get(in.get());
     Guarantee guarantee = GUARANTEES.get(in.get());
-    return new CommitRecord(new Layout(kind, format, in.getLong()), guarantee, in.getLong(), read(in), read(in));
+    var layout = new Layout(kind, format, in.getLong());
+    in.position(HEADER_BYTES);
+    return new CommitRecord(layout, guarantee, read(in), read(in));
   }
 
   private static int bytes(Map<TopicPartition, Long> offsets) {

@@ -1,25 +1,25 @@
 package nokv.kafka;
 
 import org.apache.kafka.common.utils.Bytes;
-import org.apache.kafka.streams.DslStoreFormat;
 import org.apache.kafka.streams.state.HeadersBytesStore;
 import org.apache.kafka.streams.state.HeadersBytesStoreSupplier;
 import org.apache.kafka.streams.state.KeyValueBytesStoreSupplier;
 import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.TimestampedBytesStore;
 
-/** Creates key-value stores. Kafka learns the format of their values from marker interfaces. */
+/** Creates key-value stores. They have several classes for the reason that {@link WindowSupplier} gives. */
 sealed class KeyValueSupplier implements KeyValueBytesStoreSupplier {
   private final String name;
-  private final DslStoreFormat format;
+  private final ValueFormat format;
 
-  private KeyValueSupplier(String name, DslStoreFormat format) {
+  private KeyValueSupplier(String name, ValueFormat format) {
     this.name = name;
     this.format = format;
   }
 
-  static KeyValueSupplier of(String name, DslStoreFormat format) {
-    return format == DslStoreFormat.HEADERS ? new WithHeaders(name) : new KeyValueSupplier(name, format);
+  static KeyValueBytesStoreSupplier of(String name, ValueFormat format) {
+    if (format == ValueFormat.HEADERS) return new WithHeaders(name);
+    return new KeyValueSupplier(name, format);
   }
 
   @Override
@@ -35,16 +35,14 @@ sealed class KeyValueSupplier implements KeyValueBytesStoreSupplier {
   @Override
   public KeyValueStore<Bytes, byte[]> get() {
     var state = new StoreState(name, new Layout(Layout.Kind.KEY_VALUE, format, 0), null);
-    return switch (format) {
-      case PLAIN -> new NoKVKeyValueStore(state, false);
-      case TIMESTAMPED -> new TimestampedStore(state);
-      case HEADERS -> new HeadersStore(state);
-    };
+    if (format == ValueFormat.HEADERS) return new HeadersStore(state);
+    if (format == ValueFormat.TIMESTAMPED) return new TimestampedStore(state);
+    return new NoKVKeyValueStore(state, false);
   }
 
   private static final class WithHeaders extends KeyValueSupplier implements HeadersBytesStoreSupplier {
     WithHeaders(String name) {
-      super(name, DslStoreFormat.HEADERS);
+      super(name, ValueFormat.HEADERS);
     }
   }
 

@@ -1,14 +1,13 @@
 package nokv.kafka;
 
 import java.util.Locale;
-import org.apache.kafka.streams.DslStoreFormat;
 
 /**
  * What the keys and values of a store mean. Data of one layout cannot be read with another.
  *
  * @param segmentMillis the stream time that a segment covers; 0 for a key-value store
  */
-record Layout(Kind kind, DslStoreFormat format, long segmentMillis) {
+record Layout(Kind kind, ValueFormat format, long segmentMillis) {
   /** The kinds of store. */
   enum Kind {
     KEY_VALUE, WINDOW, SESSION

@@ -8,11 +8,10 @@ import org.apache.kafka.streams.kstream.internals.SessionWindow;
 import org.apache.kafka.streams.state.KeyValueIterator;
 import org.apache.kafka.streams.state.ReadOnlySessionStore;
 import org.apache.kafka.streams.state.SessionStore;
-import org.apache.kafka.streams.state.internals.WithRetentionPeriod;
 import org.jspecify.annotations.Nullable;
 
 /** A session store. {@link Segments} describes its keys. */
-class NoKVSessionStore extends AbstractStore implements SessionStore<Bytes, byte[]>, WithRetentionPeriod {
+class NoKVSessionStore extends AbstractStore implements SessionStore<Bytes, byte[]> {
   static final int SUFFIX_BYTES = 2 * Long.BYTES;
 
   private final Segments segments;
@@ -27,7 +26,7 @@ class NoKVSessionStore extends AbstractStore implements SessionStore<Bytes, byte
     return new NoKVSessionStore(state, segments, isCommitted(level));
   }
 
-  @Override
+  /** Implements Kafka's {@code WithRetentionPeriod} for the subclasses that declare it. */
   public long retentionPeriod() {
     return segments.retention;
   }
@@ -39,7 +38,7 @@ class NoKVSessionStore extends AbstractStore implements SessionStore<Bytes, byte
 
   @Override
   public void remove(Windowed<Bytes> session) {
-    put(session, null);
+    state.removeSession(storedKey(checked(session.key()), session.window().start(), session.window().end()));
   }
 
   private byte[] storedKey(byte[] key, long start, long end) {

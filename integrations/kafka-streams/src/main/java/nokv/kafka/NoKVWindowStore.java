@@ -10,11 +10,10 @@ import org.apache.kafka.streams.state.KeyValueIterator;
 import org.apache.kafka.streams.state.ReadOnlyWindowStore;
 import org.apache.kafka.streams.state.WindowStore;
 import org.apache.kafka.streams.state.WindowStoreIterator;
-import org.apache.kafka.streams.state.internals.WithRetentionPeriod;
 import org.jspecify.annotations.Nullable;
 
 /** A window store. {@link Segments} describes its keys. */
-class NoKVWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]>, WithRetentionPeriod {
+class NoKVWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]> {
   static final int SUFFIX_BYTES = Long.BYTES + Integer.BYTES;
 
   /** What a store has in common with its views. */
@@ -49,7 +48,7 @@ class NoKVWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]
     return new NoKVWindowStore(state, windows, isCommitted(level));
   }
 
-  @Override
+  /** Implements Kafka's {@code WithRetentionPeriod} for the subclasses that declare it. */
   public long retentionPeriod() {
     return segments.retention;
   }

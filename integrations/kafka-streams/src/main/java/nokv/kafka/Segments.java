@@ -34,7 +34,12 @@ final class Segments {
   /** Length of what follows the application's key. */
   final int suffixBytes;
   private final long interval;
-  private volatile long streamTime;
+  /** The greatest time that this object has seen. As with RocksDB, a restart forgets it. */
+  private volatile long streamTime = -1;
+  /** No entry is in a segment above this one. */
+  private volatile long newestSegment;
+  /** The segments below this one have expired, and are deleted or about to be. */
+  private long firstKeptSegment;
   /** No entry is in a segment below this one. */
   private long oldestSegment;
 
@@ -49,14 +54,15 @@ final class Segments {
     return Math.max(retention / 2, MIN_INTERVAL_MILLIS);
   }
 
-  /** Finds the segments of a store that has opened. They can be ahead of the stream time of its last commit. */
-  void open(Storage storage, long committedStreamTime) {
+  /** Finds the segments of a store that has opened. */
+  void open(Storage storage) {
     oldestSegment = Long.MAX_VALUE;
-    streamTime = committedStreamTime;
+    newestSegment = 0;
+    firstKeptSegment = firstLiveSegment();
     try (EngineCursor first = storage.scan(KeyRange.ALL, Direction.FORWARD, false);
         EngineCursor last = storage.scan(KeyRange.ALL, Direction.REVERSE, false)) {
       if (first.next()) oldestSegment = segment(first.key());
-      if (last.next()) streamTime = Math.max(committedStreamTime, time(last.key()));
+      if (last.next()) newestSegment = segment(last.key());
     }
   }
 
@@ -104,11 +110,6 @@ final class Segments {
 
   // Retention
 
-  /** Returns the greatest time that was written; -1 = none. */
-  long streamTime() {
-    return streamTime;
-  }
-
   /** Returns the lowest time that has not expired. */
   long firstLiveTime() {
     long now = streamTime;
@@ -119,20 +120,27 @@ final class Segments {
     return streamTime < retention ? 0 : (streamTime - retention) / interval;
   }
 
-  /** Advances the stream time for a write. Returns false if its segment has expired. */
-  boolean observe(byte[] stored) {
+  /** Advances the stream time, which hides entries. No segment is deleted before the next {@link #admit}. */
+  void observe(byte[] stored) {
     long time = time(stored);
     if (time > streamTime) streamTime = time;
+  }
+
+  /** Advances the stream time for a write. Returns false if its segment has expired. */
+  boolean admit(byte[] stored) {
+    observe(stored);
+    firstKeptSegment = firstLiveSegment();
     long segment = segment(stored);
-    if (time < 0 || segment < firstLiveSegment()) return false;
+    if (time(stored) < 0 || segment < firstKeptSegment) return false;
     oldestSegment = Math.min(oldestSegment, segment);
+    if (segment > newestSegment) newestSegment = segment;
     return true;
   }
 
   /** Returns the keys that have expired since the last call, which the caller deletes; null = none. */
   @Nullable
   KeyRange takeExpired() {
-    long live = firstLiveSegment();
+    long live = firstKeptSegment;
     if (oldestSegment >= live) return null;
     var expired = new KeyRange(SegmentScan.key(oldestSegment, new byte[0]), SegmentScan.key(live, new byte[0]));
     oldestSegment = live;
@@ -149,8 +157,7 @@ final class Segments {
   Scan scan(byte @Nullable [] keyFrom, byte @Nullable [] keyTo, long timeFrom, long timeTo, long latestStart,
       Direction direction) {
     long from = Math.max(timeFrom, firstLiveSegment() * interval);
-    // After a crash, the stream time is only known to be in the newest segment.
-    long newest = Math.max(0, streamTime) / interval * interval;
+    long newest = newestSegment * interval;
     long to = Math.min(timeTo, newest + Math.min(interval - 1, Long.MAX_VALUE - newest));
     if (from > to) return Scan.EMPTY;
     var bounds = new SegmentScan.Bounds(keyFrom, keyTo, from, to, latestStart, suffixBytes);

@@ -1,24 +1,27 @@
 package nokv.kafka;
 
 import org.apache.kafka.common.utils.Bytes;
-import org.apache.kafka.streams.DslStoreFormat;
 import org.apache.kafka.streams.state.HeadersBytesStore;
 import org.apache.kafka.streams.state.HeadersBytesStoreSupplier;
 import org.apache.kafka.streams.state.SessionBytesStoreSupplier;
 import org.apache.kafka.streams.state.SessionStore;
+import org.apache.kafka.streams.state.internals.WithRetentionPeriod;
 
-/** Creates session stores. Kafka learns the format of their values from marker interfaces. */
+/** Creates session stores. They have several classes for the reason that {@link WindowSupplier} gives. */
 sealed class SessionSupplier implements SessionBytesStoreSupplier {
   private final String name;
   private final long retention;
+  private final boolean headers;
 
-  private SessionSupplier(String name, long retention) {
+  private SessionSupplier(String name, long retention, boolean headers) {
     this.name = name;
     this.retention = retention;
+    this.headers = headers;
   }
 
-  static SessionSupplier of(String name, long retention, DslStoreFormat format) {
-    return format == DslStoreFormat.HEADERS ? new WithHeaders(name, retention) : new SessionSupplier(name, retention);
+  static SessionBytesStoreSupplier of(String name, long retention, ValueFormat format) {
+    if (format == ValueFormat.HEADERS) return new WithHeaders(name, retention);
+    return new SessionSupplier(name, retention, false);
   }
 
   @Override
@@ -43,23 +46,39 @@ sealed class SessionSupplier implements SessionBytesStoreSupplier {
 
   @Override
   public SessionStore<Bytes, byte[]> get() {
-    boolean headers = this instanceof WithHeaders;
-    var layout = new Layout(Layout.Kind.SESSION, headers ? DslStoreFormat.HEADERS : DslStoreFormat.PLAIN,
+    var layout = new Layout(Layout.Kind.SESSION, headers ? ValueFormat.HEADERS : ValueFormat.PLAIN,
         segmentIntervalMs());
     var segments = new Segments(retention, segmentIntervalMs(), NoKVSessionStore.SUFFIX_BYTES);
     var state = new StoreState(name, layout, segments);
-    return headers ? new HeadersStore(state, segments) : new NoKVSessionStore(state, segments, false);
+    if (KafkaVersion.ASKS_FOR_RETENTION) {
+      if (headers) return new HeadersWithRetention(state, segments);
+      return new PlainWithRetention(state, segments);
+    }
+    if (headers) return new HeadersStore(state, segments);
+    return new NoKVSessionStore(state, segments, false);
   }
 
   private static final class WithHeaders extends SessionSupplier implements HeadersBytesStoreSupplier {
     WithHeaders(String name, long retention) {
-      super(name, retention);
+      super(name, retention, true);
     }
   }
 
-  private static final class HeadersStore extends NoKVSessionStore implements HeadersBytesStore {
+  private static class HeadersStore extends NoKVSessionStore implements HeadersBytesStore {
     HeadersStore(StoreState state, Segments segments) {
       super(state, segments, false);
+    }
+  }
+
+  private static final class PlainWithRetention extends NoKVSessionStore implements WithRetentionPeriod {
+    PlainWithRetention(StoreState state, Segments segments) {
+      super(state, segments, false);
+    }
+  }
+
+  private static final class HeadersWithRetention extends HeadersStore implements WithRetentionPeriod {
+    HeadersWithRetention(StoreState state, Segments segments) {
+      super(state, segments);
     }
   }
 }

@@ -122,7 +122,7 @@ final class Storage {
     boolean wasTransactional = lastCommit != null && lastCommit.guarantee() == Guarantee.TRANSACTIONAL;
     commit(commit, null);
     // Until this commit is on disk, a crash leads to a rollback, which needs the old versions.
-    if (wasTransactional && !transactional) await(engine.flush());
+    if (wasTransactional && !transactional) flush();
     started = true;
     if (transactional) engine.onFlush(retention::flushed);
     maintain();
@@ -276,6 +276,11 @@ final class Storage {
     sequenceAtLastMaintenance = lastSequence;
   }
 
+  /** Blocks until all applied writes are on disk. */
+  void flush() {
+    if (lastSequence > engine.flushedSequence()) await(engine.flush());
+  }
+
   private void startFlush() {
     engine.flush().whenComplete((done, failure) -> {
       if (failure != null && !closed)
@@ -292,7 +297,7 @@ final class Storage {
     closed = true;
     if (maintenance != null) maintenance.cancel();
     try (values; engine) {
-      if (lastSequence > engine.flushedSequence()) await(engine.flush());
+      flush();
     }
   }
 

@@ -11,6 +11,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What all stores of a process share: threads, memory and the file system. So an open store costs no thread, and the
@@ -23,7 +24,7 @@ final class StoreHost {
   /** With fewer threads, the flush of one store would often wait for the compactions of others. */
   private static final int MIN_BACKGROUND_THREADS = 4;
   /** Never closed: its threads end when they are idle. */
-  static final StoreHost PROCESS = ofProcess();
+  private static @Nullable StoreHost process;
 
   private final Environment shared;
   private final Vfs vfs;
@@ -35,11 +36,14 @@ final class StoreHost {
     this.vfs = vfs;
   }
 
-  private static StoreHost ofProcess() {
+  /** @throws nokv.api.ConfigException if the operating system is not supported */
+  static synchronized StoreHost ofProcess() {
+    if (process != null) return process;
     int threads = Math.max(MIN_BACKGROUND_THREADS, Runtime.getRuntime().availableProcessors());
     Environment environment = Environment.system(threads, 0, OwnMetrics.newRegistry()).environment();
     VfsProvider os = PLUGINS.get(VfsProvider.class, "os");
-    return new StoreHost(environment, os.open(environment, Options.parse("os", os.options(), Map.of()), PLUGINS));
+    process = new StoreHost(environment, os.open(environment, Options.parse("os", os.options(), Map.of()), PLUGINS));
+    return process;
   }
 
   Vfs vfs() {

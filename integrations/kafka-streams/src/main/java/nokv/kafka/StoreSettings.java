@@ -22,8 +22,9 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
   private static final String ENGINE_PREFIX = PREFIX + "engine.";
   private static final String VALUES_PREFIX = PREFIX + "vlog.";
 
-  /** @throws ConfigException if a setting is unknown or has an invalid value */
+  /** @throws ConfigException if a setting is unknown or has an invalid value, or Kafka or the system is not supported */
   static StoreSettings of(Map<String, ?> configs) {
+    KafkaVersion.check(KafkaVersion.INSTALLED);
     var all = new HashMap<String, Object>(configs);
     var engine = new HashMap<String, Object>();
     var values = new HashMap<String, Object>();
@@ -52,7 +53,7 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
     if (engine.get("compression") instanceof String list) engine.put("compression", List.of(list.split("\\s*,\\s*")));
     try {
       Options engineOptions = Options.parse(PREFIX + "engine", StoreHost.ENGINE.options(), engine);
-      StoreHost host = all.get(HOST_CONFIG) instanceof StoreHost given ? given : StoreHost.PROCESS;
+      StoreHost host = all.get(HOST_CONFIG) instanceof StoreHost given ? given : StoreHost.ofProcess();
       MemoryBudget memory = all.get(NoKVStores.MEMORY_CONFIG) instanceof MemoryBudget given
           ? given
           : host.budget(MemoryBudget.bytes(engineOptions));
@@ -66,9 +67,12 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
   }
 
   private static Guarantee guarantee(Map<String, Object> configs) {
-    if (InternalConfig.getBoolean(configs, StreamsConfig.TRANSACTIONAL_STATE_STORES_CONFIG, false))
+    if (KafkaVersion.HAS_TRANSACTIONAL_STORES
+        && InternalConfig.getBoolean(configs, StreamsConfig.TRANSACTIONAL_STATE_STORES_CONFIG, false)) {
       return Guarantee.TRANSACTIONAL;
-    return StreamsConfig.EXACTLY_ONCE_V2.equals(configs.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG))
+    }
+    // Kafka 3 has three values that begin like this.
+    return String.valueOf(configs.get(StreamsConfig.PROCESSING_GUARANTEE_CONFIG)).trim().startsWith("exactly_once")
         ? Guarantee.EXACTLY_ONCE
         : Guarantee.AT_LEAST_ONCE;
   }

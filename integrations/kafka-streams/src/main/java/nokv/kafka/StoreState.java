@@ -1,10 +1,13 @@
 package nokv.kafka;
 
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import nokv.api.CorruptException;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -48,10 +51,9 @@ final class StoreState {
    *
    * @param position changes with every write
    * @param dropped counts writes of expired windows and sessions; null if the context has no metrics
-   * @param foreignOffsets true if the task has the checkpoint file of an older Kafka, which describes other stores
    */
   private record Opened(Storage storage, StateStoreContext context, StoreSettings settings, Position position,
-      @Nullable Sensor dropped, boolean foreignOffsets) {}
+      @Nullable Sensor dropped) {}
 
   final String name;
   private final Layout layout;
@@ -72,19 +74,21 @@ final class StoreState {
     StoreSettings settings = StoreSettings.of(context.appConfigs());
     String task = context.stateDir().getAbsolutePath().replace(File.separatorChar, '/');
     directory = task + "/nokv/" + name;
+    var files = new TaskFiles(context, name, layout.kind());
     Storage storage;
     try {
+      files.discardIfOutdated(Path.of(directory));
       storage = Storage.open(directory, settings);
+    } catch (IOException e) {
+      throw failure("open", new NoKVException(e.toString(), e));
     } catch (NoKVException e) {
       throw failure("open", e);
     }
     try {
       synchronized (storage) {
-        CommitRecord commit = recover(storage, settings);
-        storage.start(commit);
-        if (segments != null) segments.open(storage, commit.streamTime());
-        opened = new Opened(storage, context, settings, toPosition(commit.position()), droppedRecords(context),
-            settings.host().vfs().exists(task + "/.checkpoint"));
+        CommitRecord commit = start(storage, settings, files);
+        if (segments != null) segments.open(storage);
+        opened = new Opened(storage, context, settings, toPosition(commit.position()), droppedRecords(context));
       }
       context.register(root, (RecordBatchingStateRestoreCallback) this::restore);
     } catch (RuntimeException e) {
@@ -98,29 +102,43 @@ final class StoreState {
     }
   }
 
-  /** Returns the commit that the store begins with, after adding the writes that lead to its state. */
-  private CommitRecord recover(Storage storage, StoreSettings settings) {
+  /** Returns the commit that the store begins with. */
+  private CommitRecord start(Storage storage, StoreSettings settings, TaskFiles files) {
+    try {
+      CommitRecord commit = recover(storage, settings, files.hasChangelog());
+      if (commit == null) {
+        files.forgetOffset();
+        if (storage.lastCommit() != null) storage.addDeletion(KeyRange.ALL);
+        commit = CommitRecord.empty(layout, settings.guarantee());
+      }
+      storage.start(commit);
+      files.replaceRocksDb();
+      return commit;
+    } catch (IOException e) {
+      throw new NoKVException(e.toString(), e);
+    }
+  }
+
+  /** Returns the commit to continue from, after adding the writes that lead to its state; null = begin empty. */
+  private @Nullable CommitRecord recover(Storage storage, StoreSettings settings, boolean hasChangelog) {
     CommitRecord last = storage.lastCommit();
-    CommitRecord empty = CommitRecord.empty(layout, settings.guarantee());
-    if (last == null) return empty;
+    if (last == null) return null;
     if (!last.layout().equals(layout)) {
       String change = directory + " holds a " + last.layout() + ", but is opened as a " + layout;
-      if (last.offsets().isEmpty()) {
+      if (last.offsets().isEmpty() && !hasChangelog) {
         throw new ProcessorStateException(change + ". No changelog is known from which it could be rebuilt; "
             + "undo the change, or delete the directory to begin with an empty store");
       }
       LOG.warn("{}; it is rebuilt from its changelog", change);
-      storage.addDeletion(KeyRange.ALL);
-      return empty;
+      return null;
     }
     boolean atLeastOnce = last.guarantee() == Guarantee.AT_LEAST_ONCE && settings.guarantee() == last.guarantee();
     if (storage.hasUncommittedWrites() && last.guarantee() == Guarantee.TRANSACTIONAL) {
       LOG.info("rolled back {} keys of {} to the commit at {}", storage.rollBack(), directory, last.offsets());
     } else if (storage.hasUncommittedWrites() && !atLeastOnce) {
-      LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog. With "
+      LOG.warn("{} has writes that were not committed, so it is rebuilt from its changelog. With Kafka 4.4 and "
           + "enable.transactional.statestores=true, such writes are rolled back instead", directory);
-      storage.addDeletion(KeyRange.ALL);
-      return empty;
+      return null;
     }
     return last.with(settings.guarantee());
   }
@@ -216,10 +234,8 @@ final class StoreState {
     Storage storage = store.storage;
     synchronized (storage) {
       try {
-        if (segments == null || admit(store, segments, key)) {
-          storage.add(key, value);
-          storage.apply();
-        }
+        if (segments == null || admit(store, segments, key)) storage.add(key, value);
+        storage.apply();
       } catch (NoKVException e) {
         throw failure("write to", e);
       }
@@ -229,16 +245,25 @@ final class StoreState {
 
   /** Returns false if the window or session has expired. Deletes the segments that expire by this write. */
   private boolean admit(Opened store, Segments segments, byte[] key) {
-    if (!segments.observe(key)) {
+    boolean admitted = segments.admit(key);
+    if (!admitted) {
       if (store.dropped != null) store.dropped.record();
       LOG.warn("store {} skips a record for an expired window or session", name);
-      return false;
     }
     if (!store.settings.transactional()) {
       KeyRange expired = segments.takeExpired();
       if (expired != null) store.storage.addDeletion(expired);
     }
-    return true;
+    return admitted;
+  }
+
+  /** Unlike a write of null, this deletes no segment, and also removes a session that has expired. */
+  void removeSession(byte[] key) {
+    Opened store = opened();
+    synchronized (store.storage) {
+      Objects.requireNonNull(segments).observe(key);
+      putAll(List.of(KeyValue.pair(Bytes.wrap(key), null)));
+    }
   }
 
   void putAll(List<KeyValue<Bytes, byte[]>> entries) {
@@ -266,8 +291,6 @@ final class StoreState {
     Opened store = opened;
     if (store == null) return;
     synchronized (store.storage) {
-      // Kafka hands the offsets in that file to whichever store now has the name. They would make it skip its restore.
-      if (store.foreignOffsets && !changed.isEmpty() && !store.storage.hasUncommittedWrites()) return;
       var offsets = new HashMap<>(changed.isEmpty() ? Map.of() : offsets(store.storage));
       changed.forEach((partition, offset) -> {
         if (offset == null) offsets.remove(partition);
@@ -281,14 +304,27 @@ final class StoreState {
     }
   }
 
+  /** Commits without offsets and waits for the disk, because Kafka then writes them to its checkpoint file. */
+  void flush() {
+    Opened store = opened;
+    if (store == null) return;
+    synchronized (store.storage) {
+      try {
+        commit(store, Map.of(), store.position);
+        store.storage.flush();
+      } catch (NoKVException e) {
+        throw failure("flush", e);
+      }
+    }
+  }
+
   private void commit(Opened store, Map<TopicPartition, Long> offsets, Position reached) {
     var position = new HashMap<TopicPartition, Long>();
     for (String topic : reached.getTopics()) {
       reached.getPartitionPositions(topic)
           .forEach((partition, offset) -> position.put(new TopicPartition(topic, partition), offset));
     }
-    long streamTime = segments == null ? -1 : segments.streamTime();
-    store.storage.commit(new CommitRecord(layout, store.settings.guarantee(), streamTime, offsets, position),
+    store.storage.commit(new CommitRecord(layout, store.settings.guarantee(), offsets, position),
         segments == null ? null : segments.takeExpired());
   }
 
@@ -302,14 +338,15 @@ final class StoreState {
         for (ConsumerRecord<byte[], byte[]> record : records) {
           checkKey(record.key().length - (segments == null ? 0 : segments.suffixBytes));
           byte[] key = segments == null ? record.key() : segments.fromChangelog(record.key());
-          if (segments == null || segments.observe(key)) store.storage.add(key, record.value());
+          if (segments == null || segments.admit(key)) store.storage.add(key, record.value());
           ChangelogRecordDeserializationHelper.applyChecksAndUpdatePosition(record,
               store.settings.positionInChangelog(), position);
           last = record;
         }
         if (last == null) return;
         var offsets = new HashMap<>(offsets(store.storage));
-        offsets.put(new TopicPartition(last.topic(), last.partition()), last.offset());
+        if (KafkaVersion.STORES_KEEP_OFFSETS)
+          offsets.put(new TopicPartition(last.topic(), last.partition()), last.offset());
         commit(store, offsets, position);
         // Only now: Kafka's cache reads the position without the lock, and then expects the data to be there.
         store.position.merge(position);

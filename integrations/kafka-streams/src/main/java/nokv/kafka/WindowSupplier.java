@@ -1,23 +1,27 @@
 package nokv.kafka;
 
 import org.apache.kafka.common.utils.Bytes;
-import org.apache.kafka.streams.DslStoreFormat;
 import org.apache.kafka.streams.state.HeadersBytesStore;
 import org.apache.kafka.streams.state.HeadersBytesStoreSupplier;
 import org.apache.kafka.streams.state.TimestampedBytesStore;
 import org.apache.kafka.streams.state.WindowBytesStoreSupplier;
 import org.apache.kafka.streams.state.WindowStore;
+import org.apache.kafka.streams.state.internals.WithRetentionPeriod;
 
-/** Creates window stores. Kafka learns the format of their values from marker interfaces. */
+/**
+ * Creates window stores. Kafka learns the format of their values and their retention from interfaces, some of which its
+ * older versions lack. So each combination is a class, which is loaded only if it is used. Each has a return
+ * statement of its own, because the JVM loads the classes in both branches of a conditional expression to verify it.
+ */
 sealed class WindowSupplier implements WindowBytesStoreSupplier {
   private final String name;
   private final long retention;
   private final long windowSize;
   private final boolean retainDuplicates;
-  private final DslStoreFormat format;
+  private final ValueFormat format;
   private final boolean emitsOnClose;
 
-  private WindowSupplier(String name, long retention, long windowSize, boolean retainDuplicates, DslStoreFormat format,
+  private WindowSupplier(String name, long retention, long windowSize, boolean retainDuplicates, ValueFormat format,
       boolean emitsOnClose) {
     this.name = name;
     this.retention = retention;
@@ -28,11 +32,11 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
   }
 
   /** @param emitsOnClose true if the operator reads a window at the moment it closes, when its retention may end */
-  static WindowSupplier of(String name, long retention, long windowSize, boolean retainDuplicates,
-      DslStoreFormat format, boolean emitsOnClose) {
-    return format == DslStoreFormat.HEADERS
-        ? new WithHeaders(name, retention, windowSize, retainDuplicates, emitsOnClose)
-        : new WindowSupplier(name, retention, windowSize, retainDuplicates, format, emitsOnClose);
+  static WindowBytesStoreSupplier of(String name, long retention, long windowSize, boolean retainDuplicates,
+      ValueFormat format, boolean emitsOnClose) {
+    if (format == ValueFormat.HEADERS)
+      return new WithHeaders(name, retention, windowSize, retainDuplicates, emitsOnClose);
+    return new WindowSupplier(name, retention, windowSize, retainDuplicates, format, emitsOnClose);
   }
 
   @Override
@@ -71,16 +75,19 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
     var segments = new Segments(kept, segmentIntervalMs(), NoKVWindowStore.SUFFIX_BYTES);
     var state = new StoreState(name, new Layout(Layout.Kind.WINDOW, format, segmentIntervalMs()), segments);
     var windows = new NoKVWindowStore.Windows(segments, windowSize, retainDuplicates);
-    return switch (format) {
-      case PLAIN -> new NoKVWindowStore(state, windows, false);
-      case TIMESTAMPED -> new TimestampedStore(state, windows);
-      case HEADERS -> new HeadersStore(state, windows);
-    };
+    if (KafkaVersion.ASKS_FOR_RETENTION) {
+      if (format == ValueFormat.HEADERS) return new HeadersWithRetention(state, windows);
+      if (format == ValueFormat.TIMESTAMPED) return new TimestampedWithRetention(state, windows);
+      return new PlainWithRetention(state, windows);
+    }
+    if (format == ValueFormat.HEADERS) return new HeadersStore(state, windows);
+    if (format == ValueFormat.TIMESTAMPED) return new TimestampedStore(state, windows);
+    return new NoKVWindowStore(state, windows, false);
   }
 
   private static final class WithHeaders extends WindowSupplier implements HeadersBytesStoreSupplier {
     WithHeaders(String name, long retention, long windowSize, boolean retainDuplicates, boolean emitsOnClose) {
-      super(name, retention, windowSize, retainDuplicates, DslStoreFormat.HEADERS, emitsOnClose);
+      super(name, retention, windowSize, retainDuplicates, ValueFormat.HEADERS, emitsOnClose);
     }
   }
 
@@ -90,8 +97,26 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
     }
   }
 
-  private static final class HeadersStore extends TimestampedStore implements HeadersBytesStore {
+  private static class HeadersStore extends TimestampedStore implements HeadersBytesStore {
     HeadersStore(StoreState state, Windows windows) {
+      super(state, windows);
+    }
+  }
+
+  private static final class PlainWithRetention extends NoKVWindowStore implements WithRetentionPeriod {
+    PlainWithRetention(StoreState state, Windows windows) {
+      super(state, windows, false);
+    }
+  }
+
+  private static final class TimestampedWithRetention extends TimestampedStore implements WithRetentionPeriod {
+    TimestampedWithRetention(StoreState state, Windows windows) {
+      super(state, windows);
+    }
+  }
+
+  private static final class HeadersWithRetention extends HeadersStore implements WithRetentionPeriod {
+    HeadersWithRetention(StoreState state, Windows windows) {
       super(state, windows);
     }
   }

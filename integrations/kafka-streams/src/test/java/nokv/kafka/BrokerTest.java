@@ -2,6 +2,7 @@ package nokv.kafka;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -27,10 +28,12 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.LongDeserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StoreQueryParameters;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.errors.InvalidStateStoreException;
+import org.apache.kafka.streams.errors.StreamsException;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.SessionWindows;
 import org.apache.kafka.streams.kstream.TimeWindows;
@@ -116,6 +119,7 @@ class BrokerTest {
         } finally {
           application.destroyForcibly().waitFor();
         }
+        if (!KafkaVersion.HAS_TRANSACTIONAL_STORES) continue;
         if (run == 1 || run == 2) {
           assertTrue(read(log).contains("rolled back"), "run " + run + " has undone nothing");
           assertFalse(read(log).contains("rebuilt from its changelog"), "run " + run);
@@ -145,6 +149,72 @@ class BrokerTest {
       sent.add(producer.send(new ProducerRecord<>("lines", words.toString())));
     }
     for (Future<?> line : sent) line.get();
+  }
+
+  /**
+   * Goal: a change of the kind of store loses no key and revives none. Method: a table and a global table go from RocksDB
+   * to NoKV and back with the same state directory.
+   */
+  @ParameterizedTest
+  @ValueSource(strings = {"at_least_once", "exactly_once_v2"})
+  void tablesMoveFromRocksDbAndBack(String guarantee) throws Exception {
+    String topic = "moves-" + guarantee;
+    for (String name : List.of(topic, topic + "-global")) createTopic(name, 1);
+    send(topic, "stays", "1");
+    send(topic, "deleted", "1");
+    try (KafkaStreams streams = startTables(topic, guarantee, false)) {
+      awaitKeys(streams, "deleted", "stays");
+    }
+    for (int run = 0; run < 2; run++) {
+      try (KafkaStreams streams = startTables(topic, guarantee, true)) {
+        if (run == 0) awaitKeys(streams, "deleted", "stays");
+        if (run == 0) send(topic, "deleted", null);
+        awaitKeys(streams, "stays");
+      }
+    }
+    if (!KafkaVersion.STORES_KEEP_OFFSETS) {
+      assertThrows(StreamsException.class, () -> startTables(topic, guarantee, false).close());
+      Utils.delete(directory.resolve(topic).toFile());
+    }
+    try (KafkaStreams streams = startTables(topic, guarantee, false)) {
+      awaitKeys(streams, "stays");
+    }
+  }
+
+  private static void send(String topic, String key, String value) throws Exception {
+    for (String name : List.of(topic, topic + "-global")) producer.send(new ProducerRecord<>(name, key, value)).get();
+  }
+
+  private static KafkaStreams startTables(String topic, String guarantee, boolean nokv) {
+    var builder = new StreamsBuilder();
+    builder.stream(topic).toTable(Materialized.as("local"));
+    builder.globalTable(topic + "-global", Materialized.as("global"));
+    Properties properties = Applications.properties(directory.resolve(topic));
+    properties.putAll(broker.client());
+    properties.putAll(Map.of("application.id", topic, "processing.guarantee", guarantee, "group.instance.id", "one",
+        "commit.interval.ms", 100, "statestore.cache.max.bytes", 0));
+    if (nokv) properties.put("dsl.store.suppliers.class", NoKVStores.class);
+    var streams = new KafkaStreams(builder.build(), properties);
+    try {
+      streams.start();
+      return streams;
+    } catch (RuntimeException e) {
+      streams.close();
+      throw e;
+    }
+  }
+
+  private static void awaitKeys(KafkaStreams streams, String... keys) {
+    for (String name : List.of("local", "global")) {
+      Await.result("store " + name + " has " + List.of(keys), () -> {
+        try {
+          return TestTask.list(store(streams, name, QueryableStoreTypes.keyValueStore()).all()).stream()
+              .map(entry -> entry.key).toList();
+        } catch (InvalidStateStoreException e) {
+          return List.of(e);
+        }
+      }, List.of(keys)::equals);
+    }
   }
 
   /** Goal: a standby of each kind of store answers queries, and takes over without restoring what it has. */

@@ -127,7 +127,7 @@ class CrashTest {
         if (!jobs.isEmpty() && (jobs.size() > 2 || random.nextInt(40) == 0)) jobs.remove().run();
         if (random.nextInt(500) == 0) clock.advance(Storage.MAINTENANCE_INTERVAL);
         if (guarantee == Guarantee.TRANSACTIONAL && random.nextInt(300) == 0)
-          assertEquals(expected(committed, changelog.size()), read(IsolationLevel.READ_COMMITTED), "committed state");
+          assertState(committed, changelog.size(), IsolationLevel.READ_COMMITTED, "committed state");
       }
       if (!disk.poweredOff() && random.nextInt(3) == 0) {
         lagging = false;
@@ -141,8 +141,7 @@ class CrashTest {
       int next = offset == null ? 0 : (int) (offset + 1);
       if (next > 0) resumed++;
       // At least once, a store may be ahead of its offset; it has caught up when the changelog is replayed.
-      if (seed % 4 > 1)
-        assertEquals(expected(next, next), read(IsolationLevel.READ_UNCOMMITTED), "at offset " + offset);
+      if (seed % 4 > 1) assertState(next, next, IsolationLevel.READ_UNCOMMITTED, "at offset " + offset);
       while (next < changelog.size()) {
         var batch = new ArrayList<ConsumerRecord<byte[], byte[]>>();
         for (int end = Math.min(changelog.size(), next + 1 + random.nextInt(500)); next < end; next++) {
@@ -151,8 +150,7 @@ class CrashTest {
         }
         task.restore(batch);
       }
-      assertEquals(expected(next, next), read(IsolationLevel.READ_UNCOMMITTED),
-          "restored from " + offset + " " + guarantee);
+      assertState(next, next, IsolationLevel.READ_UNCOMMITTED, "restored from " + offset + " " + guarantee);
     }
 
     private StateStore create() {
@@ -190,8 +188,8 @@ class CrashTest {
           .array();
     }
 
-    /** Returns the state after some writes, without what has expired after some more. */
-    private Map<String, String> expected(int writes, int writesForTime) {
+    /** Compares with the state after some writes. What has expired after some more may be there after a restart. */
+    private void assertState(int writes, int writesForTime, IsolationLevel level, String when) {
       long streamTime = changelog.subList(0, writesForTime).stream().mapToLong(Write::time).max().orElse(0);
       var state = new TreeMap<String, String>();
       for (Write write : changelog.subList(0, writes)) {
@@ -199,7 +197,9 @@ class CrashTest {
           state.compute(write.key + "@" + write.time, (key, old) -> write.value);
       }
       state.replaceAll((key, value) -> value.replace(".", ""));
-      return state;
+      Map<String, String> found = read(level);
+      found.keySet().removeIf(key -> Long.parseLong(key.substring(key.indexOf('@') + 1)) <= streamTime - RETENTION);
+      assertEquals(state, found, when);
     }
 
     private Map<String, String> read(IsolationLevel level) {

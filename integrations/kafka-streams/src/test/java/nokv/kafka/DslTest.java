@@ -13,13 +13,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.streams.StreamsBuilder;
-import org.apache.kafka.streams.TopologyTestDriver;
 import org.apache.kafka.streams.kstream.EmitStrategy;
 import org.apache.kafka.streams.kstream.GlobalKTable;
 import org.apache.kafka.streams.kstream.Grouped;
@@ -39,7 +36,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Goal: one line of configuration moves every stateful operator of the DSL to NoKV, and changes no result. Method: a
- * topology with all of them gets the same records, some of them late, on RocksDB and on NoKV.
+ * topology with all of them gets the same records, some of them late, on RocksDB and on NoKV. Halfway, a record
+ * from the future is followed by a restart.
  */
 class DslTest {
   private static final Duration SIZE = Duration.ofSeconds(10);
@@ -82,21 +80,23 @@ class DslTest {
     properties.put("__emit.interval.ms.kstreams.outer.join.spurious.results.fix__", 0L);
     properties.put("__emit.interval.ms.kstreams.windowed.aggregation__", 0L);
     var results = new TreeMap<String, List<String>>();
-    try (var driver = new TopologyTestDriver(topology(results).build(), properties)) {
-      var random = new Random(1);
-      var topics = List.of("left", "right", "table", "other", "global").stream()
-          .map(topic -> driver.createInputTopic(topic, new StringSerializer(), new StringSerializer())).toList();
-      for (int i = 0; i < 250; i++) {
-        int topic = Math.max(0, random.nextInt(7) - 2);
-        String value = topic > 1 && random.nextInt(5) == 0 ? null : "k" + random.nextInt(8);
-        topics.get(topic).pipeInput("k" + random.nextInt(8), value, Math.max(0, i * 700L - random.nextInt(25_000)));
-      }
-      assertNotNull(driver.getKeyValueStore("counts").get("k1"));
-      if (suppliers.startsWith("nokv")) {
-        try (var files = Files.walk(state, 3)) {
-          assertEquals(Set.of("nokv"), files.filter(file -> state.relativize(file).getNameCount() == 3)
-              .filter(Files::isDirectory).map(file -> file.getFileName().toString()).collect(Collectors.toSet()));
+    var random = new Random(1);
+    for (int run = 0; run < 2; run++) {
+      try (var driver = Restarts.start(topology(results).build(), properties)) {
+        var topics = List.of("left", "right", "table", "other", "global").stream()
+            .map(topic -> driver.createInputTopic(topic, new StringSerializer(), new StringSerializer())).toList();
+        for (int i = run * 125; i < (run + 1) * 125; i++) {
+          int topic = Math.max(0, random.nextInt(7) - 2);
+          String value = topic > 1 && random.nextInt(5) == 0 ? null : "k" + random.nextInt(8);
+          topics.get(topic).pipeInput("k" + random.nextInt(8), value, Math.max(0, i * 700L - random.nextInt(25_000)));
         }
+        topics.getFirst().pipeInput("wrong clock", "k1", (run + 1) * 3_000_000L);
+        assertNotNull(driver.getKeyValueStore("counts").get("k1"));
+      }
+    }
+    if (suppliers.startsWith("nokv")) {
+      try (var files = Files.walk(Restarts.directory(state, Restarts.TASK))) {
+        assertEquals(List.of(), files.filter(file -> file.endsWith("IDENTITY")).toList(), "files of RocksDB");
       }
     }
     return results;
@@ -131,8 +131,7 @@ class DslTest {
     streams.put("global join", left.join(global, (key, value) -> value, (a, b) -> a + b));
     streams.put("foreign key join", table.join(other, (String value) -> value, (a, b) -> a + b).toStream());
     streams.forEach((operator, stream) -> {
-      var list = new ArrayList<String>();
-      results.put(operator, list);
+      List<String> list = results.computeIfAbsent(operator, name -> new ArrayList<>());
       stream.foreach((key, value) -> list.add(key + "=" + value));
     });
     return builder;

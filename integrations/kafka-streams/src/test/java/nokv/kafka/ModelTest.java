@@ -1,6 +1,5 @@
 package nokv.kafka;
 
-import static org.apache.kafka.streams.DslStoreFormat.PLAIN;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Path;
@@ -31,10 +30,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Goal: each kind of store answers like Kafka's store on RocksDB, in the same order. Method: both get the same random
- * calls through Kafka's wrappers, with and without its cache, whose entries are merged with those of the store.
+ * calls through Kafka's wrappers, with and without its cache, whose entries are merged with those of the store. The
+ * application is restarted a few times, and some calls have a time from the future.
  */
 class ModelTest {
-  private static final int STEPS = 1200;
+  private static final int RUNS = Integer.getInteger("nokv.runs", 5);
+  private static final int STEPS = 240;
   private static final Serde<String> TEXT = Serdes.String();
   private static final Duration RETENTION = Duration.ofMinutes(3);
   private static final Duration SIZE = Duration.ofSeconds(10);
@@ -43,13 +44,14 @@ class ModelTest {
   Path directory;
   private Random random;
   private long now;
+  private long ahead;
 
   @ParameterizedTest
   @CsvSource({"1, false", "2, true"})
   void keyValueStoreAnswersLikeRocksDb(long seed, boolean cached) {
     this.<KeyValueStore<String, String>>compare(seed, cached,
         Stores.keyValueStoreBuilder(Stores.persistentKeyValueStore("theirs"), TEXT, TEXT),
-        Stores.keyValueStoreBuilder(NoKVStores.keyValue("ours", PLAIN), TEXT, TEXT),
+        Stores.keyValueStoreBuilder(NoKVStores.persistentKeyValueStore("ours"), TEXT, TEXT),
         TopologyTestDriver::getKeyValueStore, value -> {
           String key = key();
           String other = key();
@@ -75,7 +77,7 @@ class ModelTest {
   void windowStoreAnswersLikeRocksDb(long seed, boolean cached, boolean duplicates) {
     this.<WindowStore<String, String>>compare(seed, cached,
         Stores.windowStoreBuilder(Stores.persistentWindowStore("theirs", RETENTION, SIZE, duplicates), TEXT, TEXT),
-        Stores.windowStoreBuilder(NoKVStores.window("ours", RETENTION, SIZE, duplicates, PLAIN), TEXT, TEXT),
+        Stores.windowStoreBuilder(NoKVStores.persistentWindowStore("ours", RETENTION, SIZE, duplicates), TEXT, TEXT),
         TopologyTestDriver::getWindowStore, value -> {
           String key = key();
           String from = bound();
@@ -101,7 +103,7 @@ class ModelTest {
   void sessionStoreAnswersLikeRocksDb(long seed, boolean cached) {
     this.<SessionStore<String, String>>compare(seed, cached,
         Stores.sessionStoreBuilder(Stores.persistentSessionStore("theirs", RETENTION), TEXT, TEXT),
-        Stores.sessionStoreBuilder(NoKVStores.session("ours", RETENTION, PLAIN), TEXT, TEXT),
+        Stores.sessionStoreBuilder(NoKVStores.persistentSessionStore("ours", RETENTION), TEXT, TEXT),
         TopologyTestDriver::getSessionStore, value -> {
           String key = key();
           String from = bound();
@@ -138,15 +140,19 @@ class ModelTest {
       if (cached) builder.withCachingEnabled();
       topology.addStateStore(builder, "nothing");
     }
-    try (var driver = new TopologyTestDriver(topology, Applications.properties(directory))) {
-      var input = driver.createInputTopic("input", TEXT.serializer(), TEXT.serializer());
-      for (int step = 0; step < STEPS; step++) {
-        now += random.nextInt(700);
-        Function<S, Object> call = calls.apply(random.nextInt(4) == 0 ? null : "v" + step);
-        assertEquals(result(call.apply(find.apply(driver, "theirs"))), result(call.apply(find.apply(driver, "ours"))),
-            "seed " + seed + ", step " + step);
-        // The driver commits after each record, which empties the cache.
-        if (random.nextInt(50) == 0) input.pipeInput("commit", "");
+    for (int run = 0; run < RUNS; run++) {
+      try (var driver = Restarts.start(topology, Applications.properties(directory))) {
+        var input = driver.createInputTopic("input", TEXT.serializer(), TEXT.serializer());
+        for (int step = 0; step < STEPS; step++) {
+          now += random.nextInt(700);
+          // Only shortly before a restart, because all that follows has expired.
+          ahead = run % 2 == 1 && step > STEPS - 20 ? random.nextInt(run % 4 == 1 ? 200_000 : 3_000_000) : 0;
+          Function<S, Object> call = calls.apply(random.nextInt(4) == 0 ? null : "v" + run + "." + step);
+          assertEquals(result(call.apply(find.apply(driver, "theirs"))), result(call.apply(find.apply(driver, "ours"))),
+              "seed " + seed + ", run " + run + ", step " + step);
+          // The driver commits after each record, which empties the cache.
+          if (random.nextInt(50) == 0) input.pipeInput("commit", "");
+        }
       }
     }
   }
@@ -173,6 +179,7 @@ class ModelTest {
 
   /** Some times have expired. */
   private long time() {
-    return Math.max(0, now / SIZE.toMillis() - random.nextInt(random.nextBoolean() ? 5 : 30)) * SIZE.toMillis();
+    return Math.max(0, (now + ahead) / SIZE.toMillis() - random.nextInt(random.nextBoolean() ? 5 : 30))
+        * SIZE.toMillis();
   }
 }

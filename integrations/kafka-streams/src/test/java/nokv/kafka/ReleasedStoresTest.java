@@ -64,7 +64,7 @@ class ReleasedStoresTest {
   }
 
   private TestTask task() {
-    return new TestTask(StoreHost.PROCESS, Guarantee.TRANSACTIONAL, directory.toFile(), null);
+    return new TestTask(StoreHost.ofProcess(), Guarantee.TRANSACTIONAL, directory.toFile(), null);
   }
 
   private static List<String> texts(KeyValueIterator<?, byte[]> entries) {

@@ -119,7 +119,7 @@ final class StoreLoad {
   /** Restores a key-value store by batches of the size that Kafka uses, and closes it, which flushes it. */
   private void restore(int records) throws IOException {
     var metrics = new StreamsMetricsImpl(new Metrics(), "bench", Time.SYSTEM);
-    var task = new TestTask(StoreHost.PROCESS, Guarantee.AT_LEAST_ONCE, directory.toFile(), metrics);
+    var task = new TestTask(StoreHost.ofProcess(), Guarantee.AT_LEAST_ONCE, directory.toFile(), metrics);
     task.configs
         .putAll(Map.of("nokv.engine.memory_budget", BUDGET, StreamsConfig.METRICS_RECORDING_LEVEL_CONFIG, "INFO"));
     StateStore store = task.open((nokv ? NoKVStores.keyValue("s", PLAIN) : Stores.persistentKeyValueStore("s")).get());

@@ -280,20 +280,6 @@ class StoreTest {
     assertNull(timestamped.committedOffset(CHANGELOG));
   }
 
-  /** An application changes to NoKV and from Kafka 4.2 in one step. */
-  @Test
-  void offsetsOfTheRocksDbStoreAreNotTakenOver() {
-    disk.createDirectories(TestTask.DIRECTORY);
-    disk.open(TestTask.DIRECTORY + "/.checkpoint", Vfs.Mode.CREATE).close();
-    var store = keyValue(new TestTask(host, Guarantee.AT_LEAST_ONCE));
-    store.commit(Map.of(CHANGELOG, 1000L));
-    assertNull(store.committedOffset(CHANGELOG));
-
-    store.put(KEY, bytes("v"));
-    store.commit(Map.of(CHANGELOG, 1001L));
-    assertEquals(1001, store.committedOffset(CHANGELOG));
-  }
-
   @Test
   void iteratorKeepsItsStateAndEndsWithItsStore() {
     var store = keyValue(new TestTask(host, Guarantee.AT_LEAST_ONCE));
@@ -361,9 +347,10 @@ class StoreTest {
 
   @Test
   void commitRecordHasTheBytesOfItsPage() {
-    var commit = new CommitRecord(new Layout(Layout.Kind.WINDOW, TIMESTAMPED, 60_000), Guarantee.TRANSACTIONAL, 1000,
+    var commit = new CommitRecord(new Layout(Layout.Kind.WINDOW, ValueFormat.TIMESTAMPED, 60_000),
+        Guarantee.TRANSACTIONAL,
         Map.of(new TopicPartition("log", 2), 41L), Map.of(new TopicPartition("in", 2), 99L));
-    byte[] bytes = HexFormat.of().parseHex("01010102" + "60ea000000000000" + "e803000000000000"
+    byte[] bytes = HexFormat.of().parseHex("01010102" + "60ea000000000000" + "ffffffffffffffff"
         + "01000000" + "03006c6f67" + "02000000" + "2900000000000000"
         + "01000000" + "0200696e" + "02000000" + "6300000000000000");
     assertArrayEquals(bytes, commit.encode());
