@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands;
 
 import java.util.ArrayList;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.StringValue;
 import nokv.protocol.resp.wire.RedisError;
@@ -11,27 +12,41 @@ import nokv.protocol.resp.wire.ReplyWriter;
 final class LongestCommonSubsequence {
   private final byte[] a;
   private final byte[] b;
-  /** Length of the longest common subsequence of each pair of prefixes, row by row. */
-  private final int[] lengths;
+  /**
+   * One bit for each pair of positions with different bytes, see {@link #cell}: set if the subsequence up to there is
+   * longer without the byte of {@code a} than without that of {@code b}.
+   */
+  private final byte[] dropsFromA;
+  private final int totalLength;
 
   /** Position in both strings of a contiguous part of the common subsequence. */
   private record Match(int a, int b, int length) {}
 
-  private LongestCommonSubsequence(byte[] a, byte[] b) {
+  /** Keeps one row of lengths, along the shorter string. */
+  private LongestCommonSubsequence(byte[] a, byte[] b, HeapGuard heap) {
     this.a = a;
     this.b = b;
-    this.lengths = new int[(a.length + 1) * (b.length + 1)];
-    for (int i = 1; i <= a.length; i++) {
-      for (int j = 1; j <= b.length; j++) {
-        lengths[i * (b.length + 1) + j] = a[i - 1] == b[j - 1]
-            ? length(i - 1, j - 1) + 1
-            : Math.max(length(i - 1, j), length(i, j - 1));
+    this.dropsFromA = heap.newBytes(a.length * b.length / Byte.SIZE + 1);
+    boolean rowsOfA = a.length >= b.length;
+    byte[] longer = rowsOfA ? a : b;
+    byte[] shorter = rowsOfA ? b : a;
+    var row = new int[shorter.length + 1];
+    for (int i = 0; i < longer.length; i++) {
+      for (int j = 0, diagonal = 0; j < shorter.length; j++) {
+        int above = row[j + 1];
+        int left = row[j];
+        row[j + 1] = longer[i] == shorter[j] ? diagonal + 1 : Math.max(above, left);
+        diagonal = above;
+        int cell = i * shorter.length + j;
+        if (rowsOfA ? above > left : left > above) dropsFromA[cell / Byte.SIZE] |= (byte) (1 << cell % Byte.SIZE);
       }
     }
+    this.totalLength = row[shorter.length];
   }
 
-  private int length(int i, int j) {
-    return lengths[i * (b.length + 1) + j];
+  /** Returns the number of the bit for a position in {@code a} and one in {@code b}. */
+  private int cell(int i, int j) {
+    return a.length >= b.length ? i * b.length + j : j * a.length + i;
   }
 
   static void lcs(Call call) {
@@ -53,9 +68,9 @@ final class LongestCommonSubsequence {
     if (4 * (a.length + 1L) * (b.length + 1L) > StringCommands.maxLength(call)) {
       throw new RedisError("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
     }
-    var common = new LongestCommonSubsequence(a, b);
+    var common = new LongestCommonSubsequence(a, b, call.keys.heap);
     if (index) common.replyMatches(call.reply(), shortest, lengths);
-    else if (length) call.reply().integer(common.length(a.length, b.length));
+    else if (length) call.reply().integer(common.totalLength);
     else call.reply().bulk(common.bytes());
   }
 
@@ -69,7 +84,7 @@ final class LongestCommonSubsequence {
   }
 
   private byte[] bytes() {
-    var found = new byte[length(a.length, b.length)];
+    var found = new byte[totalLength];
     int end = found.length;
     for (Match match : matches()) {
       end -= match.length;
@@ -93,7 +108,8 @@ final class LongestCommonSubsequence {
       }
       if (length > 0) matches.add(new Match(i, j, length));
       length = 0;
-      if (length(i - 1, j) > length(i, j - 1)) i--;
+      int cell = cell(i - 1, j - 1);
+      if ((dropsFromA[cell / Byte.SIZE] >> cell % Byte.SIZE & 1) != 0) i--;
       else j--;
     }
     if (length > 0) matches.add(new Match(i, j, length));
@@ -116,6 +132,6 @@ final class LongestCommonSubsequence {
       if (lengths) reply.integer(match.length);
     }
     reply.bulk("len");
-    reply.integer(length(a.length, b.length));
+    reply.integer(totalLength);
   }
 }

@@ -26,6 +26,9 @@ final class StringCommands {
   private static final byte[] EMPTY = {};
   private static final RedisError BAD_NUMKEYS = new RedisError("ERR invalid numkeys value");
 
+  /** Values count as memory of the client only in the reply, so MGET holds no more than these before it. */
+  private static final int MAX_KEYS_READ_TOGETHER = 1024;
+
   private StringCommands() {}
 
   static void get(Call call) {
@@ -215,20 +218,32 @@ final class StringCommands {
   }
 
   static void mget(Call call) {
-    var records = call.keys.records(call.args(), 1, 1);
+    call.reply().array(call.count() - 1);
+    if (call.count() - 1 <= MAX_KEYS_READ_TOGETHER) {
+      replyValues(call, call.args(), 1);
+      return;
+    }
+    call.view.pinSnapshot();
+    for (int from = 1; from < call.count(); from += MAX_KEYS_READ_TOGETHER) {
+      int to = Math.min(call.count(), from + MAX_KEYS_READ_TOGETHER);
+      replyValues(call, java.util.Arrays.copyOfRange(call.args(), from, to), 0);
+    }
+  }
+
+  private static void replyValues(Call call, byte[][] keys, int from) {
+    var records = call.keys.records(keys, from, 1);
     for (byte[] record : records) {
       if (record == null || Metadata.type(record) != Type.STRING || !Metadata.hasElements(record)) continue;
       call.view.pinSnapshot();
-      records = call.keys.records(call.args(), 1, 1);
+      records = call.keys.records(keys, from, 1);
       break;
     }
-    call.reply().array(records.size());
     for (int i = 0; i < records.size(); i++) {
       byte[] record = records.get(i);
       if (record == null || Metadata.type(record) != Type.STRING) {
         call.reply().nil();
       } else if (Metadata.hasElements(record)) {
-        call.reply().bulk(java.util.Objects.requireNonNull(StringValue.find(call.keys, call.arg(i + 1))).bytes());
+        call.reply().bulk(java.util.Objects.requireNonNull(StringValue.find(call.keys, keys[from + i])).bytes());
       } else {
         call.reply().bulk(record, Metadata.STRING_OFFSET, Metadata.stringLength(record));
       }

@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.data;
 
+import java.util.Arrays;
 import nokv.api.NoKVException;
 
 /**
@@ -10,6 +11,7 @@ import nokv.api.NoKVException;
 public final class HeapGuard {
   /** What a record in a transaction or a collection takes besides its bytes. */
   static final int RECORD_BYTES = 128;
+  public static final int MAX_ARRAY_BYTES = Integer.MAX_VALUE - 16;
   private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
   private static final long FIRST_CHECK_BYTES = HEAP_BYTES / 16;
   private static final long CHECK_INTERVAL_BYTES = HEAP_BYTES / 64;
@@ -17,6 +19,11 @@ public final class HeapGuard {
   /** The command needs more memory than the heap has left. It has had no effect. */
   public static final class ExhaustedException extends NoKVException {
     private static final long serialVersionUID = 1L;
+
+    /** @param message what is full, and what to do */
+    public ExhaustedException(String message) {
+      super(message);
+    }
 
     private ExhaustedException() {
       super("the command needs more memory than the heap of " + (HEAP_BYTES >> 20) + " MiB has left; nothing was "
@@ -26,6 +33,35 @@ public final class HeapGuard {
 
   private long limitBytes;
   private long bytesUntilCheck = Long.MAX_VALUE;
+
+  /** Returns a limit in bytes for something that the server keeps: the heap divided by a number. */
+  public static long share(int divisor) {
+    return HEAP_BYTES / divisor;
+  }
+
+  /** Like the other method, up to a maximum. */
+  public static long share(int divisor, long maxBytes) {
+    return Math.min(share(divisor), maxBytes);
+  }
+
+  /**
+   * Checks the heap before a large allocation outside a watched command.
+   *
+   * @throws ExhaustedException if it would leave less than an eighth free
+   */
+  public static void requireRoom(long bytes) {
+    if (bytes >= FIRST_CHECK_BYTES && !hasRoom(bytes, HEAP_BYTES - HEAP_BYTES / 8)) throw new ExhaustedException();
+  }
+
+  /** Like {@link Arrays#copyOf}, after {@link #requireRoom}. */
+  public static byte[] copyOf(byte[] bytes, long length) {
+    if (length > MAX_ARRAY_BYTES) throw new ExhaustedException("a value of more than 2 GiB cannot be sent at once");
+    if (length < FIRST_CHECK_BYTES) return Arrays.copyOf(bytes, (int) length);
+    synchronized (HeapGuard.class) { // otherwise several threads find the same room
+      requireRoom(length);
+      return Arrays.copyOf(bytes, (int) length);
+    }
+  }
 
   /**
    * Begins to watch the commands of a batch or a pipeline.
@@ -58,12 +94,32 @@ public final class HeapGuard {
     if (bytesUntilCheck < 0) check(bytes);
   }
 
+  /**
+   * Allocates an array whose length does not follow from the size of the request.
+   *
+   * @throws ExhaustedException if the heap has no room for it
+   */
+  public byte[] newBytes(int length) {
+    if (length < CHECK_INTERVAL_BYTES) {
+      expect(length);
+      return new byte[length];
+    }
+    synchronized (HeapGuard.class) { // otherwise several commands find the same room
+      expect(length);
+      return new byte[length];
+    }
+  }
+
   private void check(long comingBytes) {
     bytesUntilCheck = CHECK_INTERVAL_BYTES;
-    if (usedBytes() + comingBytes <= limitBytes) return;
+    if (!hasRoom(comingBytes, limitBytes)) throw new ExhaustedException();
+  }
+
+  private static boolean hasRoom(long comingBytes, long limitBytes) {
+    if (usedBytes() + comingBytes <= limitBytes) return true;
     // Only a collection tells garbage from what is in use. Its pause is the lesser evil here.
     if (comingBytes <= limitBytes) System.gc();
-    if (usedBytes() + comingBytes > limitBytes) throw new ExhaustedException();
+    return usedBytes() + comingBytes <= limitBytes;
   }
 
   private static long usedBytes() {

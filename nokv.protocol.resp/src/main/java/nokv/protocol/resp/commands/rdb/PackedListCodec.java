@@ -6,6 +6,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.rdb.RdbReader.RdbFormatException;
 import nokv.protocol.resp.wire.RedisNumbers;
 
@@ -39,6 +40,12 @@ public final class PackedListCodec {
     return in.get() & 0xff;
   }
 
+  /** A compressed list of short items takes a thousand times its length once it is decoded. */
+  private static void add(List<byte[]> items, byte[] item) {
+    items.add(item);
+    if (items.size() % (1 << 14) == 0) HeapGuard.requireRoom(32L * items.size());
+  }
+
   /** Reads a signed little-endian integer of up to eight bytes. */
   private static long readInteger(ByteBuffer in, int bytes) {
     long value = 0;
@@ -56,7 +63,7 @@ public final class PackedListCodec {
       int from = in.position();
       int head = readByte(in);
       if (head == END) return items;
-      items.add(listpackItem(in, head));
+      add(items, listpackItem(in, head));
       int length = in.position() - from;
       readBytes(in, backLengthBytes(length));
     }
@@ -153,10 +160,10 @@ public final class PackedListCodec {
       if (previous == 0xfe) readBytes(in, 4);
       int head = readByte(in);
       switch (head >>> 6) {
-        case 0 -> items.add(readBytes(in, head));
-        case 1 -> items.add(readBytes(in, (head & 0x3f) << 8 | readByte(in)));
-        case 2 -> items.add(readBytes(in, Integer.toUnsignedLong(Integer.reverseBytes((int) readInteger(in, 4)))));
-        default -> items.add(text(switch (head) {
+        case 0 -> add(items, readBytes(in, head));
+        case 1 -> add(items, readBytes(in, (head & 0x3f) << 8 | readByte(in)));
+        case 2 -> add(items, readBytes(in, Integer.toUnsignedLong(Integer.reverseBytes((int) readInteger(in, 4)))));
+        default -> add(items, text(switch (head) {
           case 0xc0 -> readInteger(in, 2);
           case 0xd0 -> readInteger(in, 4);
           case 0xe0 -> readInteger(in, 8);
@@ -177,7 +184,7 @@ public final class PackedListCodec {
     long count = readInteger(in, 4);
     if (bytes != 2 && bytes != 4 && bytes != 8 || count * bytes != in.remaining()) throw new RdbFormatException();
     var items = new ArrayList<byte[]>();
-    for (long i = 0; i < count; i++) items.add(text(readInteger(in, bytes)));
+    for (long i = 0; i < count; i++) add(items, text(readInteger(in, bytes)));
     return items;
   }
 
@@ -188,11 +195,11 @@ public final class PackedListCodec {
     while (true) {
       int head = readByte(in);
       if (head == END) return items;
-      items.add(readBytes(in, head == 0xfe ? readInteger(in, 4) & 0xffff_ffffL : head));
+      add(items, readBytes(in, head == 0xfe ? readInteger(in, 4) & 0xffff_ffffL : head));
       int length = readByte(in);
       long bytes = length == 0xfe ? readInteger(in, 4) & 0xffff_ffffL : length;
       int unused = readByte(in);
-      items.add(readBytes(in, bytes));
+      add(items, readBytes(in, bytes));
       readBytes(in, unused);
     }
   }

@@ -12,6 +12,8 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.StringValue;
 import nokv.protocol.resp.wire.RedisError;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +26,19 @@ public final class RdbReader {
   private static final int BUFFER_BYTES = 64 << 10;
   /** A string gets an array of its full length only once so many bytes have arrived. */
   private static final int TRUSTED_BYTES = 1 << 20;
+  /** A string that is written whole exists as read, in its record and in the log. */
+  private static final int COPIES_PER_STRING = 3;
+  /** Upper bound of the memory that one byte of a packed list takes once it is decoded. */
+  private static final int DECODED_BYTES = 32;
+  private static final int PART_BYTES = 256 << 10;
+  /** How far a back reference of LZF reaches, and how much one instruction writes at most. */
+  private static final int WINDOW_BYTES = 8 << 10;
+  private static final int MAX_RUN_BYTES = 264;
+
+  /** Receives a long string in ascending parts. Gaps contain zeros; the last part ends where the string does. */
+  public interface Parts {
+    void accept(long offset, byte[] bytes);
+  }
 
   /** The data do not have the expected format. */
   public static final class RdbFormatException extends RuntimeException {
@@ -58,6 +73,9 @@ public final class RdbReader {
   /** Names of fields that several hashes share. */
   private final Map<Long, List<byte[]>> fieldNames = new HashMap<>();
 
+  /** Watches a payload, whose decoded values are all held until the commit. */
+  private final HeapGuard heap = new HeapGuard();
+
   private RdbReader(@Nullable InputStream in, byte[] buffer, int end) {
     this.in = in;
     this.buffer = buffer;
@@ -86,6 +104,7 @@ public final class RdbReader {
     if (!good) throw new RedisError("ERR DUMP payload version or checksum are wrong");
     var reader = new RdbReader(null, payload, end);
     reader.version = version;
+    reader.heap.begin(HeapGuard.share(4));
     return reader;
   }
 
@@ -178,12 +197,18 @@ public final class RdbReader {
     if (count < 0 || count > StringValue.MAX_BYTES || in == null && count > end - at) {
       throw new RdbFormatException("a string of " + Long.toUnsignedString(count) + " bytes");
     }
+    heap.count(DECODED_BYTES * count);
     var bytes = new byte[(int) Math.min(count, TRUSTED_BYTES)];
     for (int filled = 0; filled < count;) {
-      if (filled == bytes.length) bytes = Arrays.copyOf(bytes, (int) count);
+      if (filled == bytes.length) bytes = grow(bytes, count);
       filled += readSome(bytes, filled, bytes.length - filled);
     }
     return bytes;
+  }
+
+  private static byte[] grow(byte[] string, long length) {
+    HeapGuard.requireRoom(COPIES_PER_STRING * length);
+    return HeapGuard.copyOf(string, length);
   }
 
   public long readLittleEndian(int bytes) {
@@ -227,17 +252,23 @@ public final class RdbReader {
 
   /** Reads a string in any of its encodings: plain, integer or compressed. */
   public byte[] readString() {
+    return Objects.requireNonNull(readString(Long.MAX_VALUE, (offset, bytes) -> {}));
+  }
+
+  /** Like the other method, but hands a string longer than {@code maxWholeBytes} on in parts, and returns null. */
+  byte @Nullable [] readString(long maxWholeBytes, Parts parts) {
     int first = readByte();
-    if (first >>> 6 != 3) return readBytes(readLength(first));
+    if (first >>> 6 != 3) {
+      long length = readLength(first);
+      if (length <= maxWholeBytes || length > StringValue.MAX_BYTES) return readBytes(length);
+      for (long at = 0; at < length; at += PART_BYTES) parts.accept(at, readBytes(Math.min(PART_BYTES, length - at)));
+      return null;
+    }
     return switch (first & 0x3f) {
       case 0 -> text((byte) readLittleEndian(1));
       case 1 -> text((short) readLittleEndian(2));
       case 2 -> text((int) readLittleEndian(4));
-      case 3 -> {
-        long compressed = readLength();
-        long length = readLength();
-        yield decompress(readBytes(compressed), length);
-      }
+      case 3 -> decompress(maxWholeBytes, parts);
       default -> throw new RdbFormatException("a string begins with the byte " + first);
     };
   }
@@ -250,33 +281,39 @@ public final class RdbReader {
    * Decompresses LZF. A control byte n below 32 is followed by n + 1 literal bytes; any other starts a back reference
    * with 3 bits of length and 13 bits of distance.
    */
-  private static byte[] decompress(byte[] in, long length) {
-    if (length <= 0 || length > StringValue.MAX_BYTES || length > 300L * in.length) throw badCompression();
-    var out = new byte[(int) length];
+  private byte @Nullable [] decompress(long maxWholeBytes, Parts parts) {
+    long compressed = readCount();
+    long length = readLength();
+    if (length <= 0 || length > StringValue.MAX_BYTES || length / 300 > compressed) throw badCompression();
+    long last = position() + compressed;
+    boolean whole = length <= maxWholeBytes;
+    heap.count(DECODED_BYTES * length);
+    byte[] out = whole ? grow(new byte[0], length) : new byte[WINDOW_BYTES + PART_BYTES + MAX_RUN_BYTES];
+    long offset = 0; // of the first byte of `out`
     int to = 0;
-    for (int from = 0; from < in.length;) {
-      int control = in[from++] & 0xff;
+    while (position() < last) {
+      if (!whole && to >= WINDOW_BYTES + PART_BYTES) {
+        parts.accept(offset, Arrays.copyOf(out, PART_BYTES));
+        offset += PART_BYTES;
+        to -= PART_BYTES;
+        System.arraycopy(out, PART_BYTES, out, 0, to);
+      }
+      long room = length - offset - to;
+      int control = readByte();
       if (control < 32) {
-        int count = control + 1;
-        if (count > in.length - from || count > out.length - to) throw badCompression();
-        System.arraycopy(in, from, out, to, count);
-        from += count;
-        to += count;
+        if (control + 1 > room) throw badCompression();
+        for (int stop = to + control + 1; to < stop;) to += readSome(out, to, stop - to);
         continue;
       }
-      int count = control >>> 5;
-      if (count == 7) {
-        if (from == in.length) throw badCompression();
-        count += in[from++] & 0xff;
-      }
-      if (from == in.length) throw badCompression();
-      int source = to - ((control & 0x1f) << 8 | in[from++] & 0xff) - 1;
-      count += 2;
-      if (source < 0 || count > out.length - to) throw badCompression();
+      int count = (control >>> 5) + (control >>> 5 == 7 ? readByte() : 0) + 2;
+      int source = to - ((control & 0x1f) << 8 | readByte()) - 1;
+      if (source < 0 || count > room) throw badCompression();
       for (int i = 0; i < count; i++) out[to++] = out[source++];
     }
-    if (to != out.length) throw badCompression();
-    return out;
+    if (position() != last || offset + to != length) throw badCompression();
+    if (whole) return out;
+    parts.accept(offset, Arrays.copyOf(out, to));
+    return null;
   }
 
   private static RdbFormatException badCompression() {

@@ -3,6 +3,7 @@ package nokv.protocol.resp.commands.rdb;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.StringValue;
 import nokv.protocol.resp.commands.rdb.RdbReader.RdbFormatException;
 
@@ -24,6 +25,7 @@ final class RoaringDecoder {
 
   private RoaringDecoder(byte[] encoded, int length) {
     this.in = ByteBuffer.wrap(encoded).order(ByteOrder.LITTLE_ENDIAN);
+    HeapGuard.requireRoom(3L * length); // with its record, and that in the log
     this.bits = new byte[length];
   }
 

@@ -13,6 +13,7 @@ import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.data.ChangeSet;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.SteppedTransaction;
 import nokv.protocol.resp.server.ReplicationContext;
@@ -174,6 +175,7 @@ final class ChangeApplier {
     boolean committing = false;
     try {
       keys.useTransaction(transaction);
+      keys.heap.begin(HeapGuard.share(8));
       keys.changes.recordKeys(context.server().blocked().count() > 0);
       if (inSteps) keys.changes.recordWrites(null); // too many for the memory: replicas get a new copy instead
       for (executed = 0; executed < together.size(); executed++) {

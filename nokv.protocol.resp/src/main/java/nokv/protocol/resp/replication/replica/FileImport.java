@@ -26,7 +26,6 @@ import nokv.protocol.resp.commands.rdb.RdbReader;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.wire.InlineCommandParser;
 import nokv.protocol.resp.wire.ProtocolException;
-import nokv.protocol.resp.wire.RequestParser;
 
 /**
  * Imports the files in which a Redis keeps its data: an RDB file, an append-only file with or without an RDB file at
@@ -214,7 +213,7 @@ public final class FileImport {
 
   /** @param last true if the file may end within a command, as after a crash of the Redis */
   private void readCommands(InputStream in, String name, long offset, boolean last) throws IOException {
-    var parser = new RequestParser(Integer.MAX_VALUE, Integer.MAX_VALUE, Long.MAX_VALUE);
+    var parser = new CommandParser();
     var buffer = new byte[BUFFER_BYTES];
     long read = offset;
     boolean any = false;
@@ -234,7 +233,7 @@ public final class FileImport {
         throw new CorruptException(name + " is damaged near offset " + (read + bytes.readerIndex()) + ": "
             + e.getMessage(), e);
       }
-      partial = parser.heldBytes() > 0;
+      partial = parser.isWithinCommand();
     }
     applier.commit();
     if (!partial && !replayer.isInTransaction()) return;

@@ -25,6 +25,7 @@ import nokv.api.TooNewException;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.DatabaseOperations;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.commands.rdb.RdbReader;
@@ -32,7 +33,6 @@ import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ProtocolException;
-import nokv.protocol.resp.wire.RequestParser;
 import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -160,6 +160,8 @@ final class ReplicationClient implements Runnable {
       try {
         follow();
       } catch (IOException | UncheckedIOException | NoKVException | ProtocolException e) {
+        // The same command would fail again, but a snapshot has its result, which is loaded in parts.
+        if (e instanceof HeapGuard.ExhaustedException) needsSnapshot = true;
         logFailure(e);
       } catch (RuntimeException | Error e) {
         LOG.error("following {}:{} failed by an internal error, will retry", state.host(), state.port(), e);
@@ -401,8 +403,7 @@ final class ReplicationClient implements Runnable {
   }
 
   private void play(StreamBuffer received) throws IOException {
-    // the primary has checked all limits
-    var parser = new RequestParser(Integer.MAX_VALUE, Integer.MAX_VALUE, Long.MAX_VALUE);
+    var parser = new CommandParser();
     report.beginStream(state.loss());
     replayer.select(state.database());
     long position = state.offset();

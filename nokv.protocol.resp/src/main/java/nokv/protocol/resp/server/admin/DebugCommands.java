@@ -181,6 +181,7 @@ final class DebugCommands {
       byte[] key = (prefix + ":" + i).getBytes(StandardCharsets.UTF_8);
       byte[] value = ("value:" + i).getBytes(StandardCharsets.UTF_8);
       if (call.keys.exists(key)) continue;
+      call.keys.heap.expect(3 * size); // the value, its record and that in the log
       call.keys.put(key, Metadata.string(size == 0 ? value : Arrays.copyOf(value, (int) size)), 0);
     }
     call.reply().ok();
