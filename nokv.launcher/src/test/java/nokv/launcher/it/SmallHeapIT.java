@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -29,6 +30,43 @@ final class SmallHeapIT {
     assertEquals(":0\r\n", client.call("EXISTS key"), reply);
   }
 
+  private static String call(RawClient client, String... words) throws Exception {
+    client.command(Stream.of(words).map(word -> word.getBytes(StandardCharsets.ISO_8859_1)).toList());
+    return client.reply();
+  }
+
+  private static void refusesLargeResultsOfSmallRequests(RawClient client) throws Exception {
+    call(client, "MSET", "a", "x".repeat(6000), "b", "y".repeat(3000));
+    assertEquals(":6000\r\n", client.call("LCS a a LEN"));
+    assertRefused(client, "-OOM ", Stream.concat(Stream.of("MGET"), Stream.generate(() -> "b").limit(40_000)));
+    assertRefused(client, "-OOM ", Stream.of("DEBUG", "POPULATE", "1", "key", "500000000"));
+    int runs = 300_000; // of 264 bytes each, in LZF; the payload has no checksum
+    var payload = ByteBuffer.allocate(24 + 3 * runs).putShort((short) 0xc3).put((byte) 0x80).putInt(2 + 3 * runs)
+        .put((byte) 0x80).putInt(1 + 264 * runs).putShort((short) 'x');
+    for (int i = 0; i < runs; i++) payload.putShort((short) 0xe0ff).put((byte) 0);
+    String dump = new String(payload.put((byte) 6).array(), StandardCharsets.ISO_8859_1);
+    assertTrue(call(client, "RESTORE", "key", "0", dump).startsWith("-OOM "));
+  }
+
+  private static void keepsLittleForClients(RawClient client) throws Exception {
+    String text = "x".repeat(60_000);
+    client.call("HOTKEYS START METRICS 1 NET");
+    client.call("CONFIG SET acllog-max-len 1000000");
+    for (int i = 0; i < 1100; i++) {
+      call(client, "GET", i + text);
+      call(client, "AUTH", i + text, "wrong");
+    }
+    String library = "#!lua name=l%1$d\nredis.register_function('f%1$d', function() end) --" + text.repeat(8);
+    int libraries = 0;
+    while (!call(client, "FUNCTION", "LOAD", library.formatted(libraries)).startsWith("-OOM ")) {
+      assertTrue(libraries++ < 100);
+    }
+    assertEquals("+OK\r\n", client.call("FUNCTION FLUSH"));
+    assertEquals("$2\r\nl0\r\n", call(client, "FUNCTION", "LOAD", library.formatted(0)));
+    assertRefused(client, "-OOM ",
+        Stream.concat(Stream.of("ACL", "SETUSER", "u"), IntStream.range(0, 70).mapToObj(i -> "~" + i + text)));
+  }
+
   @Test
   void commandsThatWouldFillTheMemoryFailWithoutAnEffect() throws Exception {
     try (
@@ -47,6 +85,8 @@ final class SmallHeapIT {
       for (String script : List.of("error(string.rep('x', 3e6))", "local t = {} for i = 1, 1e8 do t[i] = i end")) {
         assertRefused(client, "-ERR the script ", Stream.of("EVAL", script, "0"));
       }
+      refusesLargeResultsOfSmallRequests(client);
+      keepsLittleForClients(client);
       assertEquals(":1\r\n", client.call("EVAL \"return redis.call('incr', 'key')\" 0"));
     }
   }

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerSettings {
   public static final int DATABASES = 16;
+  private static final long MAX_BYTES = Runtime.getRuntime().maxMemory() / 64;
   private static final String TABLE = """
       databases number 16 fixed
       cluster-enabled flag no fixed
@@ -271,6 +272,10 @@ public final class ServerSettings {
         String reason = UNCHANGEABLE.get(parameter.name());
         if (reason != null && !value.equals(present)) throw new IllegalArgumentException(reason);
         changed.put(parameter.name(), value);
+        if (value.length() > present.length()
+            && changed.values().stream().mapToLong(String::length).sum() > MAX_BYTES) {
+          throw new IllegalArgumentException("all parameters together may take a 64th of the heap");
+        }
       } catch (IllegalArgumentException e) {
         throw failed(change.getKey(), String.valueOf(e.getMessage()));
       }

@@ -19,6 +19,7 @@ import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.SystemRecords;
@@ -56,6 +57,10 @@ public final class Acl {
   private static final byte[] GENERATION = {2};
   private static final long POLL_MILLIS = 200;
   private static final int POLLS_PER_ROUTINE_READ = 10;
+  private static final long MAX_USER_BYTES = HeapGuard.share(8);
+  /** Memory of a user and of each rule, besides their text. */
+  private static final int USER_BYTES = 600;
+  private static final int RULE_BYTES = 100;
   /** Values of {@link Principal#loginEpoch}. */
   private static final long NO_LOGIN = -1;
   private static final long EXPLICIT_LOGIN = Long.MAX_VALUE;
@@ -328,6 +333,7 @@ public final class Acl {
    */
   public void setUser(Call call, String name, List<String> rules) {
     checkNotConfigured(name);
+    call.keys.heap.expect(rules.stream().mapToLong(rule -> 3L * (RULE_BYTES + rule.length())).sum());
     boolean allChannels = "allchannels".equals(commandContext.settings().get("acl-pubsub-default"));
     byte[] record = SystemRecords.get(call.keys, key(name));
     AclRights before = record != null
@@ -336,9 +342,27 @@ public final class Acl {
             ? AclRights.ofDefaultUser(commands)
             : new AclRights(commands).withRules(allChannels ? List.of("allchannels") : List.of(), false);
     byte[] changed = before.withRules(rules, allChannels).toRecord();
+    long growth = memoryBytes(changed) - (record == null ? 0 : memoryBytes(record));
+    if (growth > 0) requireRoom(call.keys, growth + name.length());
     var _ = AclRights.fromRecord(commands, changed); // refuses rules that could not be read again
     SystemRecords.put(call.keys, key(name), changed);
     publishChange(call);
+  }
+
+  /** Every server on the store holds all users in memory, and twice while it reloads them. */
+  private static void requireRoom(Keyspace keys, long addedBytes) {
+    long[] bytes = {addedBytes};
+    SystemRecords.forEach(keys, key("")[0], (name, record) -> bytes[0] += name.length + memoryBytes(record));
+    if (bytes[0] <= MAX_USER_BYTES) return;
+    throw new RedisError("OOM all users together would take more than " + (MAX_USER_BYTES >> 20)
+        + " MiB, an eighth of the heap. Delete users or rules, or raise the heap (-Xmx)");
+  }
+
+  /** Estimates the memory of a user from its record. */
+  private static long memoryBytes(byte[] record) {
+    long bytes = USER_BYTES + 2L * record.length;
+    for (byte b : record) if (b == ' ') bytes += RULE_BYTES;
+    return bytes;
   }
 
   /** Rules that cannot be read can only be replaced as a whole. */

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import nokv.protocol.resp.commands.data.HeapGuard;
 
 /**
  * The ACL LOG: denied commands and failed logins, newest first. Similar denials within a minute share an entry.
@@ -13,6 +14,11 @@ import java.util.List;
 public final class AclLog {
   private static final long MERGE_WINDOW_MILLIS = 60_000;
   private static final int MAX_COMPARED_ENTRIES = 10;
+  private static final long MAX_BYTES = HeapGuard.share(64);
+  /** Longer objects, user names and descriptions of clients are truncated. Any stored key fits. */
+  private static final int MAX_TEXT_LENGTH = 64 << 10;
+  /** Memory of an entry besides its texts. */
+  private static final int ENTRY_BYTES = 200;
 
   /** Context in which a command was denied. */
   public enum Context { TOPLEVEL, MULTI, LUA }
@@ -30,7 +36,16 @@ public final class AclLog {
       long firstMillis, long millis, String client) {
     /** Describes one denial, which has no number before it is added to the log. */
     AclLogEntry(String reason, Context context, byte[] object, String user, long millis, String client) {
-      this(-1, 1, reason, context, object, user, millis, millis, client);
+      this(-1, 1, reason, context, object.length <= MAX_TEXT_LENGTH ? object : Arrays.copyOf(object, MAX_TEXT_LENGTH),
+          truncate(user), millis, millis, truncate(client));
+    }
+
+    private static String truncate(String text) {
+      return text.substring(0, Math.min(text.length(), MAX_TEXT_LENGTH));
+    }
+
+    private long bytes() {
+      return (long) ENTRY_BYTES + object.length + user.length() + client.length();
     }
 
     private AclLogEntry numbered(long newId, long newCount, long newFirstMillis) {
@@ -46,6 +61,7 @@ public final class AclLog {
 
   private final Deque<AclLogEntry> entries = new ArrayDeque<>();
   private long nextId;
+  private long bytes;
 
   public synchronized void add(AclLogEntry denial, long maxEntries) {
     AclLogEntry entry = null;
@@ -54,10 +70,12 @@ public final class AclLog {
       AclLogEntry before = each.next();
       if (!before.isSimilarTo(denial)) continue;
       each.remove();
+      bytes -= before.bytes();
       entry = denial.numbered(before.id, before.count + 1, before.firstMillis);
     }
     entries.addFirst(entry != null ? entry : denial.numbered(nextId++, 1, denial.millis));
-    while (entries.size() > maxEntries) entries.removeLast();
+    bytes += denial.bytes();
+    while (entries.size() > maxEntries || bytes > MAX_BYTES) bytes -= entries.removeLast().bytes();
   }
 
   public synchronized List<AclLogEntry> newest(long count) {
@@ -66,5 +84,6 @@ public final class AclLog {
 
   public synchronized void clear() {
     entries.clear();
+    bytes = 0;
   }
 }

@@ -11,8 +11,8 @@ import nokv.protocol.resp.wire.ByteString;
  * EXEC is executed; the write executor adds watches, in the order of the requests.
  */
 public final class MultiState {
-  /** Approximate memory usage of a watched key besides its bytes. */
-  private static final int WATCH_BYTES = 100;
+  /** Approximate memory usage of a watched key besides its bytes, here and in the table of absent keys. */
+  private static final int WATCH_BYTES = 350;
   /** Maximum number of requests that an event loop executes at once. */
   private static final int MAX_PROMPT_REQUESTS = 16;
 

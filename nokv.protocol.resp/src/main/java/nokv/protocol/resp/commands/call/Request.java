@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
 public record Request(@Nullable RedisCommand command, byte[][] args, Access access, int db, boolean resp3,
     byte @Nullable [] prepared, @Nullable MultiState transaction, boolean isTracked, boolean isMuted) {
   private static final byte[][] NO_ARGUMENTS = {};
+  /** Approximate memory usage of a key that a blocked request waits for, besides its bytes. */
+  public static final int AWAITED_KEY_BYTES = 300;
   private static final int PROMPT_ARGUMENTS = 256;
   /** Approximate memory usage besides the arguments. */
   private static final int OWN_BYTES = 72;
@@ -45,6 +47,8 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
   /** Approximate memory usage until the execution, including the requests that EXEC executes. */
   public long bytes() {
     long bytes = OWN_BYTES + (transaction == null ? 0 : transaction.requestBytes());
+    if (prepared != null) bytes += prepared.length;
+    else if (command != null && command.has(Flag.BLOCKING)) bytes += (long) AWAITED_KEY_BYTES * args.length;
     for (byte[] argument : args) bytes += RequestParser.ARGUMENT_BYTES + argument.length;
     return bytes;
   }

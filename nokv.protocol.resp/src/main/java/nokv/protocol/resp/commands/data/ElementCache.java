@@ -10,7 +10,7 @@ import nokv.protocol.resp.wire.ByteString;
  * {@link ElementReader}. Thread-safe.
  */
 public final class ElementCache {
-  private static final long MAX_BYTES = 8 << 20;
+  private static final long MAX_BYTES = HeapGuard.share(32, 8 << 20);
 
   /**
    * @param version of the metadata record that the elements belong to

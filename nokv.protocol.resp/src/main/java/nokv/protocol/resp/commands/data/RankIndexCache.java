@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * finds its partition without a search in the store. Thread-safe.
  */
 public final class RankIndexCache {
-  private static final long MAX_BYTES = 8 << 20;
+  private static final long MAX_BYTES = HeapGuard.share(32, 8 << 20);
   /** Approximate memory overhead of one partition start, in bytes. */
   private static final int START_OVERHEAD_BYTES = 24;
 

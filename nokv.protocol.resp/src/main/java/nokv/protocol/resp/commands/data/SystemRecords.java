@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.data;
 
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
 import nokv.api.ColumnFamily;
@@ -33,6 +34,16 @@ public final class SystemRecords {
         consumer.accept(Arrays.copyOfRange(cursor.key(), 1, cursor.key().length), cursor.value());
       }
     }
+  }
+
+  /** Deletes every record whose key begins with {@code type}, without reading them. Returns true if there was one. */
+  public static boolean deleteAll(Keyspace keys, byte type) {
+    var found = new ArrayList<byte[]>();
+    try (Cursor cursor = keys.view.reader.scan(SYSTEM, KeyRange.prefix(new byte[] {type}), Direction.FORWARD)) {
+      while (cursor.next()) found.add(cursor.key());
+    }
+    for (byte[] key : found) put(keys, key, null);
+    return !found.isEmpty();
   }
 
   /** Returns a record if nothing was written to the store after it, otherwise null. */

@@ -7,6 +7,7 @@ import java.util.List;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.HelpReply;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.rdb.RdbReader;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.wire.Glob;
@@ -53,7 +54,7 @@ record FunctionCommands(ScriptExecutor scripts) {
       FunctionLibraries.Library library = libraries.compile(call, code);
       try {
         libraries.add(call, List.of(library), replace, "Library '%s' already exists");
-      } catch (RedisError e) {
+      } catch (RedisError | HeapGuard.ExhaustedException e) {
         libraries.release(library);
         throw e;
       }
@@ -82,8 +83,7 @@ record FunctionCommands(ScriptExecutor scripts) {
       throw new RedisError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     }
     synchronized (scripts) {
-      var libraries = scripts.libraries(call);
-      for (var library : List.copyOf(libraries.all())) libraries.remove(call, library);
+      scripts.cachedLibraries().removeAll(call);
     }
     call.reply().ok();
   }
@@ -176,7 +176,7 @@ record FunctionCommands(ScriptExecutor scripts) {
             throw new RedisError("ERR Library '" + library.name() + "' already exists");
           }
         }
-        if (flush) for (var library : List.copyOf(libraries.all())) libraries.remove(call, library);
+        if (flush) libraries.removeAll(call);
         restored.removeIf(each -> {
           boolean loaded = isLoadedByAnotherNode(call, libraries.library(each.name()), each.code());
           if (loaded) libraries.release(each);
@@ -186,7 +186,7 @@ record FunctionCommands(ScriptExecutor scripts) {
       } catch (RdbReader.RdbFormatException e) {
         restored.forEach(libraries::release);
         throw new RedisError("ERR failed loading the given functions payload");
-      } catch (RedisError e) {
+      } catch (RedisError | HeapGuard.ExhaustedException e) {
         restored.forEach(libraries::release);
         throw e;
       }

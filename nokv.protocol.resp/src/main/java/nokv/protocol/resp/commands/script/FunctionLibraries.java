@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.wire.RedisError;
@@ -33,15 +34,29 @@ final class FunctionLibraries {
    */
   record LibraryFunction(String name, @Nullable String description, Set<String> flags, int callback, ShortRuns runs) {}
 
-  record Library(String name, byte[] code, Map<String, LibraryFunction> functions) {}
+  record Library(String name, byte[] code, Map<String, LibraryFunction> functions) {
+    /** Approximate memory on the heap. */
+    long bytes() {
+      long bytes = ENTRY_BYTES + code.length;
+      for (LibraryFunction each : functions.values()) {
+        bytes += ENTRY_BYTES + 2L * each.name.length() + (each.description == null ? 0 : each.description.length());
+      }
+      return bytes;
+    }
+  }
 
   private static final byte[] GENERATION = {0};
+  /** Commands cannot add libraries beyond this memory. */
+  private static final long MAX_BYTES = HeapGuard.share(8);
+  /** Memory of a library or a function, besides its texts. */
+  private static final long ENTRY_BYTES = 300;
 
   private final ScriptExecutor scripts;
   private final LuaSandbox sandbox;
   private final Map<String, Library> libraries = new TreeMap<>();
   private final Map<String, LibraryFunction> functions = new ConcurrentHashMap<>();
   private long generation;
+  private long heapBytes;
   private volatile int libraryCount;
   private volatile int functionCount;
   private volatile long codeBytes;
@@ -92,10 +107,26 @@ final class FunctionLibraries {
     byte[] record = SystemRecords.get(call.keys, GENERATION);
     long stored = record == null ? 0 : ByteBuffer.wrap(record).getLong(1);
     if (stored == generation) return;
-    for (Library library : List.copyOf(libraries.values())) unlink(library);
-    SystemRecords.forEach(call.keys, SystemRecords.FUNCTION_LIBRARY,
-        (name, library) -> link(compile(call, Arrays.copyOfRange(library, 1, library.length))));
+    unlinkAll();
+    try {
+      SystemRecords.forEach(call.keys, SystemRecords.FUNCTION_LIBRARY,
+          (name, library) -> link(compile(call, Arrays.copyOfRange(library, 1, library.length))));
+    } catch (RuntimeException e) {
+      unlinkAll(); // a part is of no use, and may fill the heap
+      throw e;
+    }
     generation = stored;
+  }
+
+  private void unlinkAll() {
+    for (Library library : List.copyOf(libraries.values())) unlink(library);
+    generation = 0;
+  }
+
+  /** Deletes all libraries, also those that this server could not load. */
+  void removeAll(Call call) {
+    unlinkAll();
+    if (SystemRecords.deleteAll(call.keys, SystemRecords.FUNCTION_LIBRARY)) generation = newGeneration(call);
   }
 
   /**
@@ -104,6 +135,7 @@ final class FunctionLibraries {
    * @throws RedisError if the code is not a valid library
    */
   Library compile(Call call, byte[] code) {
+    call.keys.heap.count(code.length);
     Shebang.LibraryHeader header = Shebang.parseLibrary(code);
     List<LuaSandbox.RegisteredFunction> registered = scripts.load(call, sandbox, code, header.codeStart());
     if (registered.isEmpty()) throw new RedisError("ERR No functions registered");
@@ -121,6 +153,7 @@ final class FunctionLibraries {
    *
    * @param replace true to replace libraries of the same name
    * @throws RedisError if a library or function of the same name exists
+   * @throws HeapGuard.ExhaustedException if all libraries would take too much memory
    */
   void add(Call call, List<Library> added, boolean replace, String alreadyThere) {
     var replaced = new ArrayList<Library>();
@@ -137,6 +170,11 @@ final class FunctionLibraries {
           throw new RedisError("ERR Function " + each.getValue().name() + " already exists");
         }
       }
+    }
+    long growth = added.stream().mapToLong(Library::bytes).sum() - replaced.stream().mapToLong(Library::bytes).sum();
+    if (growth > 0 && heapBytes + growth > MAX_BYTES) {
+      throw new HeapGuard.ExhaustedException("all function libraries together would take more than " + (MAX_BYTES >> 20)
+          + " MiB, an eighth of the heap; nothing was written. Delete libraries, or raise the heap (-Xmx)");
     }
     for (Library old : replaced) unlink(old);
     for (Library library : added) {
@@ -170,14 +208,14 @@ final class FunctionLibraries {
   private void link(Library library) {
     libraries.put(library.name(), library);
     functions.putAll(library.functions);
-    updateCounts();
+    updateCounts(library, 1);
   }
 
   private void unlink(Library library) {
     libraries.remove(library.name());
     functions.keySet().removeAll(library.functions.keySet());
     release(library);
-    updateCounts();
+    updateCounts(library, -1);
   }
 
   /** Releases a library that was compiled but not linked. */
@@ -185,11 +223,11 @@ final class FunctionLibraries {
     for (LibraryFunction function : library.functions.values()) sandbox.releaseReference(function.callback());
   }
 
-  private void updateCounts() {
+  /** @param sign 1 = the library was added, -1 = removed */
+  private void updateCounts(Library library, int sign) {
     libraryCount = libraries.size();
     functionCount = functions.size();
-    long bytes = 0;
-    for (Library library : libraries.values()) bytes += library.code().length;
-    codeBytes = bytes;
+    codeBytes = codeBytes + (long) sign * library.code().length;
+    heapBytes += sign * library.bytes();
   }
 }

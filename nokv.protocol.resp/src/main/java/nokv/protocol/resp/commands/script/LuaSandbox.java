@@ -17,6 +17,7 @@ import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.call.CommandTable;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
@@ -690,10 +691,12 @@ public final class LuaSandbox implements AutoCloseable {
       if (allocator.hasRefused()) throw new RedisError("ERR Error registering functions: ERR " + stopReason());
       if (!returned || !stack.bool(1)) throw new RedisError("ERR Error registering functions: " + problem());
       var registered = new ArrayList<RegisteredFunction>();
-      while (true) {
+      for (long bytes = 0;; HeapGuard.requireRoom(bytes)) { // many functions can share one long description
         stack.pushRawItem(registered.size() + 1);
         if (stack.type(-1) != LuaStack.TABLE) return registered;
-        registered.add(readRegistered());
+        RegisteredFunction function = readRegistered();
+        registered.add(function);
+        bytes += function.name().length() + (function.description() instanceof String text ? text.length() : 0);
         stack.pop();
       }
     } catch (LuaError e) {

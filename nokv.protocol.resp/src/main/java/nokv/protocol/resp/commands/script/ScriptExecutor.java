@@ -20,6 +20,7 @@ import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
@@ -45,6 +46,8 @@ public final class ScriptExecutor {
    * Maximum total size of cached scripts. The least recently used ones are evicted; EVALSHA then fails with NOSCRIPT.
    */
   private static final long CACHE_BYTES = Math.min(32 << 20, (LuaSandbox.MAX_KILOBYTES << 10) / 8);
+  /** Maximum number of cached scripts, each of which takes about 256 bytes of the heap. */
+  private static final long CACHE_SCRIPTS = HeapGuard.share(32) / 256;
   /** Time limit for loading a library, which only registers functions. */
   private static final long LOAD_MILLIS = 500;
   private static final int MAX_RETAINED_BUFFER_BYTES = 1 << 20;
@@ -174,12 +177,18 @@ public final class ScriptExecutor {
 
   /** Returns the libraries as the call's transaction sees them. */
   synchronized FunctionLibraries libraries(Call call) {
+    FunctionLibraries current = cachedLibraries();
+    current.refresh(call);
+    return current;
+  }
+
+  /** Returns the libraries as they were last read. */
+  synchronized FunctionLibraries cachedLibraries() {
     FunctionLibraries current = libraries;
     if (current == null) {
       current = new FunctionLibraries(this, new LuaSandbox(this, shared.random()));
       libraries = current;
     }
-    current.refresh(call);
     return current;
   }
 
@@ -203,7 +212,8 @@ public final class ScriptExecutor {
     cache.put(sha, new CachedScript(number, header.flags(), code.length, new ShortRuns()));
     cacheBytes += code.length;
     synchronized (cache) {
-      for (Iterator<CachedScript> oldest = cache.values().iterator(); cacheBytes > CACHE_BYTES && cache.size() > 1;) {
+      Iterator<CachedScript> oldest = cache.values().iterator();
+      while (cacheBytes > CACHE_BYTES && cache.size() > 1 || cache.size() > CACHE_SCRIPTS) {
         CachedScript forgotten = oldest.next();
         oldest.remove();
         cacheBytes -= forgotten.bytes;

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.wire.ByteString;
 import org.jspecify.annotations.Nullable;
 
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * drops the latest ones, and the caller has to scan the store for them in time. Thread-safe.
  */
 final class ExpiryQueue {
-  private static final long MAX_BYTES = 64 << 20;
+  private static final long MAX_BYTES = HeapGuard.share(16, 64 << 20);
   /** Memory of an entry besides its key. */
   private static final long ENTRY_BYTES = 200;
 

@@ -8,11 +8,12 @@ public final class ClientMemoryException extends NoKVException {
   @Serial
   private static final long serialVersionUID = 1L;
 
+  /** Of this value and those that the request has read before it. */
   public final long missingBytes;
 
   ClientMemoryException(long missingBytes) {
-    super("a value of " + missingBytes
-        + " bytes exceeds the memory left for clients. Request less at a time, or raise the heap (-Xmx)");
+    super("values of at least " + missingBytes
+        + " bytes exceed the memory left for clients. Request less at a time, or raise the heap (-Xmx)");
     this.missingBytes = missingBytes;
   }
 }

@@ -18,21 +18,24 @@ import org.jspecify.annotations.Nullable;
  * How the memory of clients is limited
  *
  * Each connection has limits for the requests it may send and the replies it may leave unread, but ten thousand
- * connections can hold ten thousand times as much. So the memory of all connections is limited together, in three sums:
+ * connections can hold ten thousand times as much. So the memory of all connections is limited together, in four sums:
  *
  * - `held`: requests that are not executed yet and replies that are not read. Buffers are counted after they were
  *   filled. `maxmemory-clients` limits this sum. Requests in execution free their memory soon; so from half the limit
  *   on, connections with a pipeline in execution are not read, which slows bursts down instead of storing them. The
  *   rest is freed only by the client: partial requests, commands queued between MULTI and EXEC, requests after a
- *   blocked one, unread replies. So beyond the limit, the client that holds the most of it is closed, until the limit
- *   is kept.
+ *   blocked one, names, unread replies. So beyond the limit, the client that holds the most of it is closed, until the
+ *   limit is kept.
  * - `reserved`: large arguments. Their memory is reserved as soon as their length is known: for the argument itself and
  *   for the record that is written. If there is not enough, the connection waits and is not read meanwhile. After a
  *   timeout, or if the argument can never fit, the command is refused and the connection stays open.
  * - `replying`: values read from the value log for a request, and replies being built, beyond their first buffer. A
- *   read-only command that does not fit waits too and is executed again; a command that writes is refused.
+ *   read-only command that does not fit waits too and is executed again, unless it can never fit; a command that writes
+ *   is refused.
+ * - `kept`: what stays after its command until the client ends it: subscriptions and tracking prefixes. A command
+ *   that would raise this sum beyond three quarters of the capacity is refused.
  *
- * The last two plus the first may not exceed `capacity`: half of the heap without the caches. The other half is needed
+ * Together they may not exceed `capacity`: half of the heap without the caches. The other half is needed
  * because a large array must be contiguous, and the collector cannot always make room for it. Netty's buffers are
  * outside of the heap, with a limit of the same size, and each connection has few of them.
  *
@@ -58,6 +61,29 @@ public final class ClientMemoryLimiter {
     private volatile long idleRequests;
     private volatile long unread;
     private volatile long reserved;
+    private long keptBytes;
+
+    /** Adds to what the connection keeps, or subtracts if negative. Returns false if there is no room. */
+    synchronized boolean keep(long bytes) {
+      long counted = Math.max(0, keptBytes + bytes - UNCOUNTED_BYTES) - Math.max(0, keptBytes - UNCOUNTED_BYTES);
+      if (counted > 0 && kept.addAndGet(counted) > capacity - capacity / 4) {
+        adjust(kept, -counted);
+        return false;
+      }
+      if (counted < 0) adjust(kept, counted);
+      keptBytes += bytes;
+      return true;
+    }
+
+    /** Frees all that a closed connection keeps. */
+    synchronized void endKeeping() {
+      keep(-keptBytes);
+    }
+
+    /** Returns true if a reply would fit if the other connections had no requests and replies. */
+    boolean canFitReply(long bytes) {
+      return requests + reserved + kept.get() + bytes <= capacity;
+    }
 
     /**
      * Updates the memory usage of the requests.
@@ -138,6 +164,7 @@ public final class ClientMemoryLimiter {
   private final AtomicLong held = new AtomicLong();
   private final AtomicLong reserved = new AtomicLong();
   private final AtomicLong replying = new AtomicLong();
+  private final AtomicLong kept = new AtomicLong();
   private final ThreadLocal<ReadReservation> threadReservation = ThreadLocal.withInitial(ReadReservation::new);
   private final Queue<MemoryWait> waits = new ArrayDeque<>();
   private volatile boolean hasWaits;
@@ -160,7 +187,7 @@ public final class ClientMemoryLimiter {
 
   /** Sum of all counted memory. */
   long usedBytes() {
-    return held.get() + reserved.get() + replying.get();
+    return held.get() + reserved.get() + replying.get() + kept.get();
   }
 
   public long capacity() {
@@ -172,9 +199,9 @@ public final class ClientMemoryLimiter {
     return capacity / 3 * 2;
   }
 
-  /** Limit of the held memory. Large arguments lower it, but not below a quarter of the capacity. */
+  /** Limit of the held memory. Large arguments and what is kept lower it, but not below a quarter of the capacity. */
   private long heldLimit() {
-    return Math.min(settings.clientMemoryBytes(), Math.max(capacity / 4, capacity - reserved.get()));
+    return Math.min(settings.clientMemoryBytes(), Math.max(capacity / 4, capacity - reserved.get() - kept.get()));
   }
 
   private void adjust(AtomicLong sum, long bytes) {
@@ -223,7 +250,7 @@ public final class ClientMemoryLimiter {
     if (bytes < UNCOUNTED_BYTES) return;
     ReadReservation here = threadReservation.get();
     if (!here.active) return;
-    if (!tryTake(bytes)) throw new ClientMemoryException(bytes);
+    if (!tryTake(bytes)) throw new ClientMemoryException(here.bytes + bytes);
     here.bytes += bytes;
   }
 
@@ -252,6 +279,11 @@ public final class ClientMemoryLimiter {
 
   /** Queues a connection until there may be memory for its reply, which {@link Connection#onReplyDecided} reports. */
   void awaitReply(Connection connection, long bytes, long sinceNanos) {
+    // Each execution may find that the reply needs more than it has waited for.
+    if (clock.nanos() - sinceNanos > WAIT_TIMEOUT_NANOS) {
+      connection.onReplyDecided(false);
+      return;
+    }
     synchronized (waits) {
       waits.add(new MemoryWait(connection, bytes, true, sinceNanos));
       hasWaits = true;
@@ -264,7 +296,7 @@ public final class ClientMemoryLimiter {
 
   /** Returns true if an argument of this length can ever fit, together with the reservations for the same request. */
   boolean canFit(ClientUsage share, long bytes) {
-    return share.reserved + COPIES_PER_ARGUMENT * bytes <= capacity;
+    return kept.get() + share.reserved + COPIES_PER_ARGUMENT * bytes <= capacity;
   }
 
   /**

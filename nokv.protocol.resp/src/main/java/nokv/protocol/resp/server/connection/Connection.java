@@ -167,6 +167,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     outgoingPushes.clear();
     updateMemoryUsage();
     memoryUsage.updateUnread(0);
+    memoryUsage.endKeeping();
     resumeExecution();
   }
 
@@ -278,11 +279,12 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     if (ctx.channel().config().isAutoRead() != reads) ctx.channel().config().setAutoRead(reads);
   }
 
-  /** Memory usage of all requests that are not being executed. */
+  /** Memory usage of all requests that are not being executed, and of the client's names. */
   private long pendingBytes() {
     Pipeline rest = pendingPipeline;
     MultiState queued = session == null ? null : session.transaction;
-    return parser.heldBytes() + (rest == null ? 0 : rest.bytes()) + (queued == null ? 0 : queued.bytes());
+    return parser.heldBytes() + (rest == null ? 0 : rest.bytes()) + (queued == null ? 0 : queued.bytes())
+        + (session == null || draining ? 0 : session.nameBytes());
   }
 
   /** Updates the shared accounting of client memory. */
@@ -309,6 +311,23 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     if (bytes > ClientMemoryLimiter.UNCOUNTED_BYTES && memoryUsage.unreadBytes() == 0)
       lastActiveNanos = server.clock().nanos();
     memoryUsage.updateUnread(bytes);
+  }
+
+  /**
+   * Counts memory that stays in use after a command, or returns it if negative.
+   *
+   * @throws RedisError if all clients together would keep too much
+   */
+  public void keep(long bytes) {
+    if (closed || memoryUsage.keep(bytes)) return;
+    server.metrics().memoryRefusals.inc();
+    throw new RedisError("OOM the subscriptions and tracking prefixes of all clients exceed the memory left for "
+        + "them. End some, or raise the heap (-Xmx)");
+  }
+
+  /** Returns true if waiting can make room for a reply. Thread-safe. */
+  boolean canFitReply(long bytes) {
+    return memoryUsage.canFitReply(bytes);
   }
 
   /** Returns the memory usage of the requests; small ones do not count. Thread-safe. */

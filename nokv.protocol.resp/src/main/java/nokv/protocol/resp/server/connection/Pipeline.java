@@ -194,12 +194,13 @@ public final class Pipeline {
     return bytes;
   }
 
-  /** Makes the next request wait for memory. Returns false if it has already waited too long. */
+  /** Makes the next request wait for memory. Returns false if it has already waited too long, or can never fit. */
   public boolean awaitMemory(long bytes) {
     if (memoryWaitTimedOut) {
       memoryWaitTimedOut = false;
       return false;
     }
+    if (!connection.canFitReply(bytes)) return false;
     missingReplyBytes = bytes;
     return true;
   }

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server.connection;
 
 import java.util.Objects;
+import java.util.function.Consumer;
 import nokv.protocol.resp.commands.acl.Acl;
 import nokv.protocol.resp.commands.acl.AclDenial;
 import nokv.protocol.resp.commands.acl.AclRights;
@@ -25,6 +26,11 @@ public final class Session extends Principal {
   /** Limits of the size of Redis's buffer for replies. */
   private static final int MIN_REPLY_BUFFER_BYTES = 1 << 10;
   private static final int MAX_REPLY_BUFFER_BYTES = 16 << 10;
+
+  /** Memory of a subscription or a tracking prefix in all tables, besides its name. */
+  private static final int SUBSCRIPTION_BYTES = 450;
+  /** Replies such as that of CLIENT LIST copy all names several times. */
+  private static final int COPIES_PER_NAME = 3;
 
   private final Acl acl;
   private final Clock clock;
@@ -85,20 +91,48 @@ public final class Session extends Principal {
     return subscriptions.get(kind.ordinal());
   }
 
-  public boolean subscribe(SubscriptionKind kind, ByteString name) {
-    subscribed = true;
-    return subscriptions(kind).add(name);
+  /** Returns the memory that {@link Connection#keep} counts for a subscription or a tracking prefix. */
+  public static long keptBytes(ByteString name) {
+    return SUBSCRIPTION_BYTES + (long) COPIES_PER_NAME * name.bytes().length;
   }
 
-  public boolean unsubscribe(SubscriptionKind kind, ByteString name) {
-    boolean was = subscriptions(kind).remove(name);
+  /**
+   * Subscribes to all names or to none.
+   *
+   * @param onEach called for each name, when it has been added
+   * @throws RedisError if there is no memory for them
+   */
+  public void subscribe(SubscriptionKind kind, java.util.List<ByteString> names, Consumer<ByteString> onEach) {
+    java.util.Set<ByteString> present = subscriptions(kind);
+    long unused = names.stream().filter(name -> !present.contains(name)).mapToLong(Session::keptBytes).sum();
+    connection.keep(unused);
+    subscribed = true;
+    try {
+      for (ByteString name : names) {
+        if (present.add(name)) unused -= keptBytes(name);
+        onEach.accept(name);
+      }
+    } finally {
+      connection.keep(-unused);
+    }
+  }
+
+  public void unsubscribe(SubscriptionKind kind, ByteString name) {
+    if (subscriptions(kind).remove(name)) connection.keep(-keptBytes(name));
     subscribed = !subscriptions.stream().allMatch(java.util.Set::isEmpty);
-    return was;
   }
 
   public void unsubscribeAll() {
-    for (java.util.Set<ByteString> each : subscriptions) each.clear();
+    for (java.util.Set<ByteString> each : subscriptions) {
+      each.forEach(name -> connection.keep(-keptBytes(name)));
+      each.clear();
+    }
     subscribed = false;
+  }
+
+  /** Returns the memory that counts for the names of the client and its library. */
+  long nameBytes() {
+    return COPIES_PER_NAME * ((long) name.length() + libraryName.length() + libraryVersion.length());
   }
 
   public boolean isSubscribed() {

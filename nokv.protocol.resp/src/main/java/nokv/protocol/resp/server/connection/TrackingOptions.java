@@ -37,6 +37,11 @@ public final class TrackingOptions {
     this.noLoop = words.contains("NOLOOP");
   }
 
+  /** Returns the memory that {@link Connection#keep} counts for the prefixes. */
+  public long keptBytes() {
+    return prefixes.stream().mapToLong(Session::keptBytes).sum();
+  }
+
   /** Returns true if the keys that the next command reads are remembered. */
   public boolean remembersKeys() {
     return !broadcast && (optIn ? cachingOverride : !(optOut && cachingOverride));

@@ -1,10 +1,15 @@
 package nokv.protocol.resp.server.events;
 
+import java.util.HexFormat;
 import java.util.Locale;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.server.statistics.SecretRedactor;
 
 /** Formats commands for MONITOR. */
 final class MonitorFormat {
+  /** A line is truncated at about this length. Quoting makes binary values four times as long. */
+  private static final long MAX_LENGTH = HeapGuard.share(64, 1 << 29);
+
   private MonitorFormat() {}
 
   /**
@@ -17,6 +22,7 @@ final class MonitorFormat {
         .append(String.format(Locale.ROOT, "%06d", micros % 1_000_000)).append(" [").append(db).append(' ')
         .append(origin).append(']');
     for (byte[] arg : SecretRedactor.redact(args)) {
+      if (line.length() > MAX_LENGTH) return line.append(" \"... (more arguments)\"").toString();
       line.append(" \"");
       quote(line, arg);
       line.append('"');
@@ -25,7 +31,12 @@ final class MonitorFormat {
   }
 
   private static void quote(StringBuilder line, byte[] arg) {
-    for (byte b : arg) {
+    for (int i = 0; i < arg.length; i++) {
+      if (line.length() > MAX_LENGTH) {
+        line.append("... (").append(arg.length - i).append(" more bytes)");
+        return;
+      }
+      byte b = arg[i];
       switch (b) {
         case '\\', '"' -> line.append('\\').append((char) b);
         case '\n' -> line.append("\\n");
@@ -33,7 +44,7 @@ final class MonitorFormat {
         case '\t' -> line.append("\\t");
         default -> {
           if (b >= ' ' && b <= '~') line.append((char) b);
-          else line.append(String.format(Locale.ROOT, "\\x%02x", b & 0xff));
+          else line.append("\\x").append(HexFormat.of().toHexDigits(b));
         }
       }
     }

@@ -226,20 +226,21 @@ public final class PubSub {
   // Commands
 
   public void subscribe(Call call) {
-    Session.of(call).answeredByPush = true;
     SubscriptionKind kind = kind(call.name());
-    for (int i = 1; i < call.count(); i++) {
-      var name = new ByteString(call.arg(i));
-      Session.of(call).subscribe(kind, name);
-      replySubscription(call, kind, "subscribe", name.bytes());
-    }
+    Session.of(call).subscribe(kind, arguments(call), name -> replySubscription(call, kind, "subscribe", name.bytes()));
+    Session.of(call).answeredByPush = true;
+  }
+
+  private static List<ByteString> arguments(Call call) {
+    var names = new ArrayList<ByteString>();
+    for (int i = 1; i < call.count(); i++) names.add(new ByteString(call.arg(i)));
+    return names;
   }
 
   public void unsubscribe(Call call) {
     Session.of(call).answeredByPush = true;
     SubscriptionKind kind = kind(call.name());
-    var names = new ArrayList<ByteString>();
-    for (int i = 1; i < call.count(); i++) names.add(new ByteString(call.arg(i)));
+    List<ByteString> names = arguments(call);
     if (call.count() == 1) names.addAll(Session.of(call).subscriptions(kind));
     for (ByteString name : names) {
       Session.of(call).unsubscribe(kind, name);

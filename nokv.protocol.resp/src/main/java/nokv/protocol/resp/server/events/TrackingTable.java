@@ -15,6 +15,7 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.ChangeListener;
 import nokv.protocol.resp.commands.data.ChangeSet;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.server.connection.Connection;
 import nokv.protocol.resp.server.connection.ReplyPlace;
 import nokv.protocol.resp.server.connection.Session;
@@ -53,8 +54,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TrackingTable implements ChangeListener {
   private static final byte[] CHANNEL = AclSelector.bytes("__redis__:invalidate");
-  private static final long TABLE_BYTES = 64 << 20;
+  private static final long TABLE_BYTES = HeapGuard.share(16, 64 << 20);
   private static final long ENTRY_BYTES = 200;
+  /** Memory of each client of a key after the first. */
+  private static final long READER_BYTES = 64;
   private static final long LEASE_MILLIS = 5000;
   private static final long LEASE_CHECK_MILLIS = 500;
 
@@ -93,6 +96,8 @@ public final class TrackingTable implements ChangeListener {
 
   /** Starts or changes the tracking of a connection. Called on its event loop. */
   synchronized void start(Connection connection, TrackingOptions tracking) {
+    TrackingOptions before = connection.session().tracking;
+    connection.keep(tracking.keptBytes() - (before == null ? 0 : before.keptBytes()));
     connection.session().tracking = tracking;
     clients.put(connection.session().id, connection);
     for (ByteString prefix : tracking.prefixes) {
@@ -106,6 +111,7 @@ public final class TrackingTable implements ChangeListener {
     TrackingOptions tracking = connection.session().tracking;
     if (tracking == null) return;
     connection.session().tracking = null;
+    connection.keep(-tracking.keptBytes());
     clients.remove(connection.session().id);
     for (ByteString prefix : tracking.prefixes) {
       Set<Connection> all = prefixes.get(prefix);
@@ -188,7 +194,7 @@ public final class TrackingTable implements ChangeListener {
   /** Invalidates the oldest keys until the table is within its bounds. */
   public synchronized void enforceLimits() {
     long max = settings.number("tracking-table-max-keys");
-    while (tableBytes > TABLE_BYTES || max > 0 && table.size() > max) {
+    while (tableBytes + (readerCount - table.size()) * READER_BYTES > TABLE_BYTES || max > 0 && table.size() > max) {
       invalidate(table.keySet().iterator().next(), null);
     }
   }

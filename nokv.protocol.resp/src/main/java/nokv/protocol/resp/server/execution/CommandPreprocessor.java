@@ -123,6 +123,10 @@ public final class CommandPreprocessor implements RequestFactory {
           || session.inMulti && command.name().equals("exec") && session.transaction().addsData()) {
         checkMemory();
       }
+      if (command.has(Flag.BLOCKING) && (long) args.length * Request.AWAITED_KEY_BYTES > clientsBytes) {
+        throw new RedisError("OOM waiting for so many keys exceeds the memory for clients. Name fewer keys, or raise "
+            + "the heap (-Xmx)");
+      }
       if (command.has(Flag.WRITE) && context.settings().lacksReplicas()) throw RedisError.NO_REPLICAS;
       checkReplica(session, command);
       if (session.inMulti && command.has(Flag.NO_MULTI)) {

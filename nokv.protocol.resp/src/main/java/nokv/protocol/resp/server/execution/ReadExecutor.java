@@ -85,8 +85,9 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
       pipeline.reply.rewind(mark);
       return false;
     } catch (NoKVException e) {
+      long replied = pipeline.reply.mark() - mark;
       pipeline.reply.rewind(mark);
-      if (!(e instanceof ClientMemoryException shortage && pipeline.awaitMemory(shortage.missingBytes))) {
+      if (!(e instanceof ClientMemoryException shortage && pipeline.awaitMemory(replied + shortage.missingBytes))) {
         runner.replyFailure(pipeline.reply, e);
         RequestDeadline.onFailure(e);
       }

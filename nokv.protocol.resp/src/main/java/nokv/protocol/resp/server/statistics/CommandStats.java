@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CommandStats implements AutoCloseable {
   private static final int MAX_ERROR_CODES = 128;
+  private static final int MAX_ERROR_CODE_LENGTH = 128;
 
   /** The counters of one command. */
   public static final class CommandCounters {
@@ -97,7 +98,8 @@ public final class CommandStats implements AutoCloseable {
   /** Counts an error reply by its code. */
   public void countError(String error) {
     int blank = error.indexOf(' ');
-    String code = blank < 0 ? error : error.substring(0, blank);
+    int end = blank < 0 ? error.length() : blank;
+    String code = end > MAX_ERROR_CODE_LENGTH ? "ERR" : error.substring(0, end);
     LongAdder counter = errors.get(code);
     if (counter == null) {
       counter = errors.computeIfAbsent(errors.size() < MAX_ERROR_CODES ? code : "ERR", none -> new LongAdder());

@@ -10,6 +10,7 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.HelpReply;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.HashSlots;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
@@ -18,10 +19,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * HOTKEYS: finds the keys that take most time and most bytes, while a client has switched it on. Of the keys seen, half
- * are forgotten when there are too many: those that take least. Thread-safe.
+ * are forgotten when they are too many or too long: those that take least. Thread-safe.
  */
 public final class HotKeys {
   private static final int MAX_KEYS = 1 << 14;
+  private static final long MAX_KEY_BYTES = HeapGuard.share(64, 16 << 20);
   private static final int MAX_SHOWN = 64;
   private static final int MAX_DURATION_SECONDS = 1_000_000;
 
@@ -49,6 +51,7 @@ public final class HotKeys {
     final Usage selected = new Usage();
     final Usage sampled = new Usage();
     final Map<ByteString, Usage> keys = new HashMap<>();
+    long keyBytes;
   }
 
   private volatile boolean active;
@@ -76,10 +79,13 @@ public final class HotKeys {
     if (current.commands++ % current.sampleRatio != 0) return;
     add(current.sampled, micros, bytes);
     for (int key : keys) {
-      add(current.keys.computeIfAbsent(new ByteString(args[key]), none -> new Usage()), micros / keys.length,
-          bytes / keys.length);
+      Usage usage = current.keys.computeIfAbsent(new ByteString(args[key]), name -> {
+        current.keyBytes += name.bytes().length;
+        return new Usage();
+      });
+      add(usage, micros / keys.length, bytes / keys.length);
+      while (current.keys.size() > MAX_KEYS || current.keyBytes > MAX_KEY_BYTES) forgetHalf(current);
     }
-    if (current.keys.size() > MAX_KEYS) forgetHalf(current);
   }
 
   private static void add(Usage to, long micros, long bytes) {
@@ -92,6 +98,7 @@ public final class HotKeys {
     long[] all = current.keys.values().stream().mapToLong(measure).sorted().toArray();
     long median = all[all.length / 2];
     current.keys.values().removeIf(usage -> measure.applyAsLong(usage) <= median);
+    current.keyBytes = current.keys.keySet().stream().mapToLong(key -> key.bytes().length).sum();
   }
 
   /** Ends the tracking if its time is over. */

@@ -8,6 +8,7 @@ import java.util.Iterator;
 import java.util.List;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.HelpReply;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
@@ -16,6 +17,11 @@ import nokv.protocol.resp.wire.ReplyWriter;
 public final class SlowLog {
   private static final int MAX_ARGUMENTS = 32;
   private static final int MAX_ARGUMENT_BYTES = 128;
+  private static final int MAX_NAME_LENGTH = 1024;
+  private static final long MAX_BYTES = HeapGuard.share(64);
+  /** Memory of an entry and of each argument, besides their bytes. */
+  private static final int ENTRY_BYTES = 200;
+  private static final int ARGUMENT_BYTES = 24;
 
   /**
    * One command.
@@ -23,20 +29,30 @@ public final class SlowLog {
    * @param seconds wall clock time, since 1970
    * @param amount duration in microseconds, or length in bytes
    */
-  record SlowCommand(long id, long seconds, long amount, List<byte[]> args, String address, String name) {}
+  record SlowCommand(long id, long seconds, long amount, List<byte[]> args, String address, String name) {
+    private long bytes() {
+      long bytes = (long) ENTRY_BYTES + name.length();
+      for (byte[] arg : args) bytes += ARGUMENT_BYTES + arg.length;
+      return bytes;
+    }
+  }
 
   private final Deque<SlowCommand> entries = new ArrayDeque<>();
   private long nextId;
+  private long bytes;
 
   /**
-   * Adds a command and drops the oldest ones beyond the limit.
+   * Adds a command and drops the oldest ones beyond the limit, or beyond {@link #MAX_BYTES}.
    *
    * @param address of the client
    * @param name as set by CLIENT SETNAME; may be empty
    */
   public synchronized void add(long seconds, long amount, byte[][] args, String address, String name, long maxEntries) {
-    entries.addFirst(new SlowCommand(nextId++, seconds, amount, truncate(SecretRedactor.redact(args)), address, name));
-    while (entries.size() > maxEntries) entries.removeLast();
+    String shownName = name.length() <= MAX_NAME_LENGTH ? name : name.substring(0, MAX_NAME_LENGTH) + "...";
+    var entry = new SlowCommand(nextId++, seconds, amount, truncate(SecretRedactor.redact(args)), address, shownName);
+    entries.addFirst(entry);
+    bytes += entry.bytes();
+    while (entries.size() > maxEntries || bytes > MAX_BYTES) bytes -= entries.removeLast().bytes();
   }
 
   private static List<byte[]> truncate(byte[][] args) {
@@ -73,6 +89,7 @@ public final class SlowLog {
 
   synchronized void clear() {
     entries.clear();
+    bytes = 0;
   }
 
   public void get(Call call) {
