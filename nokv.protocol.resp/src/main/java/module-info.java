@@ -1,6 +1,7 @@
 /** The Redis protocol. */
 @SuppressWarnings("requires-automatic")
 module nokv.protocol.resp {
+  requires nokv.redis;
   requires nokv.spi;
   requires io.netty.buffer;
   requires io.netty.common;

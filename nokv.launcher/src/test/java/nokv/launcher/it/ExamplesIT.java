@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.commands.ProtocolCommand;
 
 /**
  * Builds the projects under {@code examples/} out of tree against the artifacts of this build, and runs them. The
@@ -177,6 +178,33 @@ final class ExamplesIT {
   private static String get(String address) throws IOException {
     try (var body = URI.create(address).toURL().openStream()) {
       return new String(body.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+
+  @Tag("long")
+  @Test
+  void aRedisTypeBuiltOutOfTreeSurvivesAKillAndARestoreWithoutItsPlugin(@TempDir Path work) throws Exception {
+    maven(work, "redis-window", "package");
+    Path plugins = Files.createDirectories(work.resolve("plugins"));
+    Files.copy(work.resolve("redis-window/target/redis-window-1.jar"), plugins.resolve("redis-window-1.jar"));
+    Map<String, String> installed = Map.of("NOKV_PLUGINS", plugins.toString());
+    ProtocolCommand hit = () -> "WINDOW.HIT".getBytes(StandardCharsets.UTF_8);
+    try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, installed, work.resolve("data"));
+        Jedis client = RedisClients.connect(server)) {
+      assertEquals(1L, client.sendCommand(hit, "k", "3600", "LIMIT", "2"));
+      server.kill();
+    }
+    for (List<String> command : List.of(
+        List.of("backup", "--workdir", work.resolve("data").toString(), "--to", work.resolve("backup").toString()),
+        List.of("restore", "--workdir", work.resolve("new").toString(), "--from", work.resolve("backup").toString()))) {
+      var result = ServerProcess.run(ServerProcess.DISTRIBUTION, command);
+      assertEquals(0, result.code(), result.errors());
+    }
+    try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, installed, work.resolve("new"));
+        Jedis client = RedisClients.connect(server)) {
+      assertEquals("window", client.type("k"));
+      assertEquals(2L, client.sendCommand(hit, "k", "3600", "LIMIT", "2"));
+      assertEquals(null, client.sendCommand(hit, "k", "3600", "LIMIT", "2"));
     }
   }
 

@@ -6,11 +6,15 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.KvStore;
 import nokv.protocol.resp.commands.acl.UserDefinitions;
+import nokv.protocol.resp.commands.call.CommandTable;
+import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.server.ReplicationProvider;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.redis.RedisModule;
 import nokv.spi.Clock;
 import nokv.spi.Command;
 import nokv.spi.Environment;
@@ -18,8 +22,10 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Provider;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +33,30 @@ import org.jspecify.annotations.Nullable;
  * supported commands.
  */
 public final class RespFrontendProvider implements ProtocolFrontendProvider {
+  private final Modules modules;
+  /** The commands without handlers; null = not needed so far. */
+  private volatile @Nullable CommandTable descriptions;
+
+  /** Creates a provider without Redis modules; {@link PluginRegistry} adds the installed ones. */
+  public RespFrontendProvider() {
+    this(Modules.NONE);
+  }
+
+  private RespFrontendProvider(Modules modules) {
+    this.modules = modules;
+  }
+
+  @Override
+  public Provider withPlugins(PluginRegistry plugins) {
+    return new RespFrontendProvider(new Modules(plugins.all(RedisModule.class)));
+  }
+
+  private CommandTable descriptions() {
+    CommandTable table = descriptions;
+    if (table == null) descriptions = table = CommandTableBuilder.withoutHandlers(modules);
+    return table;
+  }
+
   @Override
   public String name() {
     return "resp";
@@ -44,7 +74,7 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
 
   @Override
   public @Nullable Predicate<byte[]> operatorPasswords(Options options, @Nullable KvStore store, Clock clock) {
-    return UserDefinitions.operatorPasswords(
+    return UserDefinitions.operatorPasswords(this::descriptions,
         RespOptions.readUsers(options),
         options.has("requirepass") ? options.text("requirepass") : "",
         store == null ? null : new Keyspace(store, clock));
@@ -53,13 +83,16 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
   @Override
   public void validate(Options options, NodeConfig config, MemoryBudget memory) {
     var checked = RespOptions.of(options);
-    UserDefinitions.operatorPasswords(checked.users(), checked.password(), null); // parses the users
+    UserDefinitions.operatorPasswords(this::descriptions, checked.users(), checked.password(), null); // parses them
+    for (RedisModule module : modules.all()) module.validate(config.options(module), config, memory);
+    if (!modules.all().isEmpty()) descriptions();
   }
 
   @Override
   public ProtocolFrontend open(
       Environment environment, Options options, NodeConfig config, KvStore store,
       Supplier<Map<String, Object>> nodeStats) {
-    return new RespFrontend(environment, RespOptions.of(options), config, store, AllCommands::table, nodeStats, true);
+    return new RespFrontend(environment, RespOptions.of(options), config, store, modules, AllCommands::table, nodeStats,
+        true);
   }
 }

@@ -9,6 +9,7 @@ import java.util.function.UnaryOperator;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.commands.call.CommandTable;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
@@ -114,8 +115,8 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
     var own = Environment.system(2, 64 << 20, new MetricRegistry());
     var config = NodeConfig.embedded("unused").withTopology(SINGLE_STORE_CONFIG);
     return new TestServer(store, own, new RespFrontend(own.environment(),
-        RespOptions.of(config.options(new RespFrontendProvider())), config, store, AllCommands::table, Map::of, false),
-        false);
+        RespOptions.of(config.options(new RespFrontendProvider())), config, store, Modules.NONE, AllCommands::table,
+        Map::of, false), false);
   }
 
   private static TestServer open(KvStore store, boolean shared, boolean ownsStore, NodeConfig options,

@@ -105,9 +105,13 @@ const TYPES = {
 async function showKey(element, db, key) {
   try {
     const [type, ttl] = await ask(db, ['TYPE', key], ['PTTL', key]);
-    const kind = TYPES[type];
+    const kind = Object.hasOwn(TYPES, type) && TYPES[type];
     if (!kind) {
-      replace(element, panel(key, {}, h('p', {class: 'empty'}, 'This key does not exist, or has just expired.')));
+      const text =
+        type === 'none'
+          ? 'This key does not exist, or has just expired.'
+          : `This key has the type ${type} of a module. Read it with the module's commands.`;
+      replace(element, panel(key, {}, h('p', {class: 'empty'}, text)));
       return;
     }
     const [length, encoding, size] = await ask(

@@ -4,7 +4,7 @@ import java.util.stream.IntStream;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
-import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisList;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 
@@ -20,7 +20,7 @@ final class BlockingCommands {
     int last = call.count() - 1;
     long timeout = timeoutMillis(call, last);
     for (int i = 1; i < last; i++) {
-      var list = call.mayServe(i) ? RedisCollection.find(call.keys, call.arg(i), Type.LIST) : null;
+      var list = call.mayServe(i) ? RedisList.find(call.keys, call.arg(i)) : null;
       if (list == null) continue;
       byte[] item = ListCommands.pop(list, call.name().equals("blpop"));
       list.save();

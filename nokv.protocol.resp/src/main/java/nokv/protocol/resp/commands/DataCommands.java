@@ -3,6 +3,10 @@ package nokv.protocol.resp.commands;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.ChangesName;
+import nokv.protocol.resp.commands.geo.GeoCommands;
+import nokv.protocol.resp.commands.hyperloglog.HyperLogLogCommands;
+import nokv.protocol.resp.commands.module.ModuleBinder;
+import nokv.protocol.resp.commands.set.SetCommands;
 
 /** The handlers of the commands on data, by type. */
 public final class DataCommands {
@@ -16,6 +20,10 @@ public final class DataCommands {
     addSets(commands);
     addSortedSets(commands);
     addStreams(commands);
+    var binder = new ModuleBinder(commands);
+    SetCommands.bind(binder);
+    HyperLogLogCommands.bind(binder);
+    GeoCommands.bind(binder);
   }
 
   private static void addKeys(CommandTableBuilder commands) {
@@ -38,6 +46,7 @@ public final class DataCommands {
     commands.add("move", withoutChanges(1, KeyCommands::move));
     commands.add("dump", withoutChanges(1, DumpCommand::dump));
     commands.add("restore restore-asking", RestoreCommand::restore);
+    commands.add("restore-records", RestoreCommand::restoreRecords);
     commands.add("sort", SortCommand::sort, SortCommand::access);
     commands.add("sort_ro", SortCommand::sort);
     commands.add("randomkey", KeyCommands::randomkey);
@@ -82,11 +91,6 @@ public final class DataCommands {
     commands.add("bitpos", BitCommands::bitpos);
     commands.add("bitop", BitCommands::bitop);
     commands.add("bitfield bitfield_ro", BitField::bitfield);
-    commands.add("pfadd", HyperLogLogCommands::pfadd);
-    commands.add("pfcount", HyperLogLogCommands::pfcount, HyperLogLogCommands::countAccess);
-    commands.add("pfmerge", HyperLogLogCommands::pfmerge);
-    commands.add("pfdebug", HyperLogLogCommands::pfdebug);
-    commands.add("pfselftest", HyperLogLogCommands::pfselftest);
   }
 
   private static void addHashes(CommandTableBuilder commands) {
@@ -134,26 +138,11 @@ public final class DataCommands {
   }
 
   private static void addSets(CommandTableBuilder commands) {
-    commands.add("sadd", SetCommands::sadd);
-    commands.add("srem", SetCommands::srem);
-    commands.add("sismember", SetCommands::sismember);
-    commands.add("smismember", SetCommands::smismember);
-    commands.add("scard", SetCommands::scard);
-    commands.add("smembers", SetCommands::smembers);
-    commands.add("smove", SetCommands::smove);
-    commands.add("spop", SetCommands::spop);
-    commands.add("srandmember", SetCommands::srandmember);
-    commands.add("sinter", SetCommands::sinter);
-    commands.add("sunion", SetCommands::sunion);
-    commands.add("sdiff", SetCommands::sdiff);
-    commands.add("sinterstore", SetCommands::sinterstore);
-    commands.add("sunionstore", SetCommands::sunionstore);
-    commands.add("sdiffstore", SetCommands::sdiffstore);
-    commands.add("sintercard", SetCommands::sintercard);
-    commands.add("sscan", SetCommands::sscan);
+    commands.add("spop", SetSamples::spop);
+    commands.add("srandmember", SetSamples::srandmember);
+    commands.add("sscan", SetSamples::sscan);
   }
 
-  /** Including places, which are stored as sorted sets. */
   private static void addSortedSets(CommandTableBuilder commands) {
     commands.add("zadd", SortedSetCommands::zadd);
     commands.add("zincrby", SortedSetCommands::zincrby);
@@ -187,12 +176,6 @@ public final class DataCommands {
     commands.add("zunionstore", SortedSetAlgebra::zunionstore);
     commands.add("zinterstore", SortedSetAlgebra::zinterstore);
     commands.add("zdiffstore", SortedSetAlgebra::zdiffstore);
-    commands.add("geoadd", GeoCommands::geoadd);
-    commands.add("geodist", GeoCommands::geodist);
-    commands.add("geohash", GeoCommands::geohash);
-    commands.add("geopos", GeoCommands::geopos);
-    commands.add("georadius georadiusbymember", GeoSearch::run, GeoSearch::access);
-    commands.add("georadius_ro georadiusbymember_ro geosearch geosearchstore", GeoSearch::run);
   }
 
   private static void addStreams(CommandTableBuilder commands) {

@@ -14,6 +14,7 @@ import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.ModuleCollection;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.RedisStream;
 import nokv.protocol.resp.commands.data.SortedSet;
@@ -66,8 +67,7 @@ public final class DatasetDigest {
   /** Adds the value of a key. */
   private void addValue(Keyspace keys, byte[] key, Entry entry) {
     Type type = Metadata.type(entry.value());
-    mix(List.of(Type.STRING, Type.LIST, Type.SET, Type.ZSET, Type.HASH, Type.STREAM).indexOf(type)
-        + (type == Type.STREAM ? 1 : 0));
+    mix(List.of(Type.STRING, Type.LIST, Type.SET, Type.ZSET, Type.HASH, Type.MODULE, Type.STREAM).indexOf(type));
     switch (type) {
       case STRING -> mix(java.util.Objects.requireNonNull(StringValue.find(keys, key)).bytes());
       case LIST -> elements(keys, key, entry, RedisCollection.LIST_ITEM, iterator -> mix(iterator.value()));
@@ -81,6 +81,12 @@ public final class DatasetDigest {
       case ZSET -> elements(keys, key, entry, RedisCollection.ZSET_MEMBER,
           iterator -> xor(new DatasetDigest().mix(iterator.element())
               .mix(bytes(RedisNumbers.formatDouble(SortedSet.score(iterator.value())))).digest));
+      case MODULE -> {
+        var value = new ModuleCollection(keys, key, entry);
+        mix(bytes(value.typeName)).mix(value.typeVersion).mix(value.header);
+        elements(keys, key, entry, RedisCollection.MODULE_RECORD,
+            iterator -> mix(iterator.element()).mix(iterator.value()));
+      }
       case STREAM -> {
         for (RedisStream.StreamEntry each : java.util.Objects.requireNonNull(RedisStream.find(keys, key))
             .range(StreamId.MIN, StreamId.MAX, false, -1)) {

@@ -8,7 +8,7 @@ import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.Metadata.Type;
-import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RankedCollection;
 import nokv.protocol.resp.wire.RedisError;
 
 /**
@@ -23,13 +23,13 @@ final class ElementScan {
   static void scan(Call call, Type type, byte kind, BiConsumer<ElementIterator, List<byte[]>> take) {
     long cursor = KeyCommands.cursor(call.arg(2));
     call.view.pinSnapshot();
-    var collection = RedisCollection.find(call.keys, call.arg(1), type);
+    var collection = RankedCollection.find(call.keys, call.arg(1), type);
     if (collection == null) {
       ScanOptions.reply(call, null, List.of()); // as in Redis, whatever the options
       return;
     }
     var options = ScanOptions.parse(call, 3, false);
-    List<byte[]> integers = type == Type.SET ? SetCommands.sortedIntegers(call, collection) : null;
+    List<byte[]> integers = type == Type.SET ? SetSamples.sortedIntegers(call, collection) : null;
     if (integers != null) {
       ScanOptions.reply(call, null, integers.stream().filter(options::matches).toList());
       return;

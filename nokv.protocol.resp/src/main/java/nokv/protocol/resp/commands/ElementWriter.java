@@ -3,7 +3,9 @@ package nokv.protocol.resp.commands;
 import java.util.List;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.RankedCollection;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisList;
 import nokv.protocol.resp.commands.data.SortedSet;
 import nokv.protocol.resp.commands.rdb.ElementDecoder;
 import nokv.protocol.resp.commands.rdb.RdbReader.RdbFormatException;
@@ -27,18 +29,20 @@ public final class ElementWriter {
       appendMembers(keys, key, items);
       return;
     }
-    var collection = RedisCollection.findOrCreate(keys, key, type);
     if (type == Type.LIST) {
-      for (byte[] item : items) ListCommands.append(collection, item);
-    } else {
-      int step = type == Type.HASH ? 2 : 1;
-      byte kind = type == Type.HASH ? RedisCollection.HASH_FIELD : RedisCollection.SET_MEMBER;
-      collection.prefetch(kind, items.toArray(byte[][]::new), 0, step);
-      for (int i = 0; i < items.size(); i += step) {
-        byte[] value = step == 2 ? items.get(i + 1) : NO_VALUE;
-        if (collection.get(kind, items.get(i)) == null) collection.add(kind, items.get(i), value);
-        else collection.put(kind, items.get(i), value);
-      }
+      var list = RedisList.findOrCreate(keys, key);
+      for (byte[] item : items) ListCommands.append(list, item);
+      list.save();
+      return;
+    }
+    var collection = RankedCollection.findOrCreate(keys, key, type);
+    int step = type == Type.HASH ? 2 : 1;
+    byte kind = type == Type.HASH ? RedisCollection.HASH_FIELD : RedisCollection.SET_MEMBER;
+    collection.prefetch(kind, items.toArray(byte[][]::new), 0, step);
+    for (int i = 0; i < items.size(); i += step) {
+      byte[] value = step == 2 ? items.get(i + 1) : NO_VALUE;
+      if (collection.get(kind, items.get(i)) == null) collection.add(kind, items.get(i), value);
+      else collection.put(kind, items.get(i), value);
     }
     collection.save();
   }

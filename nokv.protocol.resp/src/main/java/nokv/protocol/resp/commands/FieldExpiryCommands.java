@@ -7,8 +7,8 @@ import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Keyspace;
-import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
@@ -58,7 +58,7 @@ final class FieldExpiryCommands {
       return count;
     }
 
-    void prefetch(RedisCollection hash) {
+    void prefetch(RedisHash hash) {
       hash.prefetch(FIELD, Arrays.copyOfRange(call.args(), first, first + count * step), 0, step);
     }
 
@@ -72,8 +72,8 @@ final class FieldExpiryCommands {
 
     /** Returns the hash in argument 1 with these fields prefetched, or null. */
     @Nullable
-    RedisCollection hash() {
-      var hash = RedisCollection.find(call.keys, call.arg(1), Type.HASH);
+    RedisHash hash() {
+      var hash = RedisHash.find(call.keys, call.arg(1));
       if (hash != null) prefetch(hash);
       return hash;
     }
@@ -92,7 +92,7 @@ final class FieldExpiryCommands {
     Options options = Options.parse(call, 3, Set.of("NX", "XX", "GT", "LT"));
     String condition = options.condition;
     Fields fields = options.fields;
-    RedisCollection hash = fields.hash();
+    RedisHash hash = fields.hash();
     long changed = 0;
     long deleted = 0;
     call.reply().array(fields.count());
@@ -146,7 +146,7 @@ final class FieldExpiryCommands {
    * @param expiries by the clock of this machine, by field
    */
   static void restore(Keyspace keys, byte[] key, Map<byte[], Long> expiries) {
-    var hash = RedisCollection.find(keys, key, Type.HASH);
+    var hash = RedisHash.find(keys, key);
     if (hash == null) return;
     expiries.forEach((field, millis) -> {
       byte[] value = hash.get(FIELD, field);
@@ -156,7 +156,7 @@ final class FieldExpiryCommands {
   }
 
   /** Writes a field that exists. Returns false if it was deleted instead, because the expiry has passed. */
-  private static boolean set(RedisCollection hash, byte[] field, byte[] value, long expiry, long now) {
+  private static boolean set(RedisHash hash, byte[] field, byte[] value, long expiry, long now) {
     if (expiry != 0 && expiry <= now) {
       hash.remove(FIELD, field);
       return false;
@@ -165,14 +165,14 @@ final class FieldExpiryCommands {
     return true;
   }
 
-  private static void save(Call call, RedisCollection hash, String event) {
+  private static void save(Call call, RedisHash hash, String event) {
     call.changes.events.nameNext(event);
     hash.save();
   }
 
   static void persist(Call call) {
     Fields fields = Fields.parse(call);
-    RedisCollection hash = fields.hash();
+    RedisHash hash = fields.hash();
     boolean changed = false;
     call.reply().array(fields.count());
     for (int i = 0; i < fields.count(); i++) {
@@ -189,7 +189,7 @@ final class FieldExpiryCommands {
   static void remaining(Call call) {
     Fields fields = Fields.parse(call);
     call.view.pinSnapshot();
-    RedisCollection hash = fields.hash();
+    RedisHash hash = fields.hash();
     boolean seconds = call.name().equals("httl") || call.name().equals("hexpiretime");
     long base = call.name().endsWith("ttl") ? call.view.now() : call.view.clockOffsetMillis();
     call.reply().array(fields.count());
@@ -208,7 +208,7 @@ final class FieldExpiryCommands {
 
   static void getdel(Call call) {
     Fields fields = Fields.parse(call);
-    RedisCollection hash = fields.hash();
+    RedisHash hash = fields.hash();
     boolean deleted = false;
     call.reply().array(fields.count());
     for (int i = 0; i < fields.count(); i++) {
@@ -277,7 +277,7 @@ final class FieldExpiryCommands {
   static void getex(Call call) {
     Options options = Options.parse(call, 2, Set.of());
     Fields fields = options.fields;
-    RedisCollection hash = fields.hash();
+    RedisHash hash = fields.hash();
     boolean changed = false;
     boolean deleted = false;
     call.reply().array(fields.count());
@@ -303,12 +303,12 @@ final class FieldExpiryCommands {
     Options options = Options.parse(call, 2, Set.of("NX", "XX"));
     Fields fields = options.fields;
     boolean fitting = options.condition.isEmpty()
-        || options.condition.equals("XX") == (RedisCollection.find(call.keys, call.arg(1), Type.HASH) != null);
+        || options.condition.equals("XX") == (RedisHash.find(call.keys, call.arg(1)) != null);
     if (!fitting) {
       call.reply().integer(0);
       return;
     }
-    var hash = RedisCollection.findOrCreate(call.keys, call.arg(1), Type.HASH);
+    var hash = RedisHash.findOrCreate(call.keys, call.arg(1));
     fields.prefetch(hash);
     for (int i = 0; i < fields.count() && !options.fieldCondition.isEmpty(); i++) {
       if (hash.get(FIELD, fields.field(i)) != null == options.fieldCondition.equals("FXX")) continue;

@@ -5,6 +5,7 @@ import java.util.List;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +18,7 @@ final class HashCommands {
 
   static void hset(Call call) {
     if (call.count() % 2 != 0) throw RedisError.arity(call.name());
-    var hash = RedisCollection.findOrCreate(call.keys, call.arg(1), Type.HASH);
+    var hash = RedisHash.findOrCreate(call.keys, call.arg(1));
     long before = hash.size;
     hash.prefetch(FIELD, call.args(), 2, 2);
     for (int i = 2; i < call.count(); i += 2) put(hash, call.arg(i), call.arg(i + 1));
@@ -26,13 +27,13 @@ final class HashCommands {
     else call.reply().integer(hash.size - before);
   }
 
-  private static void put(RedisCollection hash, byte[] field, byte[] value) {
+  private static void put(RedisHash hash, byte[] field, byte[] value) {
     if (hash.get(FIELD, field) == null) hash.add(FIELD, field, value);
     else hash.put(FIELD, field, value);
   }
 
   static void hsetnx(Call call) {
-    var hash = RedisCollection.findOrCreate(call.keys, call.arg(1), Type.HASH);
+    var hash = RedisHash.findOrCreate(call.keys, call.arg(1));
     boolean absent = hash.get(FIELD, call.arg(2)) == null;
     if (absent) {
       put(hash, call.arg(2), call.arg(3));
@@ -41,8 +42,8 @@ final class HashCommands {
     call.reply().integer(absent ? 1 : 0);
   }
 
-  private static @Nullable RedisCollection hash(Call call) {
-    return RedisCollection.find(call.keys, call.arg(1), Type.HASH);
+  private static @Nullable RedisHash hash(Call call) {
+    return RedisHash.find(call.keys, call.arg(1));
   }
 
   private static byte @Nullable [] field(Call call) {
@@ -129,7 +130,7 @@ final class HashCommands {
 
   static void hincrby(Call call) {
     long by = call.integer(3);
-    var hash = RedisCollection.findOrCreate(call.keys, call.arg(1), Type.HASH);
+    var hash = RedisHash.findOrCreate(call.keys, call.arg(1));
     byte[] old = hash.get(FIELD, call.arg(2));
     long value = old == null ? 0 : RedisNumbers.parseInteger(old, new RedisError("ERR hash value is not an integer"));
     long sum = value + by;
@@ -143,7 +144,7 @@ final class HashCommands {
     byte[] given = call.arg(3);
     if (RedisNumbers.isInfinite(given)) throw new RedisError("ERR value is NaN or Infinity");
     var by = RedisNumbers.parseDecimal(given, 0, given.length, RedisError.NOT_FLOAT);
-    var hash = RedisCollection.findOrCreate(call.keys, call.arg(1), Type.HASH);
+    var hash = RedisHash.findOrCreate(call.keys, call.arg(1));
     byte[] old = hash.get(FIELD, call.arg(2));
     var value = old == null
         ? java.math.BigDecimal.ZERO
@@ -159,7 +160,7 @@ final class HashCommands {
    *
    * @param old null = the field does not exist
    */
-  private static void replace(RedisCollection hash, byte[] field, byte @Nullable [] old, byte[] value) {
+  private static void replace(RedisHash hash, byte[] field, byte @Nullable [] old, byte[] value) {
     if (old == null) hash.add(FIELD, field, value);
     else hash.put(FIELD, field, value, hash.fieldExpiryMillis(field));
   }

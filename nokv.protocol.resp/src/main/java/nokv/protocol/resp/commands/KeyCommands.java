@@ -52,7 +52,7 @@ public final class KeyCommands {
 
   static void type(Call call) {
     byte[] record = call.record(1);
-    call.reply().simple(record == null ? "none" : Metadata.type(record).redisName());
+    call.reply().simple(record == null ? "none" : Metadata.typeName(record));
   }
 
   static void expire(Call call) {
@@ -308,7 +308,7 @@ public final class KeyCommands {
         if (seen == options.count()) return iterator.encodedKey();
         byte[] key = iterator.key();
         if (options.matches(key) && call.context.listed().test(key)
-            && (options.type() == null || Metadata.type(iterator.record()).redisName().equals(options.type()))) {
+            && (options.type() == null || Metadata.typeName(iterator.record()).equalsIgnoreCase(options.type()))) {
           found.add(key);
         }
       }

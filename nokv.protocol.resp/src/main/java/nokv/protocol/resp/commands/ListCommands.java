@@ -7,8 +7,8 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
-import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisList;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import org.jspecify.annotations.Nullable;
@@ -23,29 +23,29 @@ final class ListCommands {
 
   private ListCommands() {}
 
-  private static @Nullable RedisCollection list(Call call, int i) {
-    return RedisCollection.find(call.keys, call.arg(i), Type.LIST);
+  private static @Nullable RedisList list(Call call, int i) {
+    return RedisList.find(call.keys, call.arg(i));
   }
 
   private static byte[] position(long position) {
-    return RedisCollection.listElement(position);
+    return RedisList.listElement(position);
   }
 
-  private static byte[] item(RedisCollection list, long index) {
+  private static byte[] item(RedisList list, long index) {
     return java.util.Objects.requireNonNull(list.get(ITEM, position(list.head + index)), "a list's item is missing");
   }
 
-  private static void push(RedisCollection list, boolean left, byte[] item) {
+  private static void push(RedisList list, boolean left, byte[] item) {
     if (left) list.head--;
     list.put(ITEM, position(left ? list.head : list.head + list.size), item);
     list.size++;
   }
 
-  static void append(RedisCollection list, byte[] item) {
+  static void append(RedisList list, byte[] item) {
     push(list, false, item);
   }
 
-  static byte[] pop(RedisCollection list, boolean left) {
+  static byte[] pop(RedisList list, boolean left) {
     byte[] item = item(list, left ? 0 : list.size - 1);
     list.delete(ITEM, position(left ? list.head : list.head + list.size - 1));
     if (left) list.head++;
@@ -56,7 +56,7 @@ final class ListCommands {
   static void push(Call call) {
     boolean left = call.name().charAt(0) == 'l';
     boolean onlyIfThere = call.name().endsWith("x");
-    var list = onlyIfThere ? list(call, 1) : RedisCollection.findOrCreate(call.keys, call.arg(1), Type.LIST);
+    var list = onlyIfThere ? list(call, 1) : RedisList.findOrCreate(call.keys, call.arg(1));
     if (list == null) {
       call.reply().integer(0);
       return;
@@ -139,7 +139,7 @@ final class ListCommands {
    * the key.
    */
   static void replace(Call call, byte[] key, List<byte @Nullable []> items) {
-    var list = RedisCollection.create(call.keys, key, Type.LIST);
+    var list = RedisList.create(call.keys, key);
     for (byte[] item : items) push(list, false, item == null ? new byte[0] : item);
     if (!items.isEmpty()) list.save();
   }
@@ -185,7 +185,7 @@ final class ListCommands {
   }
 
   /** Returns the items from one index to another, both inclusive; negative ones count from the end. */
-  private static List<byte[]> items(@Nullable RedisCollection list, long start, long end) {
+  private static List<byte[]> items(@Nullable RedisList list, long start, long end) {
     var items = new ArrayList<byte[]>();
     if (list == null) return items;
     long from = start < 0 ? Math.max(0, start + list.size) : start;
@@ -256,7 +256,7 @@ final class ListCommands {
    * Removes the first {@code count} items with this value, or the last if negative, or all if 0. Reads the list only as
    * far as needed, and moves the items on the shorter side. All indexes count in the direction of the search.
    */
-  private static int remove(RedisCollection list, byte[] value, long count) {
+  private static int remove(RedisList list, byte[] value, long count) {
     boolean fromEnd = count < 0;
     long limit = count == 0 || count == Long.MIN_VALUE ? Long.MAX_VALUE : Math.abs(count);
     var items = new ArrayList<byte[]>();
@@ -296,7 +296,7 @@ final class ListCommands {
     return removed;
   }
 
-  private static byte[] position(RedisCollection list, long index, boolean fromEnd) {
+  private static byte[] position(RedisList list, long index, boolean fromEnd) {
     return position(list.head + (fromEnd ? list.size - 1 - index : index));
   }
 
@@ -323,7 +323,7 @@ final class ListCommands {
     var source = list(call, 1);
     if (source == null) return false;
     boolean same = Arrays.equals(call.arg(1), call.arg(2));
-    var target = same ? source : RedisCollection.findOrCreate(call.keys, call.arg(2), Type.LIST);
+    var target = same ? source : RedisList.findOrCreate(call.keys, call.arg(2));
     byte[] item = pop(source, fromLeft);
     push(target, toLeft, item);
     if (!same) source.save();

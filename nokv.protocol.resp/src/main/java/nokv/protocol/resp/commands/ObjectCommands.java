@@ -52,6 +52,7 @@ public final class ObjectCommands {
     return switch (type) {
       case STRING, LIST -> "quicklist";
       case STREAM -> "stream";
+      case MODULE -> "raw";
       case SET -> collection.size <= settings.number("set-max-intset-entries") && allIntegers(collection)
           ? "intset"
           : "hashtable";

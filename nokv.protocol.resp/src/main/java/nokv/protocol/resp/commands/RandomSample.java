@@ -9,7 +9,7 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.ElementIterator;
-import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RankedCollection;
 import nokv.protocol.resp.wire.RedisError;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +30,7 @@ record RandomSample<T>(List<T> elements, int[] order) {
    *
    * @param read converts the current element of the iterator
    */
-  static <T> RandomSample<T> of(@Nullable RedisCollection collection, long count, Call call,
+  static <T> RandomSample<T> of(@Nullable RankedCollection collection, long count, Call call,
       Function<ElementIterator, T> read) {
     if (collection == null || count == 0) return new RandomSample<>(List.of(), new int[0]);
     // The ranks, and their sorted copy.

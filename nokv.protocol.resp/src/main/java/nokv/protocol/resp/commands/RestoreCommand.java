@@ -11,13 +11,16 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.KeyAccessLog;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.ValuePart;
 import nokv.protocol.resp.commands.rdb.ElementDecoder;
+import nokv.protocol.resp.commands.rdb.ModuleDump;
 import nokv.protocol.resp.commands.rdb.RdbReader;
 import nokv.protocol.resp.commands.rdb.RdbReader.RdbFormatException;
 import nokv.protocol.resp.commands.rdb.StreamDecoder;
 import nokv.protocol.resp.commands.rdb.StreamDump;
 import nokv.protocol.resp.commands.rdb.ValueCode;
 import nokv.protocol.resp.wire.RedisError;
+import nokv.redis.ValueType;
 
 /** RESTORE: reads a value in every encoding that Redis and Valkey write. */
 final class RestoreCommand {
@@ -91,6 +94,7 @@ final class RestoreCommand {
       var stream = StreamDump.read(in, code);
       return () -> stream.write(call.keys, key);
     }
+    if (code == ValueCode.MODULE) return readModuleValue(call, key, in);
     Type type = ElementDecoder.type(code);
     var parts = new ArrayList<List<byte[]>>();
     var fieldExpiries = new TreeMap<byte[], Long>(Arrays::compareUnsigned);
@@ -113,6 +117,43 @@ final class RestoreCommand {
       for (List<byte[]> part : parts) ElementWriter.append(call.keys, key, type, part);
       if (!fieldExpiries.isEmpty()) FieldExpiryCommands.restore(call.keys, key, fieldExpiries);
     };
+  }
+
+  private static Runnable readModuleValue(Call call, byte[] key, RdbReader in) {
+    long id = in.readLength();
+    if (ModuleDump.unreadable(id, call.keys.modules) instanceof String values) {
+      throw new RedisError("ERR Bad data format: no loaded module reads " + values);
+    }
+    var parts = new ArrayList<ValuePart>();
+    ModuleDump.decode(in, id, call.keys.modules, part -> {
+      for (byte[] content : part.contents()) call.keys.heap.count(content == null ? 0 : content.length);
+      part.checkNames(call.keys, key);
+      parts.add(part);
+    });
+    return () -> {
+      call.keys.remove(key);
+      for (ValuePart part : parts) part.writeTo(call.keys, key);
+    };
+  }
+
+  /** RESTORE-RECORDS: the change of a module's value, as a primary sends it. */
+  static void restoreRecords(Call call) {
+    ValueType type;
+    try {
+      type = new ValueType(call.text(2), Math.clamp(call.integer(3), 0, Integer.MAX_VALUE));
+    } catch (IllegalArgumentException e) {
+      throw new RedisError("ERR " + e.getMessage());
+    }
+    var part = new ValuePart(type, call.arg(4), new ArrayList<>(), new ArrayList<>());
+    for (var args = new Arguments(call, 5); args.hasNext();) {
+      boolean puts = args.accepts("PUT", 2);
+      if (!puts && !args.accepts("DEL", 1)) throw RedisError.SYNTAX;
+      part.names().add(args.next());
+      part.contents().add(puts ? args.next() : null);
+    }
+    call.changes.events.nameNext("restore");
+    part.writeTo(call.keys, call.arg(1));
+    call.reply().ok();
   }
 
   /** Checks that no element occurs twice, and that all scores are numbers. */

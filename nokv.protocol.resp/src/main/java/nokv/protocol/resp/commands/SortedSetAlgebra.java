@@ -12,12 +12,13 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.RankedCollection;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.SortedSet;
-import nokv.protocol.resp.commands.data.SortedSet.ScoredMember;
 import nokv.protocol.resp.commands.data.SortedSetRange;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.redis.SortedSetValue.ScoredMember;
 import org.jspecify.annotations.Nullable;
 
 /** Union, intersection and difference of sorted sets. Members of a plain set count with score 1. */
@@ -44,7 +45,7 @@ final class SortedSetAlgebra {
     static Source at(Keyspace keys, byte[] key) {
       byte[] record = keys.record(key);
       if (record != null && Metadata.type(record) == Type.SET) {
-        return new Source(null, RedisCollection.find(keys, key, Type.SET));
+        return new Source(null, RankedCollection.find(keys, key, Type.SET));
       }
       return new Source(SortedSet.find(keys, key), null);
     }

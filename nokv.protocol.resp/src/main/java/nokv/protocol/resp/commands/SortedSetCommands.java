@@ -5,12 +5,13 @@ import java.util.List;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.RankedCollection;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.SortedSet;
-import nokv.protocol.resp.commands.data.SortedSet.ScoredMember;
 import nokv.protocol.resp.commands.data.SortedSetRange;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.redis.SortedSetValue.ScoredMember;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -259,7 +260,7 @@ final class SortedSetCommands {
       throw new RedisError("ERR value is out of range");
     }
     call.view.pinSnapshot();
-    var set = RedisCollection.find(call.keys, call.arg(1), Type.ZSET);
+    var set = RankedCollection.find(call.keys, call.arg(1), Type.ZSET);
     var sample = RandomSample.of(set, count, call, SortedSet::memberAt);
     if (call.count() == 2) {
       if (sample.isEmpty()) call.reply().nil();

@@ -4,10 +4,10 @@ import java.util.List;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.SortedSet;
-import nokv.protocol.resp.commands.data.SortedSet.ScoredMember;
 import nokv.protocol.resp.commands.data.SortedSetRange;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.redis.SortedSetValue.ScoredMember;
 import org.jspecify.annotations.Nullable;
 
 /** ZRANGE and the older range commands, whose names fix what ZRANGE takes as options. */
@@ -103,11 +103,7 @@ final class SortedSetRangeCommands {
 
   /** Replaces the value of the first key with these members, which must be distinct. */
   static void store(Call call, java.util.Collection<ScoredMember> members) {
-    store(call, call.arg(1), members);
-  }
-
-  static void store(Call call, byte[] key, java.util.Collection<ScoredMember> members) {
-    var target = SortedSet.create(call.keys, key);
+    var target = SortedSet.create(call.keys, call.arg(1));
     for (ScoredMember member : members) target.put(member.member(), member.score(), null);
     if (!members.isEmpty()) target.save();
     call.reply().integer(members.size());

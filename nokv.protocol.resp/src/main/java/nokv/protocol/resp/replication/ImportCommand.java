@@ -4,12 +4,14 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ConfigException;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.replication.replica.ImportJob;
 import nokv.protocol.resp.replication.replica.PrimaryAddress;
 import nokv.protocol.resp.replication.replica.PrimaryFollower;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.redis.RedisModule;
 import nokv.spi.Command;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -36,8 +38,8 @@ final class ImportCommand {
     RespOptions options = RespOptions.of(config.options(context.plugins().get(ProtocolFrontendProvider.class, "resp")));
     try (Node node = Node.assemble(config, context.environment(), context.plugins())) {
       UnfinishedMark mark = config.topology().embedded() ? node.openFor(UnfinishedMark.Operation.IMPORT) : null;
-      try (var server = new RespFrontend(context.environment(), options, config, node.store(), AllCommands::table,
-          node::stats, false)) {
+      try (var server = new RespFrontend(context.environment(), options, config, node.store(),
+          new Modules(context.plugins().all(RedisModule.class)), AllCommands::table, node::stats, false)) {
         var replication = RedisReplication.of(server);
         Map<String, Object> result = mark == null
             ? replication.importJob().run(context.arguments(), context.progress())

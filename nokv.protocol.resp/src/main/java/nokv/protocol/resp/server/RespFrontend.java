@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -29,6 +30,7 @@ import nokv.protocol.resp.commands.data.CommitListener;
 import nokv.protocol.resp.commands.data.DataSize;
 import nokv.protocol.resp.commands.data.ElementCache;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.data.OrphanCollector;
 import nokv.protocol.resp.commands.data.PrimaryExpiry;
 import nokv.protocol.resp.commands.data.RankIndexCache;
@@ -62,6 +64,7 @@ import nokv.protocol.resp.server.execution.ReadExecutor;
 import nokv.protocol.resp.server.execution.ScriptCommandRunner;
 import nokv.protocol.resp.server.execution.WriteExecutor;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
+import nokv.protocol.resp.server.gateways.GatewayModules;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
 import nokv.protocol.resp.server.statistics.CommandLog;
 import nokv.protocol.resp.server.statistics.CommandStats;
@@ -95,6 +98,7 @@ public final class RespFrontend implements ProtocolFrontend {
   private final CommandTable commands;
   private final Acl acl;
   private final Timer.Cancellable certificateRenewal;
+  private final GatewayModules gatewayModules;
   private final OrphanCollector reclaim;
   private final KeyEvictor evictor;
   private final IdleClientReaper idleClients;
@@ -112,14 +116,15 @@ public final class RespFrontend implements ProtocolFrontend {
    * @param nodeStats returns the statistics of the whole node
    * @param listens false for a server without clients, which only imports data
    */
-  public RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store,
-      Function<ServerComponents, CommandTable> table, Supplier<Map<String, Object>> nodeStats, boolean listens) {
-    this(environment, options, config, store, table, nodeStats, listens, ReplicationProvider.installed());
+  public RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store, Modules modules,
+      BiFunction<ServerComponents, NodeConfig, CommandTable> table, Supplier<Map<String, Object>> nodeStats,
+      boolean listens) {
+    this(environment, options, config, store, modules, table, nodeStats, listens, ReplicationProvider.installed());
   }
 
-  RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store,
-      Function<ServerComponents, CommandTable> table, Supplier<Map<String, Object>> nodeStats, boolean listens,
-      ReplicationProvider replications) {
+  RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store, Modules modules,
+      BiFunction<ServerComponents, NodeConfig, CommandTable> table, Supplier<Map<String, Object>> nodeStats,
+      boolean listens, ReplicationProvider replications) {
     this.environment = environment;
     this.options = options;
     var metrics = new ServerMetrics(environment.metrics());
@@ -142,8 +147,8 @@ public final class RespFrontend implements ProtocolFrontend {
     var knownParts = new RankIndexCache();
     var primaryExpiry = new PrimaryExpiry();
     var dataSize = new DataSize();
-    Function<List<CommitListener>, Keyspace> writers = listeners -> new Keyspace(store, environment.clock(), knownParts,
-        primaryExpiry, new ChangeSet(dataSize, listeners));
+    Function<List<CommitListener>, Keyspace> writers = listeners -> new Keyspace(store, environment.clock(), modules,
+        knownParts, primaryExpiry, new ChangeSet(dataSize, listeners));
     Supplier<Keyspace> keyspaces = () -> writers.apply(List.of());
     Keyspace direct = keyspaces.get();
 
@@ -202,8 +207,8 @@ public final class RespFrontend implements ProtocolFrontend {
     this.components = new ServerComponents(this::commands, this::address, environment.clock().millis(), context,
         scripts, runner, connections, pubSub, tracking, replication, monitors, watches, expiries, writes,
         () -> writers.apply(List.of(replication.newFeed(), expiredFields, evictor)), blocked, pause, metrics,
-        commandStats, commandLog, hotKeys, latencyEvents, keyCounts, load, gateways, links);
-    this.commands = table.apply(components);
+        commandStats, commandLog, hotKeys, latencyEvents, keyCounts, load, gateways, links, modules);
+    this.commands = table.apply(components, config);
     this.queries = new OperatorQueries(this::commands, context, keyspaces, memory);
     this.acl = new Acl(commands, context, store, options, !local, () -> !links.isComplete(), links::reportUsers,
         connections::closeForbidden);
@@ -221,6 +226,9 @@ public final class RespFrontend implements ProtocolFrontend {
     this.listening = listens ? sockets.listen(config.source(), descriptors, connectionContext) : null;
     links.announceEvents(settings.ownKeyspaceEvents());
     links.start(remote, sockets);
+    this.gatewayModules = new GatewayModules(standby == null ? store : standby.unguarded(), gateways, modules,
+        environment.events());
+    gateways.onRead(gatewayModules::check);
     gateways.start(listening == null ? null : listening.localAddress());
     this.idleClients = new IdleClientReaper(connections, memory, descriptors, settings, environment);
     if (standby == null) startWriters(!config.readOnly());
@@ -333,6 +341,7 @@ public final class RespFrontend implements ProtocolFrontend {
   public Map<String, Object> stats() {
     Map<String, Object> figures = components.metrics().toTree();
     String problem = components.replication().problem();
+    if (problem == null) problem = gatewayModules.problem();
     if (problem != null) figures.put("warning", problem);
     return Map.of("resp", figures);
   }

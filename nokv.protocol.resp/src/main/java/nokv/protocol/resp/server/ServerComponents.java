@@ -5,6 +5,7 @@ import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.server.connection.Connections;
 import nokv.protocol.resp.server.events.AbsentKeyWatches;
@@ -42,4 +43,4 @@ public record ServerComponents(Supplier<CommandTable> table, Supplier<SocketAddr
     ExpiryNotifier expiries, WriteExecutor writes, Supplier<Keyspace> importKeyspaces, BlockedClients blocked,
     ClientPause pause, ServerMetrics metrics, CommandStats commandStats, CommandLog commandLog,
     HotKeys hotKeys, LatencyMonitor latencyEvents, KeyCountCache keyCounts, LoadSampler load, GatewayRegistry gateways,
-    GatewayLinks links) {}
+    GatewayLinks links, Modules modules) {}

@@ -12,6 +12,7 @@ public final class KeyspaceEventFlags {
   public static final int HASH = bit('h');
   public static final int ZSET = bit('z');
   public static final int STREAM = bit('t');
+  public static final int MODULE = bit('d');
   public static final int EXPIRED = bit('x');
   public static final int EVICTED = bit('e');
   /** Reads of keys that do not exist. */

@@ -1,11 +1,12 @@
 package nokv.protocol.resp.wire;
 
 import java.io.Serial;
+import nokv.redis.CommandException;
 
 /**
  * An error reply, thrown by a command before it has written any reply. Has no stack trace, because it is not a defect.
  */
-public final class RedisError extends RuntimeException {
+public final class RedisError extends CommandException {
   @Serial
   private static final long serialVersionUID = 1L;
 
@@ -32,7 +33,7 @@ public final class RedisError extends RuntimeException {
   private final boolean counted;
 
   private RedisError(String text, boolean counted) {
-    super(text, null, false, false);
+    super(text);
     this.counted = counted;
   }
 
@@ -56,9 +57,5 @@ public final class RedisError extends RuntimeException {
 
   public static RedisError arity(String fullName) {
     return new RedisError("ERR wrong number of arguments for '" + fullName + "' command");
-  }
-
-  public String text() {
-    return String.valueOf(getMessage());
   }
 }

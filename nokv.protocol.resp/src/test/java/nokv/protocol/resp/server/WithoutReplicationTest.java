@@ -10,6 +10,7 @@ import java.util.Map;
 import nokv.api.NoKV;
 import nokv.protocol.resp.RespFrontendProvider;
 import nokv.protocol.resp.TestServer;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.Environment;
@@ -25,7 +26,7 @@ final class WithoutReplicationTest {
     var threads = Environment.system(2, 64 << 20, new MetricRegistry());
     var store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
     try (var served = new TestServer(store, threads, new RespFrontend(threads.environment(),
-        RespOptions.of(config.options(provider)), config, store, AllCommands::table, Map::of, true,
+        RespOptions.of(config.options(provider)), config, store, Modules.NONE, AllCommands::table, Map::of, true,
         ReplicationProvider.NONE), true);
         var client = served.client()) {
       assertEquals("+OK\r\n", client.call("SET k 1 PX 1"));

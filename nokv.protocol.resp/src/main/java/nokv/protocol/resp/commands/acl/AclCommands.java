@@ -114,13 +114,14 @@ public final class AclCommands {
 
   static void cat(Call call) {
     if (call.count() > 3) throw wrongArguments(call);
+    List<String> categories = Principal.of(call).acl.commands().categories();
     if (call.count() == 2) {
-      call.reply().array(AclSelector.CATEGORIES.size());
-      for (String category : AclSelector.CATEGORIES) call.reply().bulk(category);
+      call.reply().array(categories.size());
+      for (String category : categories) call.reply().bulk(category);
       return;
     }
     String category = call.text(2).toLowerCase(Locale.ROOT);
-    if (!AclSelector.CATEGORIES.contains(category)) throw new RedisError("ERR Unknown category '" + call.text(2) + "'");
+    if (!categories.contains(category)) throw new RedisError("ERR Unknown category '" + call.text(2) + "'");
     var found = Principal.of(call).acl.commands().allWithSubcommands().stream()
         .filter(command -> command.categories().contains(category)).toList();
     call.reply().array(found.size());

@@ -24,10 +24,6 @@ import org.jspecify.annotations.Nullable;
  * published; a published selector is immutable.
  */
 public final class AclSelector {
-  /** All categories, in Redis's order. */
-  public static final List<String> CATEGORIES = List.of("keyspace", "read", "write", "set", "sortedset", "list",
-      "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow",
-      "blocking", "dangerous", "connection", "transaction", "scripting");
   private static final RedisError UNKNOWN = new RedisError("Unknown command or category name in ACL");
   private static final RedisError SYNTAX = new RedisError("Syntax error");
   private static final int READS = 1;
@@ -157,7 +153,7 @@ public final class AclSelector {
     boolean allow = rule.charAt(0) == '+';
     String name = lowerCase(rule.substring(1));
     if (name.startsWith("@")) {
-      if (!CATEGORIES.contains(name.substring(1))) throw UNKNOWN;
+      if (!table.categories().contains(name.substring(1))) throw UNKNOWN;
       for (RedisCommand each : table.allWithSubcommands()) {
         if (each.categories().contains(name.substring(1))) set(each, allow);
       }
@@ -313,7 +309,7 @@ public final class AclSelector {
     String best = null;
     int fewestWrong = Integer.MAX_VALUE;
     int mostRight = 0;
-    for (String category : CATEGORIES) {
+    for (String category : table.categories()) {
       if ((applied + " ").contains("@" + category + " ")) continue;
       int on = 0;
       int off = 0;

@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.protocol.resp.commands.call.CommandTable;
-import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.wire.RedisError;
@@ -18,11 +18,6 @@ import org.jspecify.annotations.Nullable;
 /** Reads users from where they are defined: the node's file, which takes precedence, and the store. */
 public final class UserDefinitions {
   private static final byte USER = 3;
-
-  /** Loaded on first use: a process without a Redis server needs it only if users are defined. */
-  private static final class Descriptions {
-    static final CommandTable COMMANDS = CommandTableBuilder.withoutHandlers();
-  }
 
   private UserDefinitions() {}
 
@@ -95,13 +90,14 @@ public final class UserDefinitions {
    * Returns a test for the passwords of the users who may run every command on every key; null if a client may do that
    * without a login. Needs no running server.
    *
+   * @param table called only if users are defined, because a process without a Redis server needs it for nothing else
    * @param keys null = only the users of the node's file count
    */
-  public static @Nullable Predicate<byte[]> operatorPasswords(List<String> users, String password,
-      @Nullable Keyspace keys) {
+  public static @Nullable Predicate<byte[]> operatorPasswords(Supplier<CommandTable> table, List<String> users,
+      String password, @Nullable Keyspace keys) {
     boolean defaultStored = keys != null && SystemRecords.get(keys, key(AclUser.DEFAULT)) != null;
     if (!defaultStored && users.isEmpty() && password.isEmpty()) return null;
-    CommandTable commands = Descriptions.COMMANDS;
+    CommandTable commands = table.get();
     Map<String, AclRights> all = configured(commands, users, password);
     if (!defaultStored && !all.containsKey(AclUser.DEFAULT)) return null;
     if (keys != null) stored(commands, keys, (name, reason) -> {}).forEach(all::putIfAbsent);

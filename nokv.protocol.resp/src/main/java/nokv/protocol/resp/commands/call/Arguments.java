@@ -4,22 +4,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.redis.ArgumentReader;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads the arguments of a call from left to right. Commands parse their options with it:
- *
- * <pre>{@code
- * for (var args = new Arguments(call, 3); args.hasNext();) {
- *   if (args.accepts("REPLACE")) replace = true;
- *   else if (args.accepts("DB", 1)) database = args.nextInteger();
- *   else throw RedisError.SYNTAX;
- * }
- * }</pre>
- *
- * Not thread-safe.
- */
-public final class Arguments {
+/** Reads the arguments of a call from left to right. Commands parse their options with it. Not thread-safe. */
+public final class Arguments implements ArgumentReader {
   private final Call call;
   private int next;
 
@@ -29,16 +18,17 @@ public final class Arguments {
     this.next = first;
   }
 
+  @Override
   public boolean hasNext() {
     return next < call.count();
   }
 
-  /** Returns the index of the next argument. */
+  @Override
   public int position() {
     return next;
   }
 
-  /** Returns the number of arguments that were not read yet. */
+  @Override
   public int remaining() {
     return call.count() - next;
   }
@@ -48,12 +38,12 @@ public final class Arguments {
     return hasNext() && call.is(next, upperCase);
   }
 
-  /** Reads the next argument if it is this word, in any case. Returns false otherwise. */
+  @Override
   public boolean accepts(String upperCase) {
     return accepts(upperCase, 0);
   }
 
-  /** Like {@link #accepts(String)}, but returns false unless at least {@code values} arguments follow the word. */
+  @Override
   public boolean accepts(String upperCase, int values) {
     if (remaining() <= values || !isNext(upperCase)) return false;
     next++;
@@ -66,16 +56,13 @@ public final class Arguments {
     return null;
   }
 
-  /**
-   * Reads the next argument.
-   *
-   * @throws RedisError the syntax error if there is none
-   */
+  @Override
   public byte[] next() {
     if (!hasNext()) throw RedisError.SYNTAX;
     return call.arg(next++);
   }
 
+  @Override
   public String nextText() {
     return new String(next(), StandardCharsets.UTF_8);
   }
@@ -84,21 +71,17 @@ public final class Arguments {
     return nextText().toUpperCase(Locale.ROOT);
   }
 
-  /**
-   * Reads an integer.
-   *
-   * @throws RedisError if the next argument is none
-   */
+  @Override
   public long nextInteger() {
     return RedisNumbers.parseInteger(next());
   }
 
-  /** Like {@link #nextInteger()}, but with the error {@code below} for integers less than {@code min}. */
+  @Override
   public long nextInteger(long min, String below) {
     return nextInteger(min, RedisError.NOT_INTEGER.text(), below);
   }
 
-  /** Reads an integer. The error is {@code otherwise} for anything else and for integers less than {@code min}. */
+  @Override
   public long nextIntegerOr(long min, String otherwise) {
     return nextInteger(min, otherwise, otherwise);
   }
@@ -110,5 +93,15 @@ public final class Arguments {
     long value = RedisNumbers.parseLong(text, 0, text.length);
     if (value < min) throw new RedisError(below);
     return value;
+  }
+
+  @Override
+  public double nextDouble() {
+    return RedisNumbers.parseDouble(next(), RedisError.NOT_FLOAT);
+  }
+
+  @Override
+  public double nextDoubleOr(String otherwise) {
+    return RedisNumbers.parseDouble(next(), new RedisError(otherwise));
   }
 }

@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import nokv.api.Entry;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.Keyspace;
@@ -40,9 +42,11 @@ public final class Call {
    * @param retryArguments arguments for the next execution, after a key was written; null = the same
    * @param retryMillis interval at which the command is executed again even if no key was written; 0 = never
    * @param timeoutReply writes the reply after the timeout
+   * @param work starts with the wait, and ends it with a reply; null = none
    */
   public record BlockingRequest(List<ByteString> keys, long timeoutMillis, byte @Nullable [][] retryArguments,
-      long retryMillis, Consumer<ReplyWriter> timeoutReply) {}
+      long retryMillis, Consumer<ReplyWriter> timeoutReply,
+      @Nullable Supplier<CompletionStage<Consumer<ReplyWriter>>> work) {}
 
   public Call(CommandContext shared, Keyspace keys) {
     this.context = shared;
@@ -153,7 +157,8 @@ public final class Call {
     if (!blockable) return false;
     var encoded = new java.util.LinkedHashSet<ByteString>();
     for (int i : arguments) encoded.add(new ByteString(keys.metadataKey(arg(i))));
-    blockingRequest = new BlockingRequest(List.copyOf(encoded), timeoutMillis, changed, retryMillis, timeoutReply);
+    blockingRequest = new BlockingRequest(List.copyOf(encoded), timeoutMillis, changed, retryMillis, timeoutReply,
+        null);
     return true;
   }
 
@@ -167,7 +172,19 @@ public final class Call {
    */
   public boolean block(ByteString event, long timeoutMillis, byte[][] changed, Consumer<ReplyWriter> timeoutReply) {
     if (!blockable) return false;
-    blockingRequest = new BlockingRequest(List.of(event), timeoutMillis, changed, 0, timeoutReply);
+    blockingRequest = new BlockingRequest(List.of(event), timeoutMillis, changed, 0, timeoutReply, null);
+    return true;
+  }
+
+  /**
+   * Blocks the current command until some work completes with its reply. After the timeout the reply is a null array.
+   *
+   * @param work started after the commit; its stage must not fail
+   * @return false if the command may not block here, or has blocked before
+   */
+  public boolean block(Supplier<CompletionStage<Consumer<ReplyWriter>>> work, long timeoutMillis) {
+    if (!blockable || isRetried()) return false;
+    blockingRequest = new BlockingRequest(List.of(), timeoutMillis, null, 0, ReplyWriter::nilArray, work);
     return true;
   }
 

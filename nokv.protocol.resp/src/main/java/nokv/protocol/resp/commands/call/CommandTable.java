@@ -3,6 +3,7 @@ package nokv.protocol.resp.commands.call;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
@@ -22,16 +23,24 @@ public final class CommandTable {
   public static final int REDIS_VERSION_NUMBER = 0x070400;
 
   private static final int MAX_NAME_SHOWN = 128;
+  /** Redis's ACL categories, in its order. */
+  private static final List<String> REDIS_CATEGORIES = List.of("keyspace", "read", "write", "set", "sortedset", "list",
+      "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow",
+      "blocking", "dangerous", "connection", "transaction", "scripting");
 
   private final List<RedisCommand> all;
   private final List<RedisCommand> withSubcommands;
   private final RedisCommand[] slots;
+  private final List<String> categories;
 
   public CommandTable(Collection<RedisCommand> commands) {
     this.all = commands.stream().sorted(Comparator.comparing(RedisCommand::name)).toList();
     this.withSubcommands = all.stream()
         .flatMap(command -> Stream.concat(Stream.of(command), command.subcommands().stream())).toList();
     this.slots = slots(all);
+    var named = new LinkedHashSet<>(REDIS_CATEGORIES);
+    for (RedisCommand command : withSubcommands) if (command.module() != null) named.addAll(command.categories());
+    this.categories = List.copyOf(named);
   }
 
   /** An open-addressed hash table by name, so that a lookup allocates no string. */
@@ -59,6 +68,11 @@ public final class CommandTable {
   /** All commands, each followed by its subcommands. */
   public List<RedisCommand> allWithSubcommands() {
     return withSubcommands;
+  }
+
+  /** The ACL categories that rules can name: Redis's, then those of modules. */
+  public List<String> categories() {
+    return categories;
   }
 
   /** Returns the command with this name, in any case, or null. Does not find subcommands. */

@@ -14,30 +14,49 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import nokv.api.ConfigException;
 import nokv.protocol.resp.commands.call.RedisCommand.Handler;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.wire.RedisError;
+import nokv.redis.RedisModule;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the command table: {@code commands.txt} describes the commands, and the code adds a handler for each by name.
- * Not thread-safe.
+ * Builds the command table: {@code commands.txt} or a module describes the commands, and the code adds a handler for
+ * each by name. Not thread-safe.
  */
 public final class CommandTableBuilder {
   private static final String FILE = "/nokv/protocol/resp/commands/commands.txt";
   /** Access of a command for which the code determines it, call by call. */
-  private static final String VARIES = "VARIES";
+  static final String VARIES = "VARIES";
   private static final Set<String> FACTS = Set.of("time", "tips", "deprecated", "differs", "refused");
 
   private final Map<String, Handler> handlers = new HashMap<>();
   private final Map<String, Function<byte[][], Access>> accesses = new HashMap<>();
   /** By their notation, because most commands use one of a few. */
   private final Map<String, KeySpec> keySpecs = new HashMap<>();
+  private final List<RedisCommand> commands = new ArrayList<>();
   private boolean needsHandlers = true;
+  /** The module whose commands this builder reads; null = the server's own. */
+  private @Nullable RedisModule module;
+  /** Those of the modules' commands. */
+  private final List<CommandTableBuilder> moduleBuilders = new ArrayList<>();
 
   /** Returns a table whose commands cannot be executed. It suffices to evaluate the rules of users. */
-  public static CommandTable withoutHandlers() {
+  public static CommandTable withoutHandlers(Modules modules) {
     var builder = new CommandTableBuilder();
     builder.needsHandlers = false;
+    for (RedisModule each : modules.all()) builder.forModule(each);
     return builder.build();
+  }
+
+  /** Adds the commands of a module to the table, and returns the builder that receives their handlers. */
+  public CommandTableBuilder forModule(RedisModule added) {
+    var builder = new CommandTableBuilder();
+    builder.module = added;
+    builder.needsHandlers = needsHandlers;
+    moduleBuilders.add(builder);
+    return builder;
   }
 
   /**
@@ -66,6 +85,7 @@ public final class CommandTableBuilder {
    * Returns the table of all commands. This builder can then not be used again.
    *
    * @throws IllegalStateException if a command has no handler, or a handler no command
+   * @throws ConfigException if the commands of a module are invalid
    */
   public CommandTable build() {
     try (InputStream file = Objects.requireNonNull(CommandTableBuilder.class.getResourceAsStream(FILE), FILE)) {
@@ -77,7 +97,29 @@ public final class CommandTableBuilder {
 
   /** @param text in the notation of the file */
   CommandTable build(String text) {
-    var all = new ArrayList<RedisCommand>();
+    read(text);
+    for (CommandTableBuilder builder : moduleBuilders) builder.addModuleTo(commands);
+    return new CommandTable(commands);
+  }
+
+  private void addModuleTo(List<RedisCommand> all) {
+    RedisModule described = Objects.requireNonNull(module);
+    try {
+      read(described.commandTable());
+    } catch (IllegalStateException e) {
+      throw Modules.invalid(described, String.valueOf(e.getMessage()));
+    }
+    for (RedisCommand command : commands) {
+      for (RedisCommand other : all) {
+        if (!other.name().equals(command.name())) continue;
+        throw Modules.invalid(described, (other.module() == null ? "the server" : "module " + other.module())
+            + " has the command " + command.name() + " already");
+      }
+      all.add(command);
+    }
+  }
+
+  private void read(String text) {
     var subcommands = new HashMap<String, List<RedisCommand>>();
     var descriptions = new HashMap<String, CommandDescription>();
     String group = "";
@@ -86,37 +128,45 @@ public final class CommandTableBuilder {
       if (entry.startsWith("[")) group = entry.substring(1, entry.length() - 1);
       if (entry.isEmpty() || entry.startsWith("#") || entry.startsWith("[")) continue;
       String[] lines = entry.split("\t");
-      for (int i = CommandDescription.FIRST_FACT; i < lines.length; i++) lines[i] = resolve(lines[i], descriptions);
-      var description = new CommandDescription(List.of(lines));
-      String name = description.name();
-      descriptions.put(name, description);
-      int bar = name.indexOf('|');
-      var siblings = bar < 0 ? all : Objects.requireNonNull(subcommands.get(name.substring(0, bar)), name);
-      siblings.add(create(group, description, subcommands.computeIfAbsent(name, none -> new ArrayList<>())));
+      try {
+        for (int i = CommandDescription.FIRST_FACT; i < lines.length; i++) lines[i] = resolve(lines[i], descriptions);
+        var description = new CommandDescription(List.of(lines));
+        if (module != null) ModuleRules.checkEntry(description);
+        String name = description.name();
+        if (descriptions.put(name, description) != null) throw new IllegalArgumentException("it is described twice");
+        int bar = name.indexOf('|');
+        var siblings = bar < 0 ? commands : subcommands.get(name.substring(0, bar));
+        if (siblings == null) throw new IllegalArgumentException("its container must stand before it");
+        siblings.add(create(group, description, subcommands.computeIfAbsent(name, none -> new ArrayList<>())));
+        if (module != null) ModuleRules.checkCommand(siblings.getLast());
+      } catch (IllegalArgumentException e) {
+        throw new IllegalStateException("entry \"" + lines[0] + "\": " + e.getMessage(), e);
+      }
     }
-    if (!handlers.isEmpty()) throw new IllegalStateException(FILE + ": no command for " + handlers.keySet());
-    if (!accesses.isEmpty()) throw new IllegalStateException(FILE + ": not " + VARIES + ": " + accesses.keySet());
-    return new CommandTable(all);
+    if (!handlers.isEmpty()) throw new IllegalStateException("no command for the handlers of " + handlers.keySet());
+    if (!accesses.isEmpty()) throw new IllegalStateException("the access is not " + VARIES + ": " + accesses.keySet());
   }
 
   /** Replaces {@code fact = name} by that fact of the command. */
   private static String resolve(String line, Map<String, CommandDescription> before) {
     int space = line.indexOf(' ');
     String kind = line.substring(0, Math.max(space, 0));
-    if (!FACTS.contains(kind)) throw new IllegalStateException(FILE + ": unknown fact: " + line);
+    if (!FACTS.contains(kind)) throw new IllegalArgumentException("unknown fact: " + line);
     if (!line.startsWith("= ", space + 1)) return line;
     String name = line.substring(space + 3);
     CommandDescription other = before.get(name);
     String text = other == null ? null : other.fact(kind);
-    if (text == null) throw new IllegalStateException(FILE + ": no fact '" + kind + "' of " + name + " before this");
+    if (text == null) throw new IllegalArgumentException("no fact '" + kind + "' of " + name + " before this");
     return kind + " " + text;
   }
 
   private RedisCommand create(String group, CommandDescription description, List<RedisCommand> subcommands) {
     String name = description.name();
     String execution = description.execution();
+    String listed = module == null ? null : module.listedName();
+    String shownGroup = module == null ? group : "module";
     if (execution.isEmpty()) {
-      return new RedisCommand(name, -2, Set.of(), List.of(), group, Set.of("slow"), args -> Access.NONE,
+      return new RedisCommand(name, -2, Set.of(), List.of(), shownGroup, listed, Set.of("slow"), args -> Access.NONE,
           CommandTableBuilder::container, description, subcommands);
     }
     int bar = execution.indexOf(" | ");
@@ -135,8 +185,10 @@ public final class CommandTableBuilder {
     Function<byte[][], Access> access = words[1].equals(VARIES)
         ? needsHandlers ? accesses.remove(name) : always(Access.NONE)
         : always(Access.valueOf(words[1]));
-    if (access == null) throw new IllegalStateException(FILE + ": no code for the access of " + name);
-    return new RedisCommand(name, Integer.parseInt(words[0]), flags, List.copyOf(specs), group,
+    if (access == null) throw new IllegalArgumentException("no code for the access of " + name);
+    // Only a batch of writes can block a request.
+    if (module != null && flags.contains(Flag.BLOCKING)) access = atLeastUpdate(access);
+    return new RedisCommand(name, Integer.parseInt(words[0]), flags, List.copyOf(specs), shownGroup, listed,
         categories(group, flags, words), access, handler(description), description, subcommands);
   }
 
@@ -144,10 +196,14 @@ public final class CommandTableBuilder {
     return args -> access;
   }
 
+  private static Function<byte[][], Access> atLeastUpdate(Function<byte[][], Access> access) {
+    return access.andThen(given -> given.compareTo(Access.UPDATE) < 0 ? Access.UPDATE : given);
+  }
+
   private static Set<String> categories(String group, Set<Flag> flags, String[] words) {
     var categories = new TreeSet<String>();
     switch (group) {
-      case "server" -> {
+      case "server", "" -> {
         // no category
       }
       case "generic" -> categories.add("keyspace");
@@ -179,7 +235,7 @@ public final class CommandTableBuilder {
         throw error;
       };
     }
-    if (handler == null) throw new IllegalStateException(FILE + ": no handler for " + description.name());
+    if (handler == null) throw new IllegalArgumentException("no handler for " + description.name());
     return handler;
   }
 

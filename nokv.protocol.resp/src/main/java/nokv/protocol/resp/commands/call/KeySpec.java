@@ -33,7 +33,7 @@ public record KeySpec(@org.jspecify.annotations.Nullable String keyword, int ind
 
   static KeySpec of(String text) {
     var matcher = FORM.matcher(text);
-    if (!matcher.matches()) throw new IllegalArgumentException(text);
+    if (!matcher.matches()) throw new IllegalArgumentException("the keys \"" + text + "\" are invalid");
     String keyword = matcher.group("keyword");
     String step = matcher.group("step");
     int index = "?".equals(matcher.group("index")) ? -1 : Integer.parseInt(matcher.group("index"));

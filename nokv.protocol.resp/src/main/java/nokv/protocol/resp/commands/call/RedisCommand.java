@@ -15,13 +15,15 @@ import org.jspecify.annotations.Nullable;
  * @param arity number of arguments including the name; negative = minimum
  * @param keySpecs positions of its keys
  * @param group as shown by COMMAND DOCS
+ * @param module the name of its module in MODULE LIST; null = it is one of the server's own
  * @param categories its ACL categories, without @
  * @param access its access to the store, depending on the arguments
  * @param description what COMMAND DOCS and the command reference say about it
  * @param subcommands empty, except for a container such as CLIENT
  */
 public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec> keySpecs, String group,
-    Set<String> categories, Function<byte[][], Access> access, Handler handler, CommandDescription description,
+    @Nullable String module, Set<String> categories, Function<byte[][], Access> access, Handler handler,
+    CommandDescription description,
     List<RedisCommand> subcommands) {
 
   /**
@@ -103,7 +105,7 @@ public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec
   }
 
   /** Returns true if the first argument is a key. */
-  boolean startsWithKey() {
+  public boolean startsWithKey() {
     return !keySpecs.isEmpty() && keySpecs.getFirst().isRange() && keySpecs.getFirst().describesKeys()
         && keySpecs.getFirst().index() == 1;
   }

@@ -3,7 +3,6 @@ package nokv.protocol.resp.commands.changes;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import nokv.protocol.resp.commands.data.Metadata;
 
 /**
  * The versions and keys of the oldest changes of a stream, without values and without an object for each. They are
@@ -11,7 +10,6 @@ import nokv.protocol.resp.commands.data.Metadata;
  * {@link #finish}.
  */
 final class BacklogIndex {
-  private static final Metadata.Type[] TYPES = Metadata.Type.values();
   /** Memory of a change besides its record. */
   private static final int OWN_BYTES = Long.BYTES + Integer.BYTES;
   private static final int CHANGES_PER_MARK = 64;
@@ -26,7 +24,7 @@ final class BacklogIndex {
   private long[] versions = new long[0];
   /** Where the record of each change begins, and the last one ends. */
   private int[] starts = new int[1];
-  /** For each change its type, 0 for a deletion, and its key. */
+  /** For each change 0 for a deletion or 1 for a write, and its key. */
   private byte[] records = new byte[0];
   /** In ascending order, the version of every {@value #CHANGES_PER_MARK}th change. */
   private long[] marks = new long[0];
@@ -58,8 +56,7 @@ final class BacklogIndex {
       starts = Arrays.copyOf(starts, versions.length + 1);
     }
     if (end > records.length) records = Arrays.copyOf(records, end + end / 4);
-    Metadata.Type type = change.type();
-    records[start] = (byte) (type == null ? 0 : 1 + Arrays.binarySearch(TYPES, type));
+    records[start] = (byte) (change.type() == null ? 0 : 1);
     System.arraycopy(key, 0, records, start + 1, key.length);
     versions[count++] = change.version();
     starts[count] = end;
@@ -110,9 +107,8 @@ final class BacklogIndex {
     var changes = new ArrayList<KeyChange>();
     for (int i = 0; i < count; i++) {
       if (versions[i] <= version || versions[i] > last) continue;
-      int type = records[starts[i]];
       changes.add(new KeyChange(versions[i], database, Arrays.copyOfRange(records, starts[i] + 1, starts[i + 1]),
-          type == 0 ? null : TYPES[type - 1], null, 0));
+          records[starts[i]] == 0 ? null : KeyChange.UNREAD, null, 0));
     }
     changes.sort(KeyChange.ORDER);
     return changes;

@@ -5,10 +5,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.EnumMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import nokv.api.Change;
@@ -33,12 +30,14 @@ import org.jspecify.annotations.Nullable;
  * The change of a key by one transaction. Every write of a collection also writes the key's metadata record, so this is
  * the only record that counts.
  *
- * @param type null = the key was deleted
+ * @param type as TYPE replies it; null = the key was deleted, {@link #UNREAD} = see {@link #reread}
  * @param string the metadata record of a string; null = it is not one, or a long one
  * @param expiryMillis 0 = none
  */
-record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type type, byte @Nullable [] string,
+record KeyChange(long version, int database, byte[] key, @Nullable String type, byte @Nullable [] string,
     long expiryMillis) {
+  /** The type of a key that was written, in a change that has only its key. */
+  static final String UNREAD = "";
   /** A longer string is not copied into the entry. */
   private static final int MAX_VALUE_BYTES = 64 << 10;
   /** Memory of a change besides its key and value. */
@@ -50,12 +49,6 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
   private static final byte[] TYPE = text("type");
   private static final byte[] VALUE = text("value");
   private static final byte[] EXPIRES = text("expires");
-  private static final Map<Metadata.Type, byte[]> TYPE_NAMES = new EnumMap<>(Metadata.Type.class);
-
-  static {
-    for (Metadata.Type type : Metadata.Type.values()) TYPE_NAMES.put(type, text(type.redisName()));
-  }
-
   private static final int KEY_FIELD = 3;
   /** The order of the entries. */
   static final Comparator<KeyChange> ORDER = Comparator.comparingLong(KeyChange::version)
@@ -88,7 +81,7 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
   }
 
   /**
-   * Adds the values and expiries to changes that have none. Reads the store, and blocks.
+   * Adds the types, values and expiries to changes that have none. Reads the store, and blocks.
    *
    * @throws nokv.api.SnapshotTooOldException if the store may have dropped one
    */
@@ -135,8 +128,8 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
   }
 
   private static KeyChange of(long version, int database, byte[] key, byte @Nullable [] record, long storedExpiry) {
-    Metadata.Type type = record == null ? null : Metadata.type(record);
-    boolean copied = record != null && type == Metadata.Type.STRING && !Metadata.hasElements(record)
+    String type = record == null ? null : Metadata.typeName(record);
+    boolean copied = record != null && Metadata.type(record) == Metadata.Type.STRING && !Metadata.hasElements(record)
         && Metadata.stringLength(record) <= MAX_VALUE_BYTES;
     return new KeyChange(version, database, key, type, copied ? record : null, PrimaryExpiry.of(storedExpiry));
   }
@@ -151,7 +144,7 @@ record KeyChange(long version, int database, byte[] key, Metadata.@Nullable Type
 
   StreamEntry entry(StreamId id) {
     var fields = new ArrayList<>(List.of(OP, type == null ? DEL : SET, KEY, key));
-    if (type != null) fields.addAll(List.of(TYPE, Objects.requireNonNull(TYPE_NAMES.get(type))));
+    if (type != null) fields.addAll(List.of(TYPE, text(type)));
     if (string != null) {
       fields.addAll(List.of(VALUE, Arrays.copyOfRange(string, Metadata.STRING_OFFSET, string.length)));
     }

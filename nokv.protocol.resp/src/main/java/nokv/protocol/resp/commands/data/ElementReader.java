@@ -103,7 +103,7 @@ public final class ElementReader implements Reader {
     return switch (RedisKey.kind(key, terminator)) {
       case RedisCollection.HASH_FIELD, RedisCollection.SET_MEMBER, RedisCollection.ZSET_MEMBER,
           RedisCollection.ZSET_SCORE, RedisCollection.LIST_ITEM, RedisCollection.STREAM_ENTRY,
-          RedisCollection.RANK_PARTITION ->
+          RedisCollection.RANK_PARTITION, RedisCollection.MODULE_RECORD ->
         length;
       default -> 0;
     };

@@ -36,20 +36,20 @@ final class FieldExpiries {
   private static final int MAX_REMOVED = 128;
   private static final byte[] NOTHING = {};
 
-  private final RedisCollection hash;
+  private final RedisHash hash;
   private final Keyspace keys;
   private long records;
   private long nextMillis = Long.MAX_VALUE;
   /** Fields that have expired and are still counted in the stored size. */
   private long expired;
 
-  FieldExpiries(RedisCollection hash, Keyspace keys) {
+  FieldExpiries(RedisHash hash, Keyspace keys) {
     this.hash = hash;
     this.keys = keys;
   }
 
   /** @param record the metadata record, positioned at the key expiry */
-  static FieldExpiries read(RedisCollection hash, Keyspace keys, ByteBuffer record) {
+  static FieldExpiries read(RedisHash hash, Keyspace keys, ByteBuffer record) {
     var found = new FieldExpiries(hash, keys);
     found.records = record.getLong(record.position() + Long.BYTES);
     found.nextMillis = record.getLong(record.position() + 2 * Long.BYTES);
@@ -70,7 +70,7 @@ final class FieldExpiries {
   static boolean removeExpired(Keyspace keys, byte[] key) {
     var entry = keys.entry(key);
     if (entry == null || !isDue(entry.value(), keys.view.readMillis())) return false;
-    RedisCollection.of(keys, key, entry).save();
+    RedisHash.of(keys, key, entry).save();
     return true;
   }
 
@@ -78,7 +78,7 @@ final class FieldExpiries {
     record.putLong(keyExpiryMillis).putLong(records).putLong(nextMillis);
   }
 
-  FieldExpiries copyFor(RedisCollection copy) {
+  FieldExpiries copyFor(RedisHash copy) {
     var copied = new FieldExpiries(copy, keys);
     copied.records = records;
     copied.nextMillis = nextMillis;
@@ -157,7 +157,7 @@ final class FieldExpiries {
     }
     for (byte[] element : removed) {
       hash.deleteRecord(RedisCollection.FIELD_EXPIRY, element);
-      hash.countExpired(java.util.Arrays.copyOfRange(element, Long.BYTES, element.length));
+      hash.countChange(RedisHash.expiringField(element), -1);
     }
     keys.changes.addExpiredFields(removed.size());
     records -= removed.size();

@@ -33,6 +33,7 @@ public final class Keyspace {
 
   public final StoreView view;
   public final ChangeSet changes;
+  public final Modules modules;
   public final ElementLimit limit = new ElementLimit();
   public final HeapGuard heap = new HeapGuard();
   final RankIndexCache rankIndexCache;
@@ -45,7 +46,11 @@ public final class Keyspace {
   private @Nullable CompletionStage<byte @Nullable []> fetched;
 
   public Keyspace(KvStore store, Clock clock) {
-    this(store, clock, new RankIndexCache(), new PrimaryExpiry(), new ChangeSet(new DataSize(), List.of()));
+    this(store, clock, Modules.NONE);
+  }
+
+  public Keyspace(KvStore store, Clock clock, Modules modules) {
+    this(store, clock, modules, new RankIndexCache(), new PrimaryExpiry(), new ChangeSet(new DataSize(), List.of()));
   }
 
   /**
@@ -55,8 +60,9 @@ public final class Keyspace {
    * @param primaryExpiry shared by all keyspaces of this store, too
    * @param changes records the writes
    */
-  public Keyspace(KvStore store, Clock clock, RankIndexCache rankIndexCache, PrimaryExpiry primaryExpiry,
-      ChangeSet changes) {
+  public Keyspace(KvStore store, Clock clock, Modules modules, RankIndexCache rankIndexCache,
+      PrimaryExpiry primaryExpiry, ChangeSet changes) {
+    this.modules = modules;
     this.view = new StoreView(store, clock);
     this.changes = changes;
     this.rankIndexCache = rankIndexCache;

@@ -18,9 +18,10 @@ import nokv.protocol.resp.wire.RedisError;
  *                   2                 10        18
  * </pre>
  * Big-endian. {@code version} is the format version: 2 for a string in pieces, 3 for a small hash, 4 and 5 for a hash
- * whose fields expire, otherwise 1. The expiry is that of the store entry. {@code element version} is part of the key
- * of every element, so a key that is deleted and created again has no old elements. {@code size} is the number of
- * elements, or the length of a string in bytes. {@code more} depends on the type.
+ * whose fields expire, 6 for the value of a module, otherwise 1. The expiry is that of the store entry.
+ * {@code element version} is part of the key of every element, so a key that is deleted and created again has no old
+ * elements. {@code size} is the number of elements, or the length of a string in bytes. {@code more} depends on the
+ * type.
  */
 public final class Metadata {
   static final int VERSION_OFFSET = 0;
@@ -41,22 +42,23 @@ public final class Metadata {
 
   /** Like {@link #INLINE_VERSION}, for a hash with fields that expire. Older builds reject it. */
   static final byte INLINE_EXPIRING_VERSION = 5;
+  /** Format version of a module's value, see {@link ModuleCollection}. Older builds reject it. */
+  static final byte MODULE_VERSION = 6;
 
   /** Offset of the {@link FieldExpiries} in a record of version 4: after the start timestamp of the partitions. */
   static final int FIELD_EXPIRIES_OFFSET = COLLECTION_BYTES + Long.BYTES;
 
   /** Type of a Redis key. The codes are stored. */
   public enum Type {
-    STRING(1), LIST(2), SET(3), ZSET(4), HASH(5), STREAM(6);
+    STRING(1), LIST(2), SET(3), ZSET(4), HASH(5), STREAM(6),
+    /** Any type of a module; the record has its name. */
+    MODULE(7);
 
     final byte code;
+    private final String redisName = name().toLowerCase(java.util.Locale.ROOT);
 
     Type(int code) {
       this.code = (byte) code;
-    }
-
-    public String redisName() {
-      return name().toLowerCase(java.util.Locale.ROOT);
     }
   }
 
@@ -81,10 +83,16 @@ public final class Metadata {
   public static Type type(byte[] record) {
     checkVersion(record);
     int code = record[TYPE_OFFSET];
-    if (code < 1 || code > TYPES.length) {
+    if (code < 1 || code > TYPES.length || code == Type.MODULE.code && record[VERSION_OFFSET] != MODULE_VERSION) {
       throw new nokv.api.CorruptException("a Redis key has the unknown type " + code + "; run check");
     }
     return TYPES[code - 1];
+  }
+
+  /** Returns the type as TYPE replies it. */
+  public static String typeName(byte[] record) {
+    Type type = type(record);
+    return type == Type.MODULE ? ModuleCollection.typeName(record) : type.redisName;
   }
 
   /**
@@ -111,7 +119,7 @@ public final class Metadata {
   public static boolean hasExpiringFields(byte[] record) {
     if (record[VERSION_OFFSET] < EXPIRING_VERSION) return false;
     checkVersion(record);
-    return true;
+    return record[VERSION_OFFSET] != MODULE_VERSION;
   }
 
   /**
@@ -150,8 +158,9 @@ public final class Metadata {
         && record[TYPE_OFFSET] == Type.HASH.code) {
       return;
     }
+    if (record[VERSION_OFFSET] == MODULE_VERSION && record[TYPE_OFFSET] == Type.MODULE.code) return;
     throw new nokv.api.TooNewException("a Redis key was written in format version " + record[VERSION_OFFSET]
-        + ", this build reads up to " + INLINE_EXPIRING_VERSION + "; use a newer build");
+        + ", this build reads up to " + MODULE_VERSION + "; use a newer build");
   }
 
   /** Returns the length of a string in bytes. */

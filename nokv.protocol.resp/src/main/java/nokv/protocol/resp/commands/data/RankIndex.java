@@ -40,7 +40,7 @@ final class RankIndex {
   static final int MIN_ELEMENTS = 4096;
   private static final int MIN_TARGET_SIZE = 1024;
 
-  private final RedisCollection collection;
+  private final RankedCollection collection;
   private final byte kind;
   private final Keyspace keys;
   /** Elements added or removed since the index was written: the change in number, by element. */
@@ -50,14 +50,14 @@ final class RankIndex {
   private boolean partitionsChanged;
 
   /** @param kind kind of the records that are counted */
-  RankIndex(RedisCollection collection, byte kind, Keyspace keys) {
+  RankIndex(RankedCollection collection, byte kind, Keyspace keys) {
     this.collection = collection;
     this.kind = kind;
     this.keys = keys;
   }
 
   /** Returns the number of elements that sort before this one, which need not exist. */
-  static long rank(RedisCollection collection, byte kind, byte[] element) {
+  static long rank(RankedCollection collection, byte kind, byte[] element) {
     long before = 0;
     byte[] partition = {};
     if (collection.hasRankIndex()) {

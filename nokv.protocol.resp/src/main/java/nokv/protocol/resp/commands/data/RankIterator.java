@@ -18,7 +18,7 @@ public final class RankIterator implements AutoCloseable {
   private long partitionRank;
   private long partitionSize;
 
-  RankIterator(RedisCollection collection, byte kind) {
+  RankIterator(RankedCollection collection, byte kind) {
     elements = collection.iterator(kind);
     partitions = collection.hasRankIndex() && !collection.countsExpiredFields()
         ? collection.iterator(RedisCollection.RANK_PARTITION)

@@ -28,16 +28,16 @@ public final class RedisStream {
   /** An entry: fields and values alternate. */
   public record StreamEntry(StreamId id, List<byte[]> fields) {}
 
-  final RedisCollection elements;
+  final StreamCollection elements;
   public StreamId lastId = StreamId.MIN;
   public StreamId maxDeletedId = StreamId.MIN;
   public long entriesAdded;
   public long groupCount;
 
-  private RedisStream(RedisCollection elements) {
+  private RedisStream(StreamCollection elements) {
     this.elements = elements;
-    if (elements.streamFields.length < FIELDS_BYTES) return;
-    var more = ByteBuffer.wrap(elements.streamFields);
+    if (elements.fields.length < FIELDS_BYTES) return;
+    var more = ByteBuffer.wrap(elements.fields);
     lastId = StreamId.of(more);
     maxDeletedId = StreamId.of(more);
     entriesAdded = more.getLong();
@@ -45,26 +45,28 @@ public final class RedisStream {
   }
 
   public static @Nullable RedisStream find(Keyspace keys, byte[] key) {
-    var found = RedisCollection.find(keys, key, Type.STREAM);
-    return found == null ? null : new RedisStream(found);
+    Entry entry = RedisCollection.entry(keys, key, Type.STREAM);
+    return entry == null ? null : of(keys, key, entry);
   }
 
   /** Returns the stream that a metadata record describes. */
   public static RedisStream of(Keyspace keys, byte[] key, Entry entry) {
-    return new RedisStream(RedisCollection.of(keys, key, entry));
+    return new RedisStream(new StreamCollection(keys, key, entry));
   }
 
   public static RedisStream findOrCreate(Keyspace keys, byte[] key) {
-    return new RedisStream(RedisCollection.findOrCreate(keys, key, Type.STREAM));
+    RedisStream found = find(keys, key);
+    return found != null ? found : new RedisStream(new StreamCollection(keys, key));
   }
 
   /** Returns a new, empty stream that replaces the current value of the key. */
   public static RedisStream create(Keyspace keys, byte[] key) {
-    return new RedisStream(RedisCollection.create(keys, key, Type.STREAM));
+    keys.remove(key);
+    return new RedisStream(new StreamCollection(keys, key));
   }
 
   public void save() {
-    elements.streamFields = ByteBuffer.allocate(FIELDS_BYTES).put(lastId.bytes()).put(maxDeletedId.bytes())
+    elements.fields = ByteBuffer.allocate(FIELDS_BYTES).put(lastId.bytes()).put(maxDeletedId.bytes())
         .putLong(entriesAdded)
         .putLong(groupCount).array();
     elements.save();
@@ -150,7 +152,7 @@ public final class RedisStream {
     if (!contains(id)) return false;
     elements.delete(RedisCollection.STREAM_ENTRY, id.bytes());
     elements.size--;
-    if (size() == 0) elements.bounds().resetDeleted();
+    if (size() == 0) elements.bounds.resetDeleted();
     if (id.isAfter(maxDeletedId)) maxDeletedId = id;
     return true;
   }
@@ -160,7 +162,7 @@ public final class RedisStream {
    * Redis. Redis keeps deleted entries until it deletes the whole node, see {@link #trimNodes}.
    */
   public long deletedInNodes() {
-    return elements.bounds().deleted();
+    return elements.bounds.deleted();
   }
 
   /** Returns up to {@code limit} entries from one ID to another, both inclusive; a negative limit means no limit. */
@@ -217,10 +219,10 @@ public final class RedisStream {
       }
     }
     // so that the next iteration skips none of the deleted entries
-    if (!deleted.isEmpty() && references.areKept()) elements.bounds().setFirst(deleted.getLast());
+    if (!deleted.isEmpty() && references.areKept()) elements.bounds.setFirst(deleted.getLast());
     for (byte[] id : deleted) elements.delete(RedisCollection.STREAM_ENTRY, id);
     elements.size -= deleted.size();
-    if (size() == 0) elements.bounds().resetDeleted();
+    if (size() == 0) elements.bounds.resetDeleted();
     return deleted.size();
   }
 
@@ -231,7 +233,7 @@ public final class RedisStream {
    */
   public long trimNodes(long count, StreamReferences references) {
     long deleted = trim(count, StreamId.MAX, references);
-    if (deleted > 0) elements.bounds().resetDeleted();
+    if (deleted > 0) elements.bounds.resetDeleted();
     return deleted;
   }
 

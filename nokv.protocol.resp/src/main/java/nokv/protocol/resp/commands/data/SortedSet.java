@@ -8,6 +8,7 @@ import java.util.List;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.redis.SortedSetValue.ScoredMember;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,12 +31,9 @@ public final class SortedSet {
   /** Up to this many elements, iteration is faster than a search in the rank index. */
   private static final int MIN_INDEXED_SKIP = 1000;
 
-  /** A member with its score. */
-  public record ScoredMember(byte[] member, double score) {}
+  private final RankedCollection elements;
 
-  private final RedisCollection elements;
-
-  private SortedSet(RedisCollection elements) {
+  public SortedSet(RankedCollection elements) {
     this.elements = elements;
   }
 
@@ -45,17 +43,18 @@ public final class SortedSet {
    * @throws RedisError if the key has another type
    */
   public static @Nullable SortedSet find(Keyspace keys, byte[] key) {
-    var found = RedisCollection.find(keys, key, Type.ZSET);
+    var found = RankedCollection.find(keys, key, Type.ZSET);
     return found == null ? null : new SortedSet(found);
   }
 
   public static SortedSet findOrCreate(Keyspace keys, byte[] key) {
-    return new SortedSet(RedisCollection.findOrCreate(keys, key, Type.ZSET));
+    return new SortedSet(RankedCollection.findOrCreate(keys, key, Type.ZSET));
   }
 
   /** Returns a new, empty sorted set that replaces the current value of the key. */
   public static SortedSet create(Keyspace keys, byte[] key) {
-    return new SortedSet(RedisCollection.create(keys, key, Type.ZSET));
+    keys.remove(key);
+    return new SortedSet(new RankedCollection(keys, key, Type.ZSET));
   }
 
   /** Returns the score of one member, or null; see {@link RedisCollection#element}. */
@@ -103,9 +102,11 @@ public final class SortedSet {
    * @param old the member's current score, null if the member is new
    */
   public void put(byte[] member, double score, @Nullable Double old) {
+    byte[] byScore = scoreKey(score, member);
+    elements.checkLength(RedisCollection.ZSET_SCORE, byScore); // the longer record, before either is written
     if (old != null) elements.remove(RedisCollection.ZSET_SCORE, scoreKey(old, member));
     elements.put(RedisCollection.ZSET_MEMBER, member, bytes(toOrderedBits(score)));
-    elements.add(RedisCollection.ZSET_SCORE, scoreKey(score, member), NOTHING);
+    elements.add(RedisCollection.ZSET_SCORE, byScore, NOTHING);
   }
 
   public boolean remove(byte[] member) {
@@ -116,8 +117,8 @@ public final class SortedSet {
   }
 
   public void remove(ScoredMember member) {
-    elements.delete(RedisCollection.ZSET_MEMBER, member.member);
-    elements.remove(RedisCollection.ZSET_SCORE, scoreKey(member.score, member.member));
+    elements.delete(RedisCollection.ZSET_MEMBER, member.member());
+    elements.remove(RedisCollection.ZSET_SCORE, scoreKey(member.score(), member.member()));
   }
 
   private static byte[] scoreKey(double score, byte[] member) {

@@ -63,6 +63,11 @@ public final class StoreView {
     }
   }
 
+  /** Returns true if reads and writes go to a transaction. */
+  public boolean isTransaction() {
+    return transaction != null;
+  }
+
   /** Returns true if the writes go to a {@link SteppedTransaction}. */
   boolean isStepped() {
     return transaction instanceof SteppedTransaction;
@@ -76,7 +81,7 @@ public final class StoreView {
   }
 
   /** Returns true if all reads use one snapshot. */
-  boolean hasSnapshot() {
+  public boolean hasSnapshot() {
     return transaction != null || snapshot != null;
   }
 

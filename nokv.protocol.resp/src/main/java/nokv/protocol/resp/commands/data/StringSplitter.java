@@ -39,7 +39,7 @@ public final class StringSplitter {
     if (entry.value().length < MIN_BYTES || entry.version() == 0 || Metadata.hasElements(entry.value())) return;
     keys.limit.expect(entry.value().length / StringValue.PIECE_BYTES); // not on an event loop
     int length = Metadata.stringLength(entry.value());
-    RedisCollection pieces = RedisCollection.createPieces(keys, key, length);
+    var pieces = new StringPieces(keys, key, length);
     var batch = new WriteBatch();
     for (int from = 0, number = 0; from < length; from += StringValue.PIECE_BYTES, number++) {
       int start = Metadata.STRING_OFFSET + from;

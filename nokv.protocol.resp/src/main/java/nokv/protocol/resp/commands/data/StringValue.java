@@ -41,7 +41,7 @@ public final class StringValue {
   private long expiryMillis;
   /** The metadata record, with the value at {@link Metadata#STRING_OFFSET}; null = the string is in pieces. */
   private byte @Nullable [] wholeRecord;
-  private @Nullable RedisCollection pieces;
+  private @Nullable StringPieces pieces;
   private long length;
   /** Number of the buffered piece, which was read or written last; -1 = none. */
   private int bufferedNumber = -1;
@@ -72,7 +72,7 @@ public final class StringValue {
     this.expiryMillis = entry == null ? 0 : entry.expiryMillis();
     byte[] record = entry == null ? Metadata.string(0) : entry.value();
     if (entry != null && Metadata.hasElements(record)) {
-      pieces = RedisCollection.of(keys, key, entry);
+      pieces = new StringPieces(keys, key, entry);
       length = pieces.size;
     } else {
       wholeRecord = record;
@@ -221,7 +221,7 @@ public final class StringValue {
     if (record == null) return;
     if (entry != null) StringSplitter.splitIfLarge(keys, key, entry);
     wholeRecord = null;
-    pieces = RedisCollection.createPieces(keys, key, to);
+    pieces = new StringPieces(keys, key, to);
     for (int at = Metadata.STRING_OFFSET, next = 0; at < record.length; at += PIECE_BYTES, next++) {
       putPiece(next, record, at, Math.min(at + PIECE_BYTES, record.length));
     }

@@ -5,6 +5,8 @@ import java.util.Arrays;
 import nokv.api.CorruptException;
 import nokv.api.TooNewException;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.Modules;
+import nokv.protocol.resp.commands.data.ValuePart;
 import nokv.protocol.resp.commands.rdb.RdbReader.RdbFormatException;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.spi.Keys;
@@ -25,15 +27,12 @@ public final class RdbFileReader {
   private static final byte[] KEYDB_ELEMENT = "keydb-subexpire-key".getBytes(StandardCharsets.ISO_8859_1);
   private static final byte[] KEYDB_ELEMENT_EXPIRY = "keydb-subexpire-when".getBytes(StandardCharsets.ISO_8859_1);
 
-  private static final int MODULE_NAME_CHARACTERS = 9;
-  private static final String MODULE_NAME_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
   /** Receives the content of a file. For each key: {@link #beginKey}, its value in parts, {@link #endKey}. */
   public interface Contents extends ElementDecoder.Elements, StreamDecoder.Contents {
     /**
      * Begins a key.
      *
-     * @param type null = the value belongs to a module and cannot be read
+     * @param type null = the value cannot be read
      * @param expiryMillis since 1970; 0 = none
      */
     void beginKey(int database, byte[] key, @Nullable Type type, long expiryMillis);
@@ -41,12 +40,18 @@ public final class RdbFileReader {
     /** Receives the value of a string. */
     void string(byte[] value);
 
+    /** Receives a part of a module's value. */
+    void part(ValuePart part);
+
+    /** Returns the modules whose formats are read. */
+    Modules modules();
+
     void endKey();
 
     /** Receives the code of a function library. */
     void library(byte[] code);
 
-    /** Called for data that have no counterpart here, besides the values of modules. */
+    /** Called for data that have no counterpart here. */
     void leaveOut(String what);
   }
 
@@ -154,8 +159,8 @@ public final class RdbFileReader {
         case RecordCode.FREQUENCY -> in.readByte();
         case RecordCode.FUNCTION -> contents.library(in.readString());
         case RecordCode.MODULE_DATA -> {
-          contents.leaveOut("data of module " + moduleName(in.readLength()));
-          skipModuleData();
+          contents.leaveOut("data of module " + ModuleDump.formatName(in.readLength()));
+          ModuleDump.skip(in);
         }
         case RecordCode.KEY_METADATA -> {
           if (in.isOfValkey()) throw new RdbFormatException("the state of a slot migration, which cannot be imported");
@@ -201,9 +206,7 @@ public final class RdbFileReader {
       contents.leaveOut("path hashes");
       skipPathHash();
     } else if (code == ValueCode.MODULE) {
-      contents.beginKey(database, name, null, expiry);
-      contents.leaveOut("values of module " + moduleName(in.readLength()));
-      skipModuleData();
+      moduleValue(name, expiry);
     } else if (code == ValueCode.KEYDB_CRON) {
       contents.beginKey(database, name, null, expiry);
       contents.leaveOut("scripts that KeyDB runs by itself");
@@ -269,17 +272,15 @@ public final class RdbFileReader {
     }
   }
 
-  // Data of modules: a sequence of marked values
-
-  private void skipModuleData() {
-    while (true) {
-      long mark = in.readLength();
-      if (mark == 0) return;
-      if (mark == 1 || mark == 2) in.readLength();
-      else if (mark == 3) in.readLittleEndian(Float.BYTES);
-      else if (mark == 4) in.readLittleEndian(Double.BYTES);
-      else if (mark == 5) in.readString();
-      else throw new RdbFormatException("the data of a module have the unknown mark " + mark);
+  private void moduleValue(byte[] name, long expiry) {
+    long id = in.readLength();
+    String unreadable = ModuleDump.unreadable(id, contents.modules());
+    contents.beginKey(database, name, unreadable == null ? Type.MODULE : null, expiry);
+    if (unreadable == null) {
+      ModuleDump.decode(in, id, contents.modules(), contents::part);
+    } else {
+      contents.leaveOut(unreadable);
+      ModuleDump.skip(in);
     }
   }
 
@@ -287,16 +288,7 @@ public final class RdbFileReader {
     contents.leaveOut("metadata of modules");
     for (long classes = in.readLength(); classes > 0; classes--) {
       in.readLittleEndian(Integer.BYTES);
-      skipModuleData();
+      ModuleDump.skip(in);
     }
-  }
-
-  /** The upper 54 bits of a module's ID are its name, six for each character. */
-  private static String moduleName(long id) {
-    var name = new StringBuilder();
-    for (int i = 0; i < MODULE_NAME_CHARACTERS; i++) {
-      name.append(MODULE_NAME_ALPHABET.charAt((int) (id >>> 58 - 6 * i) & 0x3f));
-    }
-    return name.toString();
   }
 }

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 public final class RdbWriter {
   /** RDB version of Redis 7.0, the first with functions and the current encoding of streams. */
   public static final int VERSION = 10;
-  /** RDB version of Redis 4.0, the first with binary scores. */
+  /** RDB version of Redis 4.0, the first with binary scores and the values of modules. */
   public static final int BINARY_SCORES_VERSION = 8;
   /** First version with hashes whose fields expire: that of Redis 7.4. */
   static final int EXPIRING_FIELDS_VERSION = 12;

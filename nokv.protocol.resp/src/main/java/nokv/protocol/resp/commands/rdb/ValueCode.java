@@ -10,7 +10,7 @@ public final class ValueCode {
   public static final int ZSET = 5;
   /** Value of a module, without marks that would allow to skip it. */
   static final int MODULE_UNMARKED = 6;
-  static final int MODULE = 7;
+  public static final int MODULE = 7;
   public static final int HASH_ZIPMAP = 9;
   public static final int LIST_ZIPLIST = 10;
   public static final int SET_INTSET = 11;

@@ -7,10 +7,13 @@ import nokv.api.Entry;
 import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
+import nokv.protocol.resp.commands.data.ModuleCollection;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.commands.data.RedisStream;
 import nokv.protocol.resp.commands.data.SortedSet;
 import nokv.protocol.resp.commands.data.StringValue;
+import nokv.redis.SortedSetValue.ScoredMember;
 
 /**
  * Writes the value of a key in the plain encoding of its type, which the most versions of Redis read. Elements are
@@ -32,6 +35,7 @@ public final class ValueWriter {
       case ZSET -> ValueCode.ZSET;
       case HASH -> Metadata.hasExpiringFields(record) ? ValueCode.HASH_EXPIRING : ValueCode.HASH;
       case STREAM -> ValueCode.STREAM_2;
+      case MODULE -> ValueCode.MODULE;
     };
   }
 
@@ -44,9 +48,17 @@ public final class ValueWriter {
     return switch (Metadata.type(record)) {
       case STRING, LIST, SET -> RdbWriter.FIRST_VERSION;
       case HASH -> Metadata.hasExpiringFields(record) ? RdbWriter.EXPIRING_FIELDS_VERSION : RdbWriter.FIRST_VERSION;
-      case ZSET -> RdbWriter.BINARY_SCORES_VERSION;
+      case ZSET, MODULE -> RdbWriter.BINARY_SCORES_VERSION;
       case STREAM -> RdbWriter.VERSION;
     };
+  }
+
+  /** Returns a value as DUMP replies it; the parameters are those of {@link #write}. */
+  public static byte[] payload(Keyspace keys, byte[] key, Entry entry) {
+    var out = new RdbWriter();
+    out.writeType(code(entry.value()));
+    write(out, keys, key, entry);
+    return out.finish(version(entry.value()));
   }
 
   /**
@@ -61,12 +73,13 @@ public final class ValueWriter {
       case LIST -> elements(out, RedisCollection.of(keys, key, entry), RedisCollection.LIST_ITEM, false, true);
       case SET -> elements(out, RedisCollection.of(keys, key, entry), RedisCollection.SET_MEMBER, true, false);
       case HASH -> {
-        var hash = RedisCollection.of(keys, key, entry);
+        var hash = RedisHash.of(keys, key, entry);
         if (Metadata.hasExpiringFields(entry.value())) expiringHash(out, hash, keys);
         else writeFields(out, hash);
       }
       case ZSET -> sortedSet(out, Objects.requireNonNull(SortedSet.find(keys, key)));
       case STREAM -> StreamDump.write(out, Objects.requireNonNull(RedisStream.find(keys, key)));
+      case MODULE -> ModuleDump.write(out, new ModuleCollection(keys, key, entry));
     }
   }
 
@@ -110,7 +123,7 @@ public final class ValueWriter {
    * Writes a hash whose fields may have an expiry. Redis reads it from 7.4 on. Expiries are relative to the first one,
    * plus 1, because 0 means none.
    */
-  private static void expiringHash(RdbWriter out, RedisCollection hash, Keyspace keys) {
+  private static void expiringHash(RdbWriter out, RedisHash hash, Keyspace keys) {
     long aheadMillis = keys.view.clockOffsetMillis();
     long first = hash.nextFieldExpiryMillis();
     out.writeLittleEndian(first == 0 ? 0 : first - aheadMillis, Long.BYTES);
@@ -132,7 +145,7 @@ public final class ValueWriter {
     long written = 0;
     try (ElementIterator iterator = set.iterator(Direction.REVERSE)) {
       for (; iterator.next(); written++) {
-        SortedSet.ScoredMember member = SortedSet.memberAt(iterator);
+        ScoredMember member = SortedSet.memberAt(iterator);
         out.writeString(member.member());
         out.writeLittleEndian(Double.doubleToLongBits(member.score()), Long.BYTES);
       }

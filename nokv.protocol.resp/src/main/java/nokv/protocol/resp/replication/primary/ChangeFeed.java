@@ -26,7 +26,7 @@ import nokv.protocol.resp.commands.data.FlushRecord;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
-import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.StepsRecord;
 import nokv.protocol.resp.commands.data.SystemRecords;
@@ -486,8 +486,8 @@ final class ChangeFeed {
       return 0;
     }
     keys.database(database);
-    encoder.elements("HDEL", key, RedisCollection.expiredFields(keys, key, expiry.millis()));
-    long next = earlier(Metadata.expiryMillis(entry), RedisCollection.nextFieldExpiryMillis(keys, key));
+    encoder.elements("HDEL", key, RedisHash.expiredFields(keys, key, expiry.millis()));
+    long next = earlier(Metadata.expiryMillis(entry), RedisHash.nextFieldExpiryMillis(keys, key));
     return next > to.millis() ? next : 0;
   }
 

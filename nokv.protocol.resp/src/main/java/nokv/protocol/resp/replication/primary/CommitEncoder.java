@@ -9,12 +9,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import nokv.api.Entry;
-import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.ChangesName;
+import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.SortedSet;
 import nokv.protocol.resp.commands.data.StringValue;
@@ -162,6 +163,7 @@ final class CommitEncoder {
       case ZSET -> sortedSet(change);
       case LIST -> new ListEncoder(this, change, keys).encode();
       case STREAM -> new StreamEncoder(this, change, keys).encode();
+      case MODULE -> new ModuleEncoder(this, change, keys).encode();
     }
   }
 
@@ -272,11 +274,11 @@ final class CommitEncoder {
   // ---- hashes, sets, sorted sets
 
   private void hash(KeyChange change, Keyspace keys) {
-    var after = RedisCollection.of(keys, change.key, change.after());
+    var after = RedisHash.of(keys, change.key, change.after());
     Entry entry = change.record.before;
     var before = entry == null || Metadata.type(entry.value()) != Type.HASH
         ? null
-        : RedisCollection.of(keys, change.key, entry);
+        : RedisHash.of(keys, change.key, entry);
     boolean kept = before != null && before.isInline() && after.isInline() || keepsElements(change);
     if (!after.isInline()) {
       written(change, RedisCollection.HASH_FIELD, "HSET", "HDEL");
@@ -285,7 +287,7 @@ final class CommitEncoder {
     } else {
       difference(change.key, after, kept ? before : null);
       if (kept) {
-        List<byte[]> stored = RedisCollection.storedFields(Objects.requireNonNull(entry).value());
+        List<byte[]> stored = RedisHash.storedFields(Objects.requireNonNull(entry).value());
         elements("HDEL", change.key, after.missing(stored));
       }
     }
@@ -293,7 +295,7 @@ final class CommitEncoder {
   }
 
   /** Sends the fields of a small hash that another one does not have, or has with another value or expiry. */
-  private void difference(byte[] key, RedisCollection hash, @Nullable RedisCollection other) {
+  private void difference(byte[] key, RedisHash hash, @Nullable RedisHash other) {
     var fields = new ArrayList<byte[]>();
     var expiries = new FieldExpiryScript();
     try (ElementIterator iterator = hash.iterator(RedisCollection.HASH_FIELD)) {
@@ -328,11 +330,11 @@ final class CommitEncoder {
   }
 
   /** Returns the fields of a large hash that have expired and are no longer counted after this commit. */
-  private static List<byte[]> expiredFields(KeyChange change, RedisCollection after) {
+  private static List<byte[]> expiredFields(KeyChange change, RedisHash after) {
     var written = new HashSet<ByteString>();
     for (ElementChange each : change.elements(RedisCollection.HASH_FIELD)) written.add(new ByteString(each.element));
     return after.missing(change.elements(RedisCollection.FIELD_EXPIRY).stream().filter(each -> each.write.value == null)
-        .map(each -> RedisCollection.expiringField(each.element))
+        .map(each -> RedisHash.expiringField(each.element))
         .filter(field -> !written.contains(new ByteString(field))).toList());
   }
 

@@ -16,6 +16,7 @@ import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.commands.data.RedisKey;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -167,7 +168,7 @@ final class FieldExpirySender {
     keys.database(RedisKey.db(start.key, terminator));
     Entry entry = keys.entry(key);
     if (entry == null || !Metadata.hasExpiringFields(entry.value())) return null;
-    var hash = RedisCollection.of(keys, key, entry);
+    var hash = RedisHash.of(keys, key, entry);
     var script = new FieldExpiryScript();
     Position end = null;
     long aheadMillis = keys.view.clockOffsetMillis();
@@ -196,7 +197,7 @@ final class FieldExpirySender {
         if (bytes >= PART_BYTES) return start.at(start.key, element);
         long millis = ByteBuffer.wrap(element).getLong();
         // a field that has expired may have been set again
-        if (millis > keys.view.readMillis()) script.add(RedisCollection.expiringField(element), millis, aheadMillis);
+        if (millis > keys.view.readMillis()) script.add(RedisHash.expiringField(element), millis, aheadMillis);
       }
     }
     return null;

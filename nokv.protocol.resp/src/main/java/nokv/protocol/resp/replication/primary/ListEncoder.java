@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import nokv.api.Entry;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisList;
 
 /**
  * Encodes the change of a list. Items are records by position, and both ends move. Positions that the list had before
@@ -21,22 +22,22 @@ final class ListEncoder {
   private final CommitEncoder encoder;
   private final CommitEncoder.KeyChange change;
   private final Keyspace keys;
-  private final RedisCollection list;
+  private final RedisList list;
   private final NavigableMap<Long, byte[]> written = new TreeMap<>();
 
   ListEncoder(CommitEncoder encoder, CommitEncoder.KeyChange change, Keyspace keys) {
     this.encoder = encoder;
     this.change = change;
     this.keys = keys;
-    this.list = RedisCollection.of(keys, change.key(), change.after());
+    this.list = new RedisList(keys, change.key(), change.after());
     for (CommitEncoder.ElementChange each : change.elements(RedisCollection.LIST_ITEM)) {
-      if (each.write().value != null) written.put(RedisCollection.listPosition(each.element()), each.write().value);
+      if (each.write().value != null) written.put(RedisList.listPosition(each.element()), each.write().value);
     }
   }
 
   void encode() {
     Entry entry = change.sameElementsBefore();
-    boolean kept = entry != null && encodeChange(RedisCollection.of(keys, change.key(), entry));
+    boolean kept = entry != null && encodeChange(new RedisList(keys, change.key(), entry));
     if (!kept) {
       encoder.out.command("DEL", 1).add(change.key());
       push("RPUSH", list.head, list.head + list.size);
@@ -45,7 +46,7 @@ final class ListEncoder {
   }
 
   /** Returns false if no item stays in its place. */
-  private boolean encodeChange(RedisCollection before) {
+  private boolean encodeChange(RedisList before) {
     long from = Math.max(before.head, list.head);
     long to = Math.min(before.head + before.size, list.head + list.size);
     if (from >= to) return false;
@@ -80,7 +81,7 @@ final class ListEncoder {
       byte[] item = written.get(at);
       items.add(item != null
           ? item
-          : Objects.requireNonNull(list.get(RedisCollection.LIST_ITEM, RedisCollection.listElement(at))));
+          : Objects.requireNonNull(list.get(RedisCollection.LIST_ITEM, RedisList.listElement(at))));
     }
     encoder.elements(command, change.key(), command.equals("LPUSH") ? items.reversed() : items);
   }

@@ -11,10 +11,12 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.rdb.RdbFileWriter;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.Glob;
+import nokv.redis.RedisModule;
 import nokv.spi.Command;
 import nokv.spi.Node;
 import nokv.spi.Option;
@@ -53,7 +55,8 @@ public final class RdbExport {
         throw new ConfigException("directory " + context.node().directory()
             + " does not exist; set it with --workdir DIR");
       }
-      var keys = new Keyspace(node.store(), context.environment().clock());
+      var keys = new Keyspace(node.store(), context.environment().clock(),
+          new Modules(context.plugins().all(RedisModule.class)));
       keys.view.holdSnapshot();
       long expected = embedded ? node.engine().approximateBytes(KeyRange.ALL) : 0;
       try {

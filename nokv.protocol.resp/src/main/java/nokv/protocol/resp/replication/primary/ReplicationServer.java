@@ -23,7 +23,7 @@ import nokv.protocol.resp.commands.data.CommitListener;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
-import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.commands.data.WrittenRecords;
 import nokv.protocol.resp.commands.rdb.RdbFileWriter;
 import nokv.protocol.resp.server.ReplicationContext;
@@ -314,7 +314,7 @@ public class ReplicationServer implements Replication {
     try {
       Entry entry = keys.entry(key);
       if (entry == null || Metadata.type(entry.value()) != Metadata.Type.HASH) return;
-      deleteFields(database, key, RedisCollection.of(keys, key, entry).missing(fields));
+      deleteFields(database, key, RedisHash.of(keys, key, entry).missing(fields));
     } catch (ClosedException e) {
       LOG.debug("the server has stopped before expired fields were deleted at the replicas");
     } catch (NoKVException e) {

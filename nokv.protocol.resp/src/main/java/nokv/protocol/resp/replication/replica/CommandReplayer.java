@@ -12,6 +12,7 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.settings.ServerSettings;
@@ -49,6 +50,10 @@ final class CommandReplayer {
     this.applier = applier;
     this.selection = selection;
     this.report = report;
+  }
+
+  Modules modules() {
+    return context.server().modules();
   }
 
   int database() {

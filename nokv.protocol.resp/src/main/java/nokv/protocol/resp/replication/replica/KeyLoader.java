@@ -12,10 +12,12 @@ import nokv.protocol.resp.commands.ElementWriter;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.RedisStream;
 import nokv.protocol.resp.commands.data.StreamGroup;
 import nokv.protocol.resp.commands.data.StreamId;
+import nokv.protocol.resp.commands.data.ValuePart;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.commands.rdb.StreamDecoder;
 import nokv.protocol.resp.settings.ServerSettings;
@@ -190,6 +192,19 @@ final class KeyLoader implements RdbFileReader.Contents {
       else report.leaveOut("fields and members longer than " + KvStore.MAX_KEY_BYTES + " bytes with their key");
     }
     return fitting;
+  }
+
+  @Override
+  public void part(ValuePart part) {
+    long size = part.header().length;
+    for (byte[] name : part.names()) size += name.length + CHANGE_BYTES;
+    for (byte[] content : part.contents()) size += content == null ? 0 : content.length;
+    add(size, part::writeTo);
+  }
+
+  @Override
+  public Modules modules() {
+    return commands.modules();
   }
 
   @Override

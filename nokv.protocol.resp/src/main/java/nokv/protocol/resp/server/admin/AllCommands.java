@@ -16,6 +16,7 @@ import nokv.protocol.resp.server.statistics.CommandLog;
 import nokv.protocol.resp.server.statistics.HotKeys;
 import nokv.protocol.resp.server.statistics.LatencyMonitor;
 import nokv.protocol.resp.server.statistics.SlowLog;
+import nokv.spi.NodeConfig;
 
 /**
  * Binds all commands to their handlers. COMMAND, the checks on arriving commands, their execution and
@@ -25,7 +26,7 @@ public final class AllCommands {
   private AllCommands() {}
 
   /** Builds the command table of a server. */
-  public static CommandTable table(ServerComponents server) {
+  public static CommandTable table(ServerComponents server, NodeConfig config) {
     var commands = new CommandTableBuilder();
     addConnection(commands, server);
     addPubSub(commands, server.pubSub());
@@ -37,7 +38,10 @@ public final class AllCommands {
     AclCommands.addTo(commands);
     DataCommands.addTo(commands);
     ScriptCommands.addTo(commands, server.scripts());
-    return commands.build();
+    ModuleCommands.addTo(commands, server.modules(), config, server.context().environment());
+    CommandTable table = commands.build();
+    ModuleCommands.checkSyntax(table);
+    return table;
   }
 
   private static void addConnection(CommandTableBuilder commands, ServerComponents server) {
@@ -124,7 +128,6 @@ public final class AllCommands {
     commands.add("command|help", ServerCommands::commandHelp);
     commands.add("command|info", admin::commandInfo);
     commands.add("command|list", admin::commandList);
-    commands.add("module|list", call -> call.reply().array(0));
   }
 
   private static void addStatistics(CommandTableBuilder commands, ServerComponents server) {

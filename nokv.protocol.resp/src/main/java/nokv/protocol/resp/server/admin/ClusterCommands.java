@@ -220,13 +220,13 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
   void scan(Call call) {
     requireEnabled();
     Glob pattern = null;
-    Metadata.Type type = null;
+    String type = null;
     long count = DEFAULT_COUNT;
     int slot = -1;
     for (var args = new Arguments(call, 2); args.hasNext();) {
       if (args.accepts("MATCH", 1)) pattern = new Glob(args.next());
       else if (args.accepts("COUNT", 1)) count = args.nextInteger(1, RedisError.SYNTAX.text());
-      else if (args.accepts("TYPE", 1)) type = type(args.nextText());
+      else if (args.accepts("TYPE", 1)) type = type(call, args.nextText());
       else if (args.accepts("SLOT", 1)) slot = slot(args.next());
       else throw RedisError.SYNTAX;
     }
@@ -252,15 +252,18 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
           break;
         }
         boolean inSlot = slot < 0 || HashSlots.of(keys.key()) == slot;
-        boolean ofType = type == null || Metadata.type(keys.record()) == type;
+        boolean ofType = type == null || Metadata.typeName(keys.record()).equalsIgnoreCase(type);
         if (inSlot && ofType && (pattern == null || pattern.matches(keys.key()))) found.add(keys.key());
       }
     }
     reply(call, slot, next, found);
   }
 
-  private static Metadata.Type type(String name) {
-    for (Metadata.Type type : Metadata.Type.values()) if (type.redisName().equalsIgnoreCase(name)) return type;
+  private static String type(Call call, String name) {
+    if (call.keys.modules.type(name) != null) return name;
+    for (Metadata.Type type : Metadata.Type.values()) {
+      if (type != Metadata.Type.MODULE && type.name().equalsIgnoreCase(name)) return name;
+    }
     throw new RedisError("ERR unknown type name '" + name + "'");
   }
 

@@ -76,11 +76,12 @@ final class CommandReplies {
       boolean container = !command.subcommands().isEmpty();
       reply.bulk(command.name());
       reply.map(4 + (deprecated == null ? 0 : 3) + (history.isEmpty() ? 0 : 1) + (arguments.isEmpty() ? 0 : 1)
-          + (container ? 1 : 0));
+          + (container ? 1 : 0) + (command.module() == null ? 0 : 1));
       writeField(reply, "summary", description.summary());
       writeField(reply, "since", description.since());
       writeField(reply, "group", command.group());
       writeField(reply, "complexity", container ? "that of the subcommand" : description.complexity());
+      writeField(reply, "module", command.module());
       if (deprecated != null) {
         reply.bulk("doc_flags");
         writeWords(reply, List.of("deprecated"));

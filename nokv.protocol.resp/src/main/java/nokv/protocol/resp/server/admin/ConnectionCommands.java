@@ -117,7 +117,7 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     reply.bulk("role");
     reply.bulk(call.context.settings().isReplica() ? "replica" : "master");
     reply.bulk("modules");
-    reply.array(0);
+    ModuleCommands.list(call);
   }
 
   private static String checkName(String name) {

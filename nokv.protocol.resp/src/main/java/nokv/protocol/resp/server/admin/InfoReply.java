@@ -19,11 +19,12 @@ import nokv.protocol.resp.server.statistics.LoadSampler;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.ClusterMode;
 import nokv.protocol.resp.settings.ServerSettings;
+import nokv.redis.RedisModule;
 
 /** Generates the reply to INFO: the fields that clients and monitoring tools use, with the values of this server. */
 final class InfoReply {
   private static final Set<String> DEFAULT = Set.of("server", "clients", "memory", "persistence", "stats",
-      "replication", "cpu", "errorstats", "cluster",
+      "replication", "cpu", "modules", "errorstats", "cluster",
       "keyspace");
   private final ServerComponents server;
   private final Call call;
@@ -62,6 +63,7 @@ final class InfoReply {
     if (section("stats", "Stats")) statistics();
     if (section("replication", "Replication")) replication();
     if (section("cpu", "CPU")) cpu();
+    if (section("modules", "Modules")) modules();
     if (section("commandstats", "Commandstats")) server.commandStats().commands().forEach(this::commandStatistics);
     if (section("errorstats", "Errorstats")) {
       server.commandStats().errors().forEach((code, count) -> field("errorstat_" + code, "count=" + count.sum()));
@@ -192,6 +194,13 @@ final class InfoReply {
     double[] seconds = ProcessStats.cpuSeconds();
     field("used_cpu_sys", seconds[1]);
     field("used_cpu_user", seconds[0]);
+  }
+
+  private void modules() {
+    for (RedisModule module : server.modules().all()) {
+      field("module", "name=" + module.listedName() + ",ver=" + module.version()
+          + ",api=1,filters=0,usedby=[],using=[],options=[]");
+    }
   }
 
   private void commandStatistics(RedisCommand command, CommandStats.CommandCounters row) {

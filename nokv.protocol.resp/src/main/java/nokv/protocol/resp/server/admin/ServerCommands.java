@@ -240,7 +240,7 @@ final class ServerCommands {
       String value = call.text(4).toLowerCase(Locale.ROOT);
       var glob = new Glob(value.getBytes(java.nio.charset.StandardCharsets.UTF_8));
       asked = switch (call.upper(3)) {
-        case "MODULE" -> command -> false;
+        case "MODULE" -> command -> value.equalsIgnoreCase(command.module());
         case "ACLCAT" -> command -> command.categories().contains(value);
         case "PATTERN" -> command -> glob.matches(command.name().getBytes(java.nio.charset.StandardCharsets.UTF_8));
         default -> throw RedisError.SYNTAX;

@@ -20,7 +20,7 @@ import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
-import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisHash;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
 import nokv.protocol.resp.settings.ServerSettings;
@@ -396,7 +396,7 @@ public final class ExpiryNotifier implements ChangeListener {
     try {
       // Read before the event, so that a field that expires meanwhile gets an event of its own.
       boolean exists = keys.exists(key);
-      long next = exists ? RedisCollection.nextFieldExpiryMillis(keys, key) : 0;
+      long next = exists ? RedisHash.nextFieldExpiryMillis(keys, key) : 0;
       if (event) KeyspaceEvents.publish(pubSub, settings.keyspaceEvents(), "hexpired", database, key);
       if (!exists) {
         if (event) KeyspaceEvents.publish(pubSub, settings.keyspaceEvents(), "del", database, key);
@@ -410,7 +410,7 @@ public final class ExpiryNotifier implements ChangeListener {
       }
       // Last, with all that have expired before `next`
       if (replication.isActive()) {
-        replication.onFieldsExpired(database, key, RedisCollection.expiredFields(keys, key, expiry.millis));
+        replication.onFieldsExpired(database, key, RedisHash.expiredFields(keys, key, expiry.millis));
       }
     } catch (ClosedException e) {
       LOG.debug("server stopped while the expiry of a hash field was reported");

@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.data.KeyEvents;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
@@ -22,14 +23,18 @@ final class KeyspaceEvents {
       "pfadd");
   private static final Set<String> GENERIC = Set.of("del", "expire", "persist", "restore", "rename_from", "rename_to",
       "move_from", "move_to", "copy_to");
+  /** Events that keep their kind if the command of a module causes them. */
+  private static final Set<String> OF_ANY_COMMAND = Set.of("new", "del", "keymiss");
 
   private KeyspaceEvents() {}
 
   /** Publishes the events of a command after its commit. */
   static void publish(PubSub pubSub, Call call, int mask) {
     if ((mask & (KeyspaceEventFlags.KEYSPACE_CHANNEL | KeyspaceEventFlags.KEYEVENT_CHANNEL)) == 0) return;
+    boolean ofModule = call.request().command() instanceof RedisCommand command && command.module() != null;
     for (KeyEvents.Event event : call.changes.events.list()) {
-      if ((mask & eventKind(event.name())) == 0) continue;
+      boolean named = ofModule && !OF_ANY_COMMAND.contains(event.name());
+      if ((mask & (named ? KeyspaceEventFlags.MODULE : eventKind(event.name()))) == 0) continue;
       publish(mask, event.name(), event.database(), event.key(),
           (channel, message) -> pubSub.publish(call, false, channel, message));
     }

@@ -9,7 +9,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KvStore;
@@ -74,6 +76,7 @@ public final class BlockedClients {
     private final long elapsedMillis;
     private final long retryMillis;
     private final Consumer<ReplyWriter> timeoutReply;
+    private final @Nullable Supplier<CompletionStage<Consumer<ReplyWriter>>> work;
     private final int index;
     /** Start of its reply; belongs to the holder. */
     long mark;
@@ -93,6 +96,7 @@ public final class BlockedClients {
       this.timeoutMillis = wish.timeoutMillis();
       this.retryMillis = wish.retryMillis();
       this.timeoutReply = wish.timeoutReply();
+      this.work = wish.work();
     }
 
     @Override
@@ -227,6 +231,7 @@ public final class BlockedClients {
     scheduleRetry(waiter);
     release(waiter);
     if (closed || connection.hasHungUp()) end(waiter, reply -> {});
+    else if (waiter.work != null) waiter.work.get().thenAccept(reply -> end(waiter, reply));
     if (gateways.isActive()) gateways.confirmed().thenRun(() -> lookAgain(waiter));
     schedulePoll();
   }

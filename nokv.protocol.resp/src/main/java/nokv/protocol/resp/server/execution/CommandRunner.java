@@ -8,6 +8,7 @@ import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.ChangesName;
+import nokv.protocol.resp.commands.module.ModuleBinder;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.events.ClientSubscriptions;
@@ -141,7 +142,7 @@ public final class CommandRunner {
     } catch (RedisError e) {
       if (!e.isCounted()) countError(e.text());
       call.reply().rewind(mark);
-      call.reply().error(e.text());
+      call.reply().error(e == RedisError.WRONG_TYPE ? ModuleBinder.wrongType(call) : e.text());
     } finally {
       call.view.unpinSnapshot();
     }

@@ -366,8 +366,8 @@ final class AclTest {
       for (int i = random.nextInt(8); i > 0; i--) {
         var command = commands.allWithSubcommands().get(random.nextInt(commands.allWithSubcommands().size()));
         rules.add(switch (random.nextInt(6)) {
-          case 0 -> "+@" + AclSelector.CATEGORIES.get(random.nextInt(AclSelector.CATEGORIES.size()));
-          case 1 -> "-@" + AclSelector.CATEGORIES.get(random.nextInt(AclSelector.CATEGORIES.size()));
+          case 0 -> "+@" + commands.categories().get(random.nextInt(commands.categories().size()));
+          case 1 -> "-@" + commands.categories().get(random.nextInt(commands.categories().size()));
           case 2 -> random.nextBoolean() ? "allcommands" : "nocommands";
           case 3 -> "(%R~k" + i + " +get)";
           case 4 -> "-" + command.name();

@@ -16,7 +16,8 @@ final class ChangeSetTest {
   private final List<String> log = new ArrayList<>();
   private final ChangeSet changes = new ChangeSet(new DataSize(),
       List.of(commit -> log.add("commit of " + commit.commands().size() + " commands")));
-  private final Keyspace keys = new Keyspace(store, Clock.SYSTEM, new RankIndexCache(), new PrimaryExpiry(), changes);
+  private final Keyspace keys = new Keyspace(store, Clock.SYSTEM, Modules.NONE, new RankIndexCache(),
+      new PrimaryExpiry(), changes);
 
   @AfterEach
   void close() {

@@ -65,7 +65,7 @@ final class ElementBoundsTest {
       });
       transact(keys -> {
         var found = new ArrayList<byte[]>();
-        var set = RedisCollection.find(keys, KEY, Type.SET);
+        var set = RankedCollection.find(keys, KEY, Type.SET);
         if (set != null) {
           assertEquals(model.size(), set.size, "seed " + seed);
           try (var iterator = set.iterator(RedisCollection.SET_MEMBER)) {
@@ -78,7 +78,7 @@ final class ElementBoundsTest {
   }
 
   private void change(Keyspace keys, TreeSet<byte[]> model) {
-    var set = RedisCollection.findOrCreate(keys, KEY, Type.SET);
+    var set = RankedCollection.findOrCreate(keys, KEY, Type.SET);
     int kind = random.nextInt(5);
     for (int i = random.nextInt(150); i >= 0; i--) {
       if (kind < 2) {
@@ -175,7 +175,7 @@ final class ElementBoundsTest {
     for (int i = 0; i < 3000; i++) {
       int at = i;
       transact(keys -> {
-        var set = RedisCollection.findOrCreate(keys, KEY, Type.SET);
+        var set = RankedCollection.findOrCreate(keys, KEY, Type.SET);
         set.add(RedisCollection.SET_MEMBER, field(at), KEY);
         if (at >= 20) set.remove(RedisCollection.SET_MEMBER, field(at - 20));
         set.save();
@@ -184,7 +184,7 @@ final class ElementBoundsTest {
     }
     assertTrue(elementVersion() > first);
     transact(keys -> {
-      var set = Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.SET));
+      var set = Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.SET));
       assertEquals(20, set.size);
       for (int i = 2980; i < 3000; i++) assertNotNull(set.get(RedisCollection.SET_MEMBER, field(i)));
       assertTrue(ElementBounds.of(Objects.requireNonNull(keys.record(KEY)), Metadata.COLLECTION_BYTES + Long.BYTES)
@@ -207,7 +207,7 @@ final class ElementBoundsTest {
   @Test
   void aRecordWithoutBoundsIsValid() {
     transact(keys -> {
-      var set = RedisCollection.findOrCreate(keys, KEY, Type.SET);
+      var set = RankedCollection.findOrCreate(keys, KEY, Type.SET);
       for (int i = 0; i < 300; i++) set.add(RedisCollection.SET_MEMBER, field(i), new byte[0]);
       for (int i = 0; i < 200; i++) set.remove(RedisCollection.SET_MEMBER, field(i));
       set.save();

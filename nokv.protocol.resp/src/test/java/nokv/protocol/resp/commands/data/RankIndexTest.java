@@ -20,7 +20,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.commands.data.Metadata.Type;
-import nokv.protocol.resp.commands.data.SortedSet.ScoredMember;
+import nokv.redis.SortedSetValue.ScoredMember;
 import nokv.spi.Clock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -51,7 +51,7 @@ final class RankIndexTest {
 
   private void attempt(Consumer<Keyspace> action, boolean commits, RankIndexCache known) {
     try (var transaction = store.begin()) {
-      var keys = new Keyspace(store, Clock.SYSTEM, known, new PrimaryExpiry(),
+      var keys = new Keyspace(store, Clock.SYSTEM, Modules.NONE, known, new PrimaryExpiry(),
           new ChangeSet(new DataSize(), List.of()));
       keys.useTransaction(transaction);
       action.accept(keys);
@@ -126,7 +126,7 @@ final class RankIndexTest {
     ordered.sort(Comparator.comparing(Map.Entry<String, Double>::getValue).thenComparing(Map.Entry::getKey));
     int size = ordered.size();
     assertEquals(size, set.size(), () -> "seed " + seed);
-    checkMarks(Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.ZSET)));
+    checkMarks(Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.ZSET)));
     for (int i = 0; i < 10; i++) {
       int rank = random.nextInt(size);
       byte[] member = ordered.get(rank).getKey().getBytes();
@@ -143,7 +143,7 @@ final class RankIndexTest {
     }
   }
 
-  private void checkMarks(RedisCollection elements) {
+  private void checkMarks(RankedCollection elements) {
     int marks = 0;
     long counted = 0;
     try (var iterator = elements.iterator(RedisCollection.RANK_PARTITION)) {
@@ -160,7 +160,7 @@ final class RankIndexTest {
   void anIteratorSkipsToAnyLaterRank() {
     int size = 20_000;
     transact(keys -> {
-      var set = RedisCollection.findOrCreate(keys, KEY, Type.SET);
+      var set = RankedCollection.findOrCreate(keys, KEY, Type.SET);
       for (int i = 0; i < size; i++)
         set.add(RedisCollection.SET_MEMBER, String.format("%05d", i).getBytes(), new byte[0]);
       set.save();
@@ -168,7 +168,7 @@ final class RankIndexTest {
     var ranks = new TreeSet<Integer>();
     for (int i = 0; i < 300; i++) ranks.add(random.nextInt(100) + 100 * random.nextInt(1 + random.nextInt(size / 100)));
     transact(keys -> {
-      try (var iterator = Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.SET)).rankIterator()) {
+      try (var iterator = Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.SET)).rankIterator()) {
         for (int rank : ranks) {
           iterator.skipTo(rank);
           assertTrue(iterator.next());
@@ -185,12 +185,12 @@ final class RankIndexTest {
     var places = new ArrayList<byte[]>();
     for (int i = 0; i < 3 * RankIndex.MIN_ELEMENTS; i++) places.add(String.format("%08d", i).getBytes());
     transact(keys -> {
-      var set = RedisCollection.findOrCreate(keys, KEY, Type.SET);
+      var set = RankedCollection.findOrCreate(keys, KEY, Type.SET);
       for (byte[] place : places.subList(1, places.size() - 1)) set.add(RedisCollection.SET_MEMBER, place, new byte[0]);
       set.save();
     });
     transact(keys -> { // adds an element at the front, and writes the metadata record as that build does
-      var set = Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.SET));
+      var set = Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.SET));
       set.put(RedisCollection.SET_MEMBER, places.getFirst(), new byte[0]);
       set.size++;
       byte[] record = Arrays.copyOf(Objects.requireNonNull(keys.record(KEY)), Metadata.COLLECTION_BYTES);
@@ -198,14 +198,14 @@ final class RankIndexTest {
       keys.put(KEY, record, 0);
     });
     transact(keys -> {
-      var set = Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.SET));
+      var set = Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.SET));
       assertEquals(places.size() - 1, set.size);
       assertEquals(places.size() / 2, set.rank(places.get(places.size() / 2)), "counted one by one");
       set.add(RedisCollection.SET_MEMBER, places.getLast(), new byte[0]);
       set.save();
     });
     transact(keys -> {
-      var set = Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.SET));
+      var set = Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.SET));
       checkMarks(set);
       for (int rank = 0; rank < places.size(); rank += 999) assertEquals(rank, set.rank(places.get(rank)));
     });
@@ -234,13 +234,13 @@ final class RankIndexTest {
   @Test
   void theIndexIsDeletedWithItsCollection() {
     transact(keys -> {
-      var set = RedisCollection.findOrCreate(keys, KEY, Type.SET);
+      var set = RankedCollection.findOrCreate(keys, KEY, Type.SET);
       for (int i = 0; i < RankIndex.MIN_ELEMENTS; i++)
         set.add(RedisCollection.SET_MEMBER, String.valueOf(i).getBytes(), new byte[0]);
       set.save();
     });
     transact(keys -> {
-      var set = Objects.requireNonNull(RedisCollection.find(keys, KEY, Type.SET));
+      var set = Objects.requireNonNull(RankedCollection.find(keys, KEY, Type.SET));
       for (int i = 0; i < RankIndex.MIN_ELEMENTS; i++)
         set.remove(RedisCollection.SET_MEMBER, String.valueOf(i).getBytes());
       set.save();

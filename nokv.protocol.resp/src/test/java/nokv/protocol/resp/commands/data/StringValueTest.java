@@ -178,7 +178,7 @@ final class StringValueTest {
   void elementsOverwrittenBySetDoNotReappearInTheSameTransaction() {
     transact(keys -> {
       for (int i = 0; i < 2; i++) {
-        var set = RedisCollection.findOrCreate(keys, KEY, Metadata.Type.SET);
+        var set = RankedCollection.findOrCreate(keys, KEY, Metadata.Type.SET);
         assertNull(set.get(RedisCollection.SET_MEMBER, new byte[] {0}));
         set.add(RedisCollection.SET_MEMBER, new byte[] {(byte) i}, KEY);
         set.save();

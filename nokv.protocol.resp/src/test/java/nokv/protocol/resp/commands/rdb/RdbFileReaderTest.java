@@ -16,13 +16,16 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import nokv.api.CorruptException;
 import nokv.api.TooNewException;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.data.StreamId;
+import nokv.protocol.resp.commands.data.ValuePart;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,7 +47,7 @@ final class RdbFileReaderTest {
     @Override
     public void beginKey(int database, byte[] key, @Nullable Type type, long expiryMillis) {
       text.append(database).append(' ').append(text(key)).append(expiryMillis == 0 ? "" : "@" + expiryMillis)
-          .append(' ').append(type == null ? "unknown" : type.redisName());
+          .append(' ').append(type == null ? "unknown" : type.name().toLowerCase(Locale.ROOT));
     }
 
     @Override
@@ -88,6 +91,16 @@ final class RdbFileReaderTest {
     @Override
     public void pending(StreamId id, long deliveredMillis, long deliveries) {
       text.append(" pending ").append(id).append(' ').append(deliveredMillis).append(' ').append(deliveries);
+    }
+
+    @Override
+    public void part(ValuePart part) {
+      throw new AssertionError("no module is loaded");
+    }
+
+    @Override
+    public Modules modules() {
+      return Modules.NONE;
     }
 
     @Override

@@ -1,8 +1,8 @@
-package nokv.protocol.resp.commands;
+package nokv.protocol.resp.commands.geo;
 
 import java.util.ArrayList;
 import java.util.List;
-import nokv.protocol.resp.commands.GeoHash.Place;
+import nokv.protocol.resp.commands.geo.GeoHash.Place;
 
 /**
  * Area of a search: a circle or a box around a place.

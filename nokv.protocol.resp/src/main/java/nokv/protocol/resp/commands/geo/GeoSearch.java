@@ -1,18 +1,15 @@
-package nokv.protocol.resp.commands;
+package nokv.protocol.resp.commands.geo;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.List;
-import nokv.protocol.resp.commands.GeoCommands.FoundMember;
-import nokv.protocol.resp.commands.GeoHash.Place;
-import nokv.protocol.resp.commands.call.Access;
-import nokv.protocol.resp.commands.call.Arguments;
-import nokv.protocol.resp.commands.call.Call;
-import nokv.protocol.resp.commands.data.SortedSet;
-import nokv.protocol.resp.commands.data.SortedSet.ScoredMember;
-import nokv.protocol.resp.wire.ByteString;
-import nokv.protocol.resp.wire.RedisError;
-import nokv.protocol.resp.wire.RedisNumbers;
-import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.protocol.resp.commands.geo.GeoCommands.FoundMember;
+import nokv.protocol.resp.commands.geo.GeoHash.Place;
+import nokv.redis.ArgumentReader;
+import nokv.redis.CommandException;
+import nokv.redis.RedisCall;
+import nokv.redis.Reply;
+import nokv.redis.SortedSetValue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,14 +17,14 @@ import org.jspecify.annotations.Nullable;
  * the result. One instance executes one call.
  */
 final class GeoSearch {
-  private final Call call;
-  private Arguments args;
+  private final RedisCall call;
+  private ArgumentReader args;
   private final boolean search;
   private final boolean storing;
   private final boolean readOnly;
-  private final byte[] source;
-  private final @Nullable SortedSet set;
-  private byte @Nullable [] store;
+  private final SortedSetValue set;
+  /** Position of the key that receives the result; 0 = none. */
+  private int store;
   private boolean storeDistances;
   private boolean withDistance;
   private boolean withHash;
@@ -45,28 +42,27 @@ final class GeoSearch {
   private double height;
   private double unit = 1;
 
-  private GeoSearch(Call call) {
+  private GeoSearch(RedisCall call) {
     this.call = call;
     String name = call.name();
     search = name.startsWith("geosearch");
     storing = name.equals("geosearchstore");
     readOnly = name.endsWith("_ro");
-    source = call.arg(storing ? 2 : 1);
-    args = new Arguments(call, storing ? 3 : 2);
-    if (storing) store = call.arg(1);
-    call.view.pinSnapshot();
-    set = SortedSet.find(call.keys, source);
+    args = call.reader(storing ? 3 : 2);
+    if (storing) store = 1;
+    set = call.sortedSet(storing ? 2 : 1);
   }
 
-  /** Returns the access by the arguments: only the STORE options write. */
-  static Access access(byte[][] args) {
+  /** Returns true if the arguments have a STORE option. */
+  static boolean stores(byte[][] args) {
     for (int i = 4; i < args.length; i++) {
-      if (ByteString.isWord(args[i], "STORE") || ByteString.isWord(args[i], "STOREDIST")) return Access.SERIAL;
+      String word = args[i].length > "STOREDIST".length() ? "" : new String(args[i], StandardCharsets.ISO_8859_1);
+      if (word.equalsIgnoreCase("STORE") || word.equalsIgnoreCase("STOREDIST")) return true;
     }
-    return Access.READ;
+    return false;
   }
 
-  static void run(Call call) {
+  static void run(RedisCall call) {
     var search = new GeoSearch(call);
     if (!search.search) search.parsePosition();
     search.parseOptions();
@@ -83,36 +79,37 @@ final class GeoSearch {
       return;
     }
     member();
-    if (set != null) radius();
-    else args = new Arguments(call, 5);
+    if (set.size() > 0) radius();
+    else args = call.reader(5);
   }
 
-  private void storeAt(byte[] key, boolean distances) {
-    store = key;
+  private void storeAtNext(boolean distances) {
+    store = args.position();
+    args.next();
     storeDistances = distances;
   }
 
   private void member() {
     named = true;
     byte[] member = args.next();
-    Double score = set == null ? null : set.scoreOf(member);
-    if (set == null) keyMissing = true;
-    else if (score == null) throw new RedisError("ERR could not decode requested zset member");
+    Double score = set.score(member);
+    if (set.size() == 0) keyMissing = true;
+    else if (score == null) throw new CommandException("ERR could not decode requested zset member");
     else center = GeoHash.place(score);
   }
 
   private void radius() {
-    double radius = RedisNumbers.parseDouble(args.next(), new RedisError("ERR need numeric radius"));
-    if (radius < 0) throw new RedisError("ERR radius cannot be negative");
+    double radius = args.nextDoubleOr("ERR need numeric radius");
+    if (radius < 0) throw new CommandException("ERR radius cannot be negative");
     unit = GeoCommands.unit(args);
     circle = true;
     width = radius * unit;
   }
 
   private void box() {
-    double wide = RedisNumbers.parseDouble(args.next(), new RedisError("ERR need numeric width"));
-    double high = RedisNumbers.parseDouble(args.next(), new RedisError("ERR need numeric height"));
-    if (wide < 0 || high < 0) throw new RedisError("ERR height or width cannot be negative");
+    double wide = args.nextDoubleOr("ERR need numeric width");
+    double high = args.nextDoubleOr("ERR need numeric height");
+    if (wide < 0 || high < 0) throw new CommandException("ERR height or width cannot be negative");
     unit = GeoCommands.unit(args);
     circle = false;
     width = wide * unit;
@@ -129,35 +126,37 @@ final class GeoSearch {
       else if (args.accepts("ASC")) order = 1;
       else if (args.accepts("DESC")) order = -1;
       else if (args.accepts("COUNT", 1)) count = args.nextInteger(1, "ERR COUNT must be > 0");
-      else if (mayStore && args.accepts("STORE", 1)) storeAt(args.next(), false);
-      else if (mayStore && args.accepts("STOREDIST", 1)) storeAt(args.next(), true);
+      else if (mayStore && args.accepts("STORE", 1)) storeAtNext(false);
+      else if (mayStore && args.accepts("STOREDIST", 1)) storeAtNext(true);
       else if (storing && args.accepts("STOREDIST")) storeDistances = true;
       else if (search && (center == null || named) && args.accepts("FROMMEMBER", 1)) member();
       else if (search && !named && args.accepts("FROMLONLAT", 2)) center = GeoCommands.place(args);
       else if (search && !Boolean.FALSE.equals(circle) && args.accepts("BYRADIUS", 2)) radius();
       else if (search && !Boolean.TRUE.equals(circle) && args.accepts("BYBOX", 3)) box();
-      else throw RedisError.SYNTAX;
+      else throw CommandException.syntax();
     }
   }
 
   private void check() {
-    if (store != null && (withDistance || withHash || withPlace)) {
-      throw new RedisError("ERR " + (storing ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")
+    if (store != 0 && (withDistance || withHash || withPlace)) {
+      throw new CommandException("ERR " + (storing ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")
           + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
     }
     if (search && center == null && !keyMissing) {
-      throw new RedisError("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + call.text(0));
+      throw new CommandException(
+          "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + call.reader(0).nextText());
     }
     if (search && circle == null) {
-      throw new RedisError("ERR exactly one of BYRADIUS and BYBOX can be specified for " + call.text(0));
+      throw new CommandException(
+          "ERR exactly one of BYRADIUS and BYBOX can be specified for " + call.reader(0).nextText());
     }
-    if (any && count == 0) throw new RedisError("ERR the ANY argument requires COUNT argument");
+    if (any && count == 0) throw new CommandException("ERR the ANY argument requires COUNT argument");
   }
 
   private void execute() {
     List<FoundMember> found = List.of();
     Place from = center;
-    if (set != null && from != null) {
+    if (set.size() > 0 && from != null) {
       GeoShape shape = Boolean.TRUE.equals(circle) ? GeoShape.circle(from, width) : GeoShape.box(from, width, height);
       found = GeoCommands.search(set, shape, unit, any ? count : 0);
       if (count != 0 && order == 0 && !any) order = 1;
@@ -165,17 +164,19 @@ final class GeoSearch {
       if (order != 0) found.sort(order > 0 ? byDistance : byDistance.reversed());
       if (count != 0 && found.size() > count) found = found.subList(0, (int) count);
     }
-    byte[] target = store;
-    if (target == null) {
-      reply(found);
-    } else {
-      SortedSetRangeCommands.store(call, target, found.stream()
-          .map(each -> new ScoredMember(each.member(), storeDistances ? each.distance() : each.score())).toList());
-    }
+    if (store == 0) reply(found);
+    else store(found);
+  }
+
+  private void store(List<FoundMember> found) {
+    call.delete(store);
+    SortedSetValue target = call.sortedSet(store);
+    for (FoundMember each : found) target.put(each.member(), storeDistances ? each.distance() : each.score());
+    call.reply().integer(found.size());
   }
 
   private void reply(List<FoundMember> found) {
-    ReplyWriter reply = call.reply();
+    Reply reply = call.reply();
     int extras = (withDistance ? 1 : 0) + (withHash ? 1 : 0) + (withPlace ? 1 : 0);
     reply.array(found.size());
     for (FoundMember each : found) {

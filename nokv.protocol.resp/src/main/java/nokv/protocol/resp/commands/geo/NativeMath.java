@@ -1,4 +1,4 @@
-package nokv.protocol.resp.commands;
+package nokv.protocol.resp.commands.geo;
 
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;

@@ -1,9 +1,8 @@
-package nokv.protocol.resp.commands;
+package nokv.protocol.resp.commands.hyperloglog;
 
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
-import nokv.protocol.resp.commands.data.Metadata;
-import nokv.protocol.resp.wire.RedisError;
+import nokv.redis.CommandException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,9 +29,9 @@ final class HyperLogLog {
   private static final int MAX_SPARSE_RUN = 4;
   private static final int MAX_SHORT_ZEROS = 64;
   private static final double ALPHA = 0.7213475204444817;
-  private static final RedisError NOT_HYPERLOGLOG = new RedisError(
+  private static final CommandException NOT_HYPERLOGLOG = new CommandException(
       "WRONGTYPE Key is not a valid HyperLogLog string value.");
-  private static final RedisError CORRUPTED = new RedisError("INVALIDOBJ Corrupted HLL object detected");
+  private static final CommandException CORRUPTED = new CommandException("INVALIDOBJ Corrupted HLL object detected");
 
   final byte[] registers = new byte[REGISTERS];
   boolean dense;
@@ -40,16 +39,13 @@ final class HyperLogLog {
   long count = -1;
 
   /**
-   * Decodes the HyperLogLog in a metadata record; null gives an empty one.
+   * Decodes the HyperLogLog in a string; null gives an empty one.
    *
-   * @throws RedisError if the value is not a HyperLogLog
+   * @throws CommandException if the value is not a HyperLogLog
    */
-  static HyperLogLog of(byte @Nullable [] record) {
+  static HyperLogLog of(byte @Nullable [] value) {
     var log = new HyperLogLog();
-    if (record == null) return log;
-    Metadata.check(record, Metadata.Type.STRING);
-    if (Metadata.hasElements(record)) throw NOT_HYPERLOGLOG; // larger than any HyperLogLog
-    byte[] value = Arrays.copyOfRange(record, Metadata.STRING_OFFSET, record.length);
+    if (value == null) return log;
     if (value.length < HEADER_BYTES || value[0] != 'H' || value[1] != 'Y' || value[2] != 'L' || value[3] != 'L'
         || value[ENCODING_OFFSET] < 0 || value[ENCODING_OFFSET] > 1) {
       throw NOT_HYPERLOGLOG;
@@ -95,25 +91,24 @@ final class HyperLogLog {
     if (register != REGISTERS) throw CORRUPTED;
   }
 
-  /** Encodes the record: sparse if possible and not longer than {@code maxSparseBytes}, otherwise dense. */
-  byte[] record(int maxSparseBytes) {
+  /** Encodes the string: sparse if possible and not longer than {@code maxSparseBytes}, otherwise dense. */
+  byte[] encode(int maxSparseBytes) {
     byte[] body = dense ? null : sparse();
     if (body == null || HEADER_BYTES + body.length > Math.min(maxSparseBytes, DENSE_BYTES)) {
       dense = true;
       body = dense();
     }
-    byte[] record = Metadata.string(HEADER_BYTES + body.length);
-    int at = Metadata.STRING_OFFSET;
-    record[at] = 'H';
-    record[at + 1] = 'Y';
-    record[at + 2] = 'L';
-    record[at + 3] = 'L';
-    record[at + ENCODING_OFFSET] = (byte) (dense ? 0 : 1);
+    byte[] value = new byte[HEADER_BYTES + body.length];
+    value[0] = 'H';
+    value[1] = 'Y';
+    value[2] = 'L';
+    value[3] = 'L';
+    value[ENCODING_OFFSET] = (byte) (dense ? 0 : 1);
     for (int i = 0; i < Long.BYTES; i++) {
-      record[at + COUNT_OFFSET + i] = (byte) ((count < 0 ? Long.MIN_VALUE : count) >>> 8 * i);
+      value[COUNT_OFFSET + i] = (byte) ((count < 0 ? Long.MIN_VALUE : count) >>> 8 * i);
     }
-    System.arraycopy(body, 0, record, at + HEADER_BYTES, body.length);
-    return record;
+    System.arraycopy(body, 0, value, HEADER_BYTES, body.length);
+    return value;
   }
 
   private byte[] dense() {

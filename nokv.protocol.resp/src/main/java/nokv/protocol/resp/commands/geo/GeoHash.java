@@ -1,4 +1,4 @@
-package nokv.protocol.resp.commands;
+package nokv.protocol.resp.commands.geo;
 
 /**
  * A cell of the earth's surface. The world, 360 by 170.1 degrees, is halved {@code step} times in each direction. The

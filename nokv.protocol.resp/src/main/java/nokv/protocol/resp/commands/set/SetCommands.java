@@ -1,0 +1,175 @@
+package nokv.protocol.resp.commands.set;
+
+import static nokv.redis.ValueType.SET;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeSet;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.redis.CommandBinder;
+import nokv.redis.CommandException;
+import nokv.redis.RecordCursor;
+import nokv.redis.RedisCall;
+import nokv.redis.RedisValue;
+import org.jspecify.annotations.Nullable;
+
+/** Commands on sets. Each member is one record. */
+public final class SetCommands {
+  private static final byte[] EMPTY = {};
+  /** The setting up to which Redis stores a set of integers sorted. */
+  public static final String MAX_SORTED = "set-max-intset-entries";
+
+  private SetCommands() {}
+
+  public static void bind(CommandBinder commands) {
+    commands.bind("sadd", SetCommands::sadd);
+    commands.bind("srem", SetCommands::srem);
+    commands.bind("sismember", call -> call.reply().integer(contains(call.peek(1, SET), call.arg(2)) ? 1 : 0));
+    commands.bind("smismember", SetCommands::smismember);
+    commands.bind("scard", call -> call.reply().integer(call.peek(1, SET) instanceof RedisValue set ? set.size() : 0));
+    commands.bind("smembers", call -> reply(call, members(call.find(1, SET))));
+    commands.bind("smove", SetCommands::smove);
+    commands.bind("sinter", call -> reply(call, intersection(call, 1, call.count(), Long.MAX_VALUE)));
+    commands.bind("sunion", call -> reply(call, union(call, 1)));
+    commands.bind("sdiff", call -> reply(call, difference(call, 1)));
+    commands.bind("sinterstore", call -> store(call, intersection(call, 2, call.count(), Long.MAX_VALUE)));
+    commands.bind("sunionstore", call -> store(call, union(call, 2)));
+    commands.bind("sdiffstore", call -> store(call, difference(call, 2)));
+    commands.bind("sintercard", SetCommands::sintercard);
+  }
+
+  private static boolean contains(@Nullable RedisValue set, byte[] member) {
+    return set != null && set.get(member) != null;
+  }
+
+  private static void sadd(RedisCall call) {
+    RedisValue set = call.findOrCreate(1, SET);
+    if (call.count() > 3) set.prefetch(call.args(2));
+    long added = 0;
+    for (int i = 2; i < call.count(); i++) if (set.add(call.arg(i), EMPTY)) added++;
+    call.reply().integer(added);
+  }
+
+  private static void srem(RedisCall call) {
+    RedisValue set = call.find(1, SET);
+    if (set != null && call.count() > 3) set.prefetch(call.args(2));
+    long removed = 0;
+    for (int i = 2; set != null && i < call.count(); i++) if (set.remove(call.arg(i))) removed++;
+    call.reply().integer(removed);
+  }
+
+  private static void smismember(RedisCall call) {
+    RedisValue set = call.find(1, SET);
+    if (set != null) set.prefetch(call.args(2));
+    call.reply().array(call.count() - 2);
+    for (int i = 2; i < call.count(); i++) call.reply().integer(contains(set, call.arg(i)) ? 1 : 0);
+  }
+
+  private static void reply(RedisCall call, Collection<byte[]> members) {
+    call.reply().set(members.size());
+    List<byte[]> integers = sortedIntegers(members, call.setting(MAX_SORTED));
+    for (byte[] member : integers == null ? members : integers) call.reply().bulk(member);
+  }
+
+  /**
+   * Returns the members by value if they are integers, and few enough for Redis to store them sorted. Otherwise returns
+   * null: Redis then has no defined order.
+   *
+   * @param limit the setting {@link #MAX_SORTED}
+   */
+  public static @Nullable List<byte[]> sortedIntegers(Collection<byte[]> members, long limit) {
+    if (members.size() > limit) return null;
+    for (byte[] member : members) if (!RedisNumbers.isLong(member)) return null;
+    var sorted = new ArrayList<>(members);
+    sorted.sort(Comparator.comparingLong(member -> RedisNumbers.parseLong(member, 0, member.length)));
+    return sorted;
+  }
+
+  /** Returns the members in byte order. */
+  private static List<byte[]> members(@Nullable RedisValue set) {
+    var members = new ArrayList<byte[]>();
+    if (set == null) return members;
+    try (RecordCursor cursor = set.scan(KeyRange.ALL, Direction.FORWARD)) {
+      while (cursor.next()) members.add(cursor.name());
+    }
+    return members;
+  }
+
+  private static void smove(RedisCall call) {
+    RedisValue source = call.find(1, SET);
+    if (source == null) {
+      // before the type of the other key is checked, as in Redis
+      call.reply().integer(0);
+      return;
+    }
+    RedisValue target = call.findOrCreate(2, SET);
+    byte[] member = call.arg(3);
+    boolean found = contains(source, member);
+    if (found && !Arrays.equals(call.arg(1), call.arg(2))) {
+      call.nameEvents("srem");
+      source.remove(member);
+      call.nameEvents("sadd");
+      target.add(member, EMPTY);
+    }
+    call.reply().integer(found ? 1 : 0);
+  }
+
+  private static void store(RedisCall call, Collection<byte[]> members) {
+    call.delete(1);
+    RedisValue set = call.findOrCreate(1, SET);
+    for (byte[] member : members) set.add(member, EMPTY);
+    call.reply().integer(set.size());
+  }
+
+  private static void sintercard(RedisCall call) {
+    long keys = call.reader(1).nextIntegerOr(1, "ERR numkeys should be greater than 0");
+    if (keys > call.count() - 2) throw new CommandException("ERR Number of keys can't be greater than number of args");
+    int end = (int) (2 + keys);
+    long limit = 0;
+    for (var args = call.reader(end); args.hasNext();) {
+      if (!args.accepts("LIMIT", 1)) throw CommandException.syntax();
+      limit = args.nextIntegerOr(0, "ERR LIMIT can't be negative");
+    }
+    call.reply().integer(intersection(call, 2, end, limit == 0 ? Long.MAX_VALUE : limit).size());
+  }
+
+  private static List<byte[]> intersection(RedisCall call, int from, int to, long limit) {
+    var sets = new ArrayList<@Nullable RedisValue>();
+    for (int i = from; i < to; i++) sets.add(call.find(i, SET));
+    var found = new ArrayList<byte[]>();
+    RedisValue smallest = null;
+    for (RedisValue set : sets) {
+      if (set == null) return found;
+      if (smallest == null || set.size() < smallest.size()) smallest = set;
+    }
+    if (smallest == null) return found;
+    try (RecordCursor cursor = smallest.scan(KeyRange.ALL, Direction.FORWARD)) {
+      while (found.size() < limit && cursor.next()) {
+        byte[] member = cursor.name();
+        boolean everywhere = true;
+        for (RedisValue set : sets) everywhere &= smallest.equals(set) || contains(set, member);
+        if (everywhere) found.add(member);
+      }
+    }
+    return found;
+  }
+
+  private static TreeSet<byte[]> union(RedisCall call, int from) {
+    var all = new TreeSet<byte[]>(Arrays::compareUnsigned);
+    for (int i = from; i < call.count(); i++) all.addAll(members(call.find(i, SET)));
+    return all;
+  }
+
+  private static List<byte[]> difference(RedisCall call, int from) {
+    var others = new ArrayList<@Nullable RedisValue>();
+    for (int i = from + 1; i < call.count(); i++) others.add(call.find(i, SET));
+    List<byte[]> rest = members(call.find(from, SET));
+    for (RedisValue other : others) rest.removeIf(member -> contains(other, member));
+    return rest;
+  }
+}

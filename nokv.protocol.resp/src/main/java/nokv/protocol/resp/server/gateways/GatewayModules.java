@@ -1,0 +1,107 @@
+package nokv.protocol.resp.server.gateways;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
+import nokv.api.ColumnFamily;
+import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.api.WriteBatch;
+import nokv.protocol.resp.commands.data.Modules;
+import nokv.spi.EventLog;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Notices gateways whose modules differ from those of this one: clients would find commands and types at some gateways
+ * only. A gateway with modules lists them in a record, see {@code docs/reference/formats/redis.md}. The records of the
+ * others are read when the gateways change, and while they differ. Thread-safe.
+ */
+public final class GatewayModules {
+  private static final Logger LOG = LoggerFactory.getLogger(GatewayModules.class);
+  /** That of the gateways' secret, which has no instance number: standbys and restores leave such keys out. */
+  private static final byte RECORD = 5;
+  private static final byte FORMAT_VERSION = 1;
+  private static final long LIFETIME_MILLIS = 3_600_000;
+  private static final String PART = "modules";
+
+  private final KvStore store;
+  private final GatewayRegistry gateways;
+  private final EventLog events;
+  /** Names and versions; empty = this gateway has no modules. */
+  private final String own;
+  private final ReentrantLock checking = new ReentrantLock();
+  /** When the record of this gateway is written next, in the store's time. */
+  private long renewalMillis;
+  /** The other gateways at the last check that found no difference. */
+  private List<Gateway> agreeing = List.of();
+  /** The difference that the last check has found; null = none. */
+  private @Nullable String suspected;
+  private volatile @Nullable String problem;
+
+  public GatewayModules(KvStore store, GatewayRegistry gateways, Modules modules, EventLog events) {
+    this.store = store;
+    this.gateways = gateways;
+    this.events = events;
+    this.own = modules.all().stream().map(module -> module.name() + " " + module.version())
+        .collect(Collectors.joining(", "));
+  }
+
+  /** Returns the difference as a sentence for the operator; null = there is none. */
+  public @Nullable String problem() {
+    return problem;
+  }
+
+  /** Call it each time the gateways have been read. Blocks. */
+  public void check() {
+    if (!gateways.self().isListening() || !checking.tryLock()) return;
+    try {
+      renew();
+      List<Gateway> others = gateways.others();
+      if (suspected == null && others.equals(agreeing)) return;
+      String found = findDifference(others);
+      // A gateway registers before it writes its modules, so a difference counts from the second check on.
+      if (found == null || found.equals(suspected)) report(found);
+      if (found == null) agreeing = others;
+      suspected = found;
+    } catch (NoKVException e) {
+      LOG.debug("cannot compare the modules of the gateways, will retry: {}", e.getMessage());
+    } finally {
+      checking.unlock();
+    }
+  }
+
+  private void renew() {
+    if (own.isEmpty() || store.now() < renewalMillis) return;
+    byte[] text = own.getBytes(StandardCharsets.UTF_8);
+    long now = store.now();
+    store.write(new WriteBatch().put(ColumnFamily.REDIS_SYSTEM, key(gateways.self()),
+        ByteBuffer.allocate(1 + text.length).put(FORMAT_VERSION).put(text).array(), now + LIFETIME_MILLIS));
+    renewalMillis = now + LIFETIME_MILLIS / 2;
+  }
+
+  private @Nullable String findDifference(List<Gateway> others) {
+    for (Gateway other : others) {
+      if (!other.isListening() || gateways.isSuspect(other.instance())) continue;
+      byte[] record = store.get(ColumnFamily.REDIS_SYSTEM, key(other));
+      String theirs = record == null ? "" : new String(record, 1, record.length - 1, StandardCharsets.UTF_8);
+      if (theirs.equals(own)) continue;
+      return "gateway " + other.address() + " has the Redis modules [" + theirs + "], this one has [" + own
+          + "]; install the same plugins at all gateways";
+    }
+    return null;
+  }
+
+  private void report(@Nullable String difference) {
+    problem = difference;
+    if (difference == null) events.solved(PART, "modules-agree", "all gateways have the same Redis modules");
+    else events.problem(PART, EventLog.Level.WARNING, "modules-differ", difference);
+  }
+
+  private static byte[] key(Gateway gateway) {
+    return ByteBuffer.allocate(1 + Long.BYTES).put(RECORD).putLong(gateway.instance()).array();
+  }
+}
