@@ -155,6 +155,7 @@
       <dependency><groupId>org.springframework.data</groupId><artifactId>spring-data-redis</artifactId><version>4.2.0</version></dependency>
       <dependency><groupId>org.springframework.session</groupId><artifactId>spring-session-data-redis</artifactId><version>4.2.0</version></dependency>
       <dependency><groupId>com.moilioncircle</groupId><artifactId>redis-replicator</artifactId><version>3.11.0</version></dependency>
+      <dependency><groupId>com.google.guava</groupId><artifactId>guava-testlib</artifactId><version>33.8.0-jre</version></dependency>
       <dependency><groupId>com.code-intelligence</groupId><artifactId>jazzer</artifactId><version>0.24.0</version></dependency>
 
       <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>11.8.1</version><classifier>linux64</classifier></dependency>

@@ -20,5 +20,6 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs.fault</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>com.google.guava</groupId><artifactId>guava-testlib</artifactId><scope>test</scope></dependency>
   </dependencies>
 </project>

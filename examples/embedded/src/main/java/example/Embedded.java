@@ -1,62 +1,46 @@
 package example;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import nokv.api.Codec;
-import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.NamedMap;
 import nokv.api.NoKV;
-import nokv.api.TypedMap;
-import nokv.api.WriteBatch;
 
 /**
- * Small warehouse in an embedded store: typed keys and values, a batch, a loop over a range, a transaction, and an
- * entry that expires.
+ * Small warehouse in an embedded store: two maps, a record as a value, a loop over a range, a transaction, and an entry
+ * that expires.
  */
 public final class Embedded {
-  /** Text keys and whole numbers in the default key space. */
-  private static final TypedMap<String, Long> STOCK = new TypedMap<>(ColumnFamily.DEFAULT, Codec.TEXT, Codec.LONG);
-  /** A separate key space, beside the default one. */
-  private static final ColumnFamily SESSIONS = ColumnFamily.of(16, "sessions");
+  private record Session(String user, boolean admin) {}
 
   public static void main(String[] arguments) throws InterruptedException {
     Path directory = Path.of(arguments.length > 0 ? arguments[0] : "warehouse");
     try (KvStore store = NoKV.options().directory(directory).set("engine.sync", "always").open()) {
-      STOCK.put(store, "apples", 10L);
-      store.write(new WriteBatch().put(key("pears"), Codec.LONG.encode(7L)).put(key("plums"), Codec.LONG.encode(0L)));
+      NamedMap<String, Long> stock = store.map("stock", Codec.TEXT, Codec.LONG);
+      stock.put("apples", 10L);
+      stock.asMap().putAll(Map.of("pears", 7L, "plums", 0L));
 
-      move(store, "apples", "plums", 4);
-      for (var entry : STOCK.entries(store, KeyRange.ALL)) {
-        System.out.println(entry.getKey() + " = " + entry.getValue());
-      }
+      // If another transaction has changed one of the keys meanwhile, the store runs the work again.
+      store.transact(transaction -> move(stock.in(transaction), "apples", "plums", 4));
+      for (var entry : stock.entries(KeyRange.ALL)) System.out.println(entry.getKey() + " = " + entry.getValue());
 
-      store.put(SESSIONS, key("alice"), key("token"), Duration.ofMillis(100));
-      System.out.println("session is there: " + (store.get(SESSIONS, key("alice")) != null));
-      Thread.sleep(150);
-      System.out.println("session is there after its time: " + (store.get(SESSIONS, key("alice")) != null));
+      NamedMap<String, Session> sessions = store.map("sessions", Codec.TEXT, Codec.record(Session.class));
+      sessions.put("token", new Session("alice", false), Duration.ofSeconds(1));
+      System.out.println("session is there: " + sessions.contains("token"));
+      Thread.sleep(1100);
+      System.out.println("session is there after its time: " + sessions.contains("token"));
     }
     try (KvStore again = NoKV.open(directory)) {
-      System.out.println("after reopening, plums = " + STOCK.get(again, "plums"));
+      System.out.println("after reopening, plums = " + again.map("stock", Codec.TEXT, Codec.LONG).get("plums"));
     }
   }
 
-  /**
-   * Moves goods from one stock to another, atomically. If another transaction has changed one of them meanwhile, the
-   * store runs the work again.
-   */
-  private static void move(KvStore store, String from, String to, long count) {
-    store.transact(transaction -> {
-      long left = STOCK.get(transaction, from) - count;
-      if (left < 0) throw new IllegalStateException("not enough " + from);
-      STOCK.put(transaction, from, left);
-      STOCK.put(transaction, to, STOCK.get(transaction, to) + count);
-    });
-  }
-
-  private static byte[] key(String text) {
-    return text.getBytes(UTF_8);
+  private static void move(NamedMap<String, Long> stock, String from, String to, long count) {
+    // An exception rolls the transaction back.
+    if (stock.increment(from, -count) < 0) throw new IllegalStateException("not enough " + from);
+    stock.increment(to, count);
   }
 }

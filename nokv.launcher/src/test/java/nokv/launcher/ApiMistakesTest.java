@@ -189,6 +189,24 @@ class ApiMistakesTest {
   }
 
   @Test
+  void twoFamiliesWithOneNumberCauseOneWarning() {
+    var warnings = new ArrayList<String>();
+    Logger log = Logger.getLogger("nokv.spi.assembly.WriteChecks");
+    log.setFilter(line -> !warnings.add(line.getMessage()));
+    try {
+      store.put(ColumnFamily.of(16, "users"), KEY, ONE);
+      store.write(new WriteBatch().put(ColumnFamily.of(16, "users"), KEY, ONE).delete(ColumnFamily.of(17, "a"), KEY));
+      assertEquals(List.of(), warnings);
+      store.transact(transaction -> transaction.put(ColumnFamily.of(16, "orders"), KEY, ONE));
+      store.delete(ColumnFamily.of(16, "orders"), KEY);
+      assertEquals(1, warnings.size(), warnings::toString);
+      assertTrue(warnings.getFirst().contains("\"users\" and \"orders\" both have the number 16"), warnings::toString);
+    } finally {
+      log.setFilter(null);
+    }
+  }
+
+  @Test
   void aTransactionDoesNotWriteTheRecordsOfTheStore() {
     try (Transaction transaction = Stages.await(store.beginAsync(TransactionOptions.READ_WRITE))) {
       assertRefused("reserved", () -> transaction.put(ColumnFamily.LOCAL, KEY, ONE));

@@ -7,22 +7,22 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Function;
 
 /**
- * Converts keys or values to bytes and back. The built-in codecs keep the order: encoded keys sort like the values
+ * Converts keys or values to bytes and back. The constants keep the order: encoded keys sort like the values
  * themselves. {@code docs/reference/formats/codecs.md} describes their bytes. Implementations are thread-safe.
  *
  * @param <T> the type of the values
  */
 public interface Codec<T> {
   /** Bytes as they are; not copied. */
-  Codec<byte[]> BYTES = of(bytes -> bytes, bytes -> bytes);
+  Codec<byte[]> BYTES = of("bytes", bytes -> bytes, bytes -> bytes);
   /** Text in UTF-8, sorted by code points. */
-  Codec<String> TEXT = of(Codec::encodeText, Codec::decodeText);
+  Codec<String> TEXT = of("text", Codec::encodeText, Codec::decodeText);
   /** Whole numbers, in 8 bytes. */
-  Codec<Long> LONG = of(Codec::encodeLong, Codec::decodeLong);
+  Codec<Long> LONG = of("long", Codec::encodeLong, Codec::decodeLong);
   /** Floating-point numbers, in 8 bytes; -0.0 is below 0.0, and NaN is above all others. */
-  Codec<Double> DOUBLE = of(Codec::encodeDouble, Codec::decodeDouble);
+  Codec<Double> DOUBLE = of("double", Codec::encodeDouble, Codec::decodeDouble);
   /** Keys of several parts. */
-  Codec<Tuple> TUPLE = of(Tuple::encode, Tuple::decode);
+  Codec<Tuple> TUPLE = of("tuple", Tuple::encode, Tuple::decode);
 
   /**
    * Converts a value to bytes.
@@ -43,7 +43,7 @@ public interface Codec<T> {
   T decode(byte[] bytes);
 
   /**
-   * Creates a codec from two functions.
+   * Creates a codec from two functions. It has no name, so it does not serve a {@link NamedMap}.
    *
    * @param <T> the type of the values
    * @param encode converts a value to bytes
@@ -62,6 +62,63 @@ public interface Codec<T> {
         return decode.apply(bytes);
       }
     };
+  }
+
+  /**
+   * Creates a codec from two functions, with a name by which a {@link NamedMap} recognizes it. With Jackson:
+   * <pre>{@code
+   * Codec<User> codec = Codec.of("user-json", mapper::writeValueAsBytes, bytes -> mapper.readValue(bytes, User.class));
+   * }</pre>
+   * Preview: this method may change in any release.
+   *
+   * @param <T> the type of the values
+   * @param name names the format and the type. Keep it as long as the codec reads what it wrote earlier
+   * @param encode converts a value to bytes
+   * @param decode converts bytes back to the value
+   * @return the codec, which reports a failure of the functions as {@link InvalidArgumentException}
+   * @throws InvalidArgumentException if the name is blank
+   */
+  static <T> Codec<T> of(String name, Conversion<? super T, byte[]> encode, Conversion<byte[], ? extends T> decode) {
+    if (name.isBlank()) throw new InvalidArgumentException("the name of a codec is blank; name its format and type");
+    return new NamedCodec<>(name, encode, decode);
+  }
+
+  /**
+   * Creates the codec of a record, which writes JSON and does not keep the order. Fields are stored by name. One that
+   * is added later is null, 0, false or empty in older values; one that the record lacks is skipped.
+   *
+   * <p>A field can be a primitive or its box, {@code String}, an enum, {@code BigInteger}, {@code BigDecimal},
+   * {@code UUID}, {@code URI}, {@code Instant}, {@code Duration}, {@code Period}, {@code LocalDate}, {@code LocalTime},
+   * {@code LocalDateTime}, {@code OffsetDateTime}, {@code ZonedDateTime} or {@code ZoneId}; or a record, an array, a
+   * {@code List}, {@code Set}, {@code Optional}, or a {@code Map} whose keys have one of the simple types.
+   *
+   * <p>Preview: this method may change in any release.
+   *
+   * @param <T> the record
+   * @param type its class. In a named module, it is public and exported, or its package is open to {@code nokv.spi}
+   * @return the codec
+   * @throws InvalidArgumentException if a field has another type, or the record is not accessible
+   */
+  static <T extends Record> Codec<T> record(Class<T> type) {
+    return RecordCodec.of(type);
+  }
+
+  /**
+   * A function of a codec, which may throw checked exceptions. Preview: this interface may change in any release.
+   *
+   * @param <A> the type of the argument
+   * @param <R> the type of the result
+   */
+  @FunctionalInterface
+  interface Conversion<A, R> {
+    /**
+     * Converts a value to bytes, or bytes to a value.
+     *
+     * @param argument what is converted
+     * @return the result
+     * @throws Exception if the argument cannot be converted
+     */
+    R apply(A argument) throws Exception;
   }
 
   private static byte[] encodeText(String text) {

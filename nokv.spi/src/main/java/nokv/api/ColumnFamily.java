@@ -3,7 +3,8 @@ package nokv.api;
 /**
  * A separate key space within one store. The number identifies the family in stored data on every node; the name
  * appears only in statistics and messages. All families share one log and are flushed together, so a batch over several
- * families is atomic.
+ * families is atomic. Two families with one number are the same, whatever their names; {@link KvStore#map} gives key
+ * spaces by name.
  *
  * @param id 0 to 255; applications use {@value #FIRST_APPLICATION_ID} and above, smaller numbers are reserved for NoKV
  * @param name display name, not stored
@@ -31,6 +32,10 @@ public record ColumnFamily(int id, String name) {
   public static final ColumnFamily STANDBY = new ColumnFamily(7, "standby");
   /** Entries of Spring's caches; {@code docs/reference/formats/spring-cache.md} describes them. */
   public static final ColumnFamily CACHE = new ColumnFamily(8, "cache");
+  /** Entries of all {@linkplain NamedMap named maps}, see {@code docs/reference/formats/maps.md}. Preview. */
+  public static final ColumnFamily MAPS = new ColumnFamily(9, "maps");
+  /** Names and codecs of the named maps. Preview. */
+  public static final ColumnFamily MAP_CATALOG = new ColumnFamily(10, "map-catalog");
 
   /**
    * Creates a family, including a reserved one. Applications use {@link #of}. Writes to the families {@link #LOCK},

@@ -33,6 +33,51 @@ public interface KvStore extends Reader, AutoCloseable {
   int MAX_VALUE_BYTES = 512 * 1024 * 1024;
 
   /**
+   * Opens a map by its name, or creates it. Each map has keys of its own, and a store can have any number of maps. The
+   * call reads the store, so keep its result. Preview: this method may change in any release.
+   *
+   * <p>The map remembers the names of its codecs: see {@link Codec#of(String, Codec.Conversion, Codec.Conversion)}. A
+   * class that implements {@link Codec} is known by its own name. The {@linkplain Codec#record record} of the values
+   * may have more fields than before, or fewer, but not both.
+   *
+   * @param <K> the type of the keys
+   * @param <V> the type of the values
+   * @param name any text of 1 to 1,024 bytes in UTF-8
+   * @param keys converts the keys, each to at most 65,532 bytes; their bytes define the order
+   * @param values converts the values
+   * @return the map, which needs no closing
+   * @throws InvalidArgumentException if the map was created with other codecs, or a codec has no name
+   * @throws ReadOnlyException if the map is missing, and the store is read-only or a standby
+   */
+  default <K, V> NamedMap<K, V> map(String name, Codec<K> keys, Codec<V> values) {
+    return new NamedMap<>(new OpenMap<>(this, name, keys, values), this, null);
+  }
+
+  /**
+   * Lists the maps by name. Preview: this method may change in any release.
+   *
+   * @return the maps
+   */
+  default List<MapInfo> maps() {
+    return MapInfo.stream(this, "").toList();
+  }
+
+  /**
+   * Deletes a map with its entries, and frees its name. If the call fails or the process ends, the map is either whole
+   * or gone; the next drop, or the next process that opens a map, deletes the entries that are left.
+   *
+   * <p>A {@link NamedMap} of the dropped map throws {@link ClosedException}: at once if this object has opened it,
+   * otherwise after at most a quarter of a second, unless it reads an entry that is not deleted yet. Its writes until
+   * then are deleted later, and never reach a new map of that name. Preview: this method may change in any release.
+   *
+   * @param name the map's name
+   * @return false if there is none
+   */
+  default boolean dropMap(String name) {
+    return MapDrops.of(this).drop(this, name);
+  }
+
+  /**
    * Writes one entry that expires at a fixed time.
    *
    * @param family the column family

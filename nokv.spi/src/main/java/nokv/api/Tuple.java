@@ -65,6 +65,16 @@ public final class Tuple {
   }
 
   /**
+   * Returns a part of any type. Preview: this method may change in any release.
+   *
+   * @param index position of the part, from 0
+   * @return a {@link String}, {@link Long}, {@link Double} or byte array
+   */
+  public Object part(int index) {
+    return parts.get(index);
+  }
+
+  /**
    * Returns a part that is text.
    *
    * @param index position of the part, from 0

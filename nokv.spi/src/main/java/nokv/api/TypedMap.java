@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * store.transact(t -> STOCK.put(t, "apples", STOCK.get(t, "apples") - 1));
  * }</pre>
  * Each method throws like the one of the store, snapshot or transaction that it is given, and
- * {@link InvalidArgumentException} if a stored value was not written by the codec.
+ * {@link InvalidArgumentException} if a stored value was not written by the codec. Two of one family share their keys;
+ * for maps that are told apart by name, use {@link KvStore#map}.
  *
  * @param family the column family
  * @param keys converts the keys; ranges need one that keeps the order, as the built-in ones do
@@ -142,11 +143,15 @@ public record TypedMap<K, V>(ColumnFamily family, Codec<K> keys, Codec<V> values
   }
 
   private byte[] counterKey(K key) {
+    requireCounters(values);
+    return keys.encode(key);
+  }
+
+  static void requireCounters(Codec<?> values) {
     if (!Codec.LONG.equals(values)) {
       throw new InvalidArgumentException("increment needs a map whose values have Codec.LONG; with another codec, get "
           + "and put the value in a transaction");
     }
-    return keys.encode(key);
   }
 
   /**

@@ -19,7 +19,7 @@ import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The start of an application with an embedded store, as the README describes it. */
+/** The start of an application with an embedded store, as the guide describes it. */
 final class EmbeddedStartIT {
   private static final int ROUNDS = 3;
   /** Half, and what a busy machine adds. */

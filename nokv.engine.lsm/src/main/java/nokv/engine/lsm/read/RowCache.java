@@ -104,7 +104,10 @@ public final class RowCache {
    */
   void put(int family, byte[] key, long version, long expiryMillis, byte[] value, long visible) {
     // The store reads these records by itself. They must not start the cache, which every write then has to update.
-    if (visible < validFrom || family == ColumnFamily.FEED.id() || family == ColumnFamily.STANDBY.id()) return;
+    if (visible < validFrom || family == ColumnFamily.FEED.id() || family == ColumnFamily.STANDBY.id()
+        || family == ColumnFamily.MAP_CATALOG.id()) {
+      return;
+    }
     RowCacheTable rows = this.rowTable;
     if (!rows.put(family, key, version, expiryMillis, value, visible) && !growing && rows.bytes() != limitBytes) {
       resize();

@@ -1,0 +1,98 @@
+package nokv.api;
+
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** What a {@link NamedMap} shares with its views: the place and form of its entries, and whether it still exists. */
+final class OpenMap<K, V> {
+  final KvStore store;
+  final MapInfo info;
+  final Codec<K> keys;
+  final Codec<V> values;
+  private final byte[] prefix;
+  private final boolean textKeys;
+  private final MapDrops drops;
+  /** The count of drops after which the map still existed. */
+  private volatile long existedAfter;
+
+  OpenMap(KvStore store, String name, Codec<K> keys, Codec<V> values) {
+    this.store = store;
+    this.keys = keys;
+    this.values = values;
+    textKeys = Codec.TEXT.equals(keys);
+    drops = MapDrops.of(store);
+    existedAfter = drops.known();
+    info = MapCatalog.open(store, name, NamedCodec.nameOf(keys), NamedCodec.nameOf(values));
+    prefix = info.range().start();
+    drops.resume(store);
+  }
+
+  byte[] storedKey(K key) {
+    byte[] stored = textKeys && key instanceof String text ? storedAscii(text) : null;
+    if (stored == null) stored = MapCatalog.concat(prefix, keys.encode(key));
+    if (stored.length > KvStore.MAX_KEY_BYTES) {
+      throw new InvalidArgumentException(
+          "a key of " + (stored.length - prefix.length) + " bytes for map \"" + info.name()
+              + "\"; the limit is " + (KvStore.MAX_KEY_BYTES - prefix.length));
+    }
+    return stored;
+  }
+
+  /** Encodes the most common keys in place, which pays for the prefix. Returns null if the text is not ASCII. */
+  private byte @Nullable [] storedAscii(String text) {
+    byte[] stored = Arrays.copyOf(prefix, prefix.length + text.length());
+    for (int i = 0; i < text.length(); i++) {
+      char each = text.charAt(i);
+      if (each >= 0x80) return null;
+      stored[prefix.length + i] = (byte) each;
+    }
+    return stored;
+  }
+
+  KeyRange storedRange(KeyRange range) {
+    byte[] end = range.end();
+    return new KeyRange(MapCatalog.concat(prefix, range.start()),
+        end == null ? info.range().end() : MapCatalog.concat(prefix, end));
+  }
+
+  byte[] withoutPrefix(byte[] storedKey) {
+    return Arrays.copyOfRange(storedKey, prefix.length, storedKey.length);
+  }
+
+  K key(byte[] storedKey) {
+    return keys.decode(withoutPrefix(storedKey));
+  }
+
+  /** Throws if the map was dropped. */
+  void checkExists() {
+    if (!exists(drops.recent(store))) checkExists(null);
+  }
+
+  /**
+   * Throws if the map was dropped in the state that was read. Call it after the read.
+   *
+   * @param found true if the read found an entry. A drop only removes entries, so this fast path skips the clock
+   */
+  void checkRead(Reader reader, boolean found) {
+    if (!exists(found ? drops.known() : drops.recent(store))) checkExists(MapCatalog.find(reader, info.name()));
+  }
+
+  private boolean exists(long dropCount) {
+    if (dropCount == existedAfter) return true;
+    if (!isThis(MapCatalog.findNewest(store, info.name()))) return false;
+    existedAfter = dropCount;
+    return true;
+  }
+
+  /** Throws unless this map is the one that the catalog has under its name. */
+  void checkExists(@Nullable MapInfo stored) {
+    if (isThis(stored)) return;
+    throw new ClosedException(
+        "map \"" + info.name() + "\" was dropped; open it again with KvStore.map, which creates a "
+            + "new one");
+  }
+
+  private boolean isThis(@Nullable MapInfo stored) {
+    return stored != null && stored.range().equals(info.range());
+  }
+}
