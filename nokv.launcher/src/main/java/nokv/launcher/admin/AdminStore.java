@@ -146,5 +146,10 @@ public final class AdminStore extends AdminReader implements KvStore {
   }
 
   @Override
+  public boolean dropMap(String name) {
+    return client.find("POST", "/data/maps/drop?name=" + encode(name), null) != null;
+  }
+
+  @Override
   public void close() {}
 }

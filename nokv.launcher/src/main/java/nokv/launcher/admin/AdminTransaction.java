@@ -64,7 +64,7 @@ final class AdminTransaction extends AdminReader implements Transaction {
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     check();
-    KeyValueText.requireWritable(family);
+    KeyValueText.requireWritableByRequest(family);
     Limits.checkPut(family.id(), key, value, expiryMillis);
     add(family, key, new WriteSet.Write(value.clone(), expiryMillis));
   }
@@ -72,7 +72,7 @@ final class AdminTransaction extends AdminReader implements Transaction {
   @Override
   public void delete(ColumnFamily family, byte[] key) {
     check();
-    KeyValueText.requireWritable(family);
+    KeyValueText.requireWritableByRequest(family);
     Limits.checkKey(key);
     add(family, key, WriteSet.Write.DELETE);
   }

@@ -57,10 +57,12 @@ public final class ChangeRoutes implements AutoCloseable {
 
   /** A stream with the number of its next batch. */
   private static final class OpenStream {
+    final KeySpace space;
     final ChangeStream changes;
     long batch;
 
-    OpenStream(ChangeStream changes) {
+    OpenStream(KeySpace space, ChangeStream changes) {
+      this.space = space;
       this.changes = changes;
     }
   }
@@ -134,17 +136,18 @@ public final class ChangeRoutes implements AutoCloseable {
     if (from.equals("now")) options.add(ChangeOption.ONLY_NEW);
     else version = KeyValueText.parseVersion(from);
     ChangeOption[] chosen = options.toArray(ChangeOption[]::new);
+    KeySpace space = parameters.space(store);
     ChangeStream changes;
     if (feed == null) {
-      changes = store.changes(parameters.family(), parameters.range(), version, chosen);
+      changes = store.changes(space.family(), parameters.range(space), version, chosen);
     } else if (version == 0) {
-      changes = store.feed(feed, parameters.family(), parameters.range(), chosen);
+      changes = store.feed(feed, space.family(), parameters.range(space), chosen);
     } else {
       throw new InvalidArgumentException("a new feed begins from 0 or now, not from " + version);
     }
     // Random, so that after a restart of the node no client continues the stream of another.
     var next = new Next(ThreadLocalRandom.current().nextLong(), 0);
-    streams.keep(next.stream, new OpenStream(changes));
+    streams.keep(next.stream, new OpenStream(space, changes));
     return Map.of("next", next.toString());
   }
 
@@ -179,14 +182,14 @@ public final class ChangeRoutes implements AutoCloseable {
       stream.batch++;
     }
     var result = new LinkedHashMap<String, Object>();
-    result.put("changes", describe(batch.changes()));
+    result.put("changes", describe(stream.space, batch.changes()));
     result.put("resolved", batch.resolved() == 0 ? null : String.valueOf(batch.resolved()));
     result.put("position", Base64.getEncoder().encodeToString(batch.position()));
     result.put("next", new Next(next.stream, next.batch + 1).toString());
     return result;
   }
 
-  private static List<Map<String, Object>> describe(List<Change> changes) {
+  private static List<Map<String, Object>> describe(KeySpace space, List<Change> changes) {
     var rows = new ArrayList<Map<String, Object>>();
     int left = MAX_RESPONSE_BYTES;
     for (Change change : changes) {
@@ -194,7 +197,7 @@ public final class ChangeRoutes implements AutoCloseable {
       left -= length(after);
       byte[] before = cut(change.previous(), left);
       left -= length(before);
-      Map<String, Object> row = ChangeText.describe(new Change(change.family(), change.key(), after,
+      Map<String, Object> row = ChangeText.describe(space, new Change(change.family(), change.key(), after,
           change.expiryMillis(), before, change.version(), change.transaction()));
       if (length(after) < length(change.value())) row.put("after_bytes", length(change.value()));
       if (length(before) < length(change.previous())) row.put("before_bytes", length(change.previous()));

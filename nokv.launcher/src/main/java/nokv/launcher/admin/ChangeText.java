@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import nokv.api.Change;
 import nokv.api.FeedStatus;
+import nokv.api.MapInfo;
 import nokv.api.Timestamp;
 import org.jspecify.annotations.Nullable;
 
@@ -14,24 +15,25 @@ public final class ChangeText {
   private ChangeText() {}
 
   /** Describes a change. */
-  public static Map<String, Object> describe(Change change) {
+  public static Map<String, Object> describe(KeySpace space, Change change) {
     var row = new LinkedHashMap<String, Object>();
     row.put("op", change.value() == null ? "delete" : "put");
-    row.put("key", KeyValueText.formatKey(change.key()));
-    row.put("before", value(change.previous()));
-    row.put("after", value(change.value()));
+    row.put("key", space.formatKey(change.key()));
+    row.put("before", value(space, change.previous()));
+    row.put("after", value(space, change.value()));
     row.put("version", String.valueOf(change.version()));
     row.put("transaction", String.valueOf(change.transaction()));
     row.put("expires", change.expiryMillis() == 0 ? null : change.expiryMillis());
     row.put("family", change.family().id());
+    if (space.map() instanceof MapInfo map) row.put("map", map.name());
     return row;
   }
 
-  private static @Nullable String value(byte @Nullable [] value) {
-    return value == null ? null : KeyValueText.formatValue(value);
+  private static @Nullable String value(KeySpace space, byte @Nullable [] value) {
+    return value == null ? null : space.formatValue(value);
   }
 
-  /** Returns the change that {@link #describe(Change)} has described. */
+  /** Returns the change that {@link #describe(KeySpace, Change)} has described for a column family. */
   static Change parse(Config row) {
     return new Change(KeyValueText.parseFamily(row.getString("family")), KeyValueText.parseKey(row.getString("key")),
         value(row, "after"), AdminReader.expiryMillis(row), value(row, "before"), row.getLong("version"),

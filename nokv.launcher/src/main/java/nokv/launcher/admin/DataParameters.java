@@ -2,10 +2,10 @@ package nokv.launcher.admin;
 
 import java.util.List;
 import java.util.Map;
-import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Reader;
 
 /** The parameters of a request for data. One that is missing or empty has its default. */
 record DataParameters(Map<String, String> given) {
@@ -20,14 +20,14 @@ record DataParameters(Map<String, String> given) {
     throw new InvalidArgumentException(name + " is \"" + text + "\", expected a number up to " + greatest);
   }
 
-  byte[] key(String name) {
+  byte[] key(KeySpace space, String name) {
     String text = given.get(name);
     if (text == null) throw new InvalidArgumentException(name + " is missing, expected " + name + "=KEY");
-    return KeyValueText.parseKey(text);
+    return space.parseKey(text);
   }
 
-  ColumnFamily family() {
-    return KeyValueText.parseFamily(text("family"));
+  KeySpace space(Reader reader) {
+    return KeySpace.of(reader, text("family"), text("map"));
   }
 
   boolean flag(String name) {
@@ -39,10 +39,10 @@ record DataParameters(Map<String, String> given) {
   }
 
   /** Returns the range that is left after the key {@code after}, in scan order. */
-  KeyRange range() {
-    KeyRange range = KeyValueText.parseRange(text("start"), text("end"), text("prefix"));
+  KeyRange range(KeySpace space) {
+    KeyRange range = space.parseRange(text("start"), text("end"), text("prefix"));
     return text("after").isEmpty()
         ? range
-        : KeyValueText.after(range, KeyValueText.parseKey(text("after")), direction());
+        : KeyValueText.after(range, space.parseKey(text("after")), direction());
   }
 }

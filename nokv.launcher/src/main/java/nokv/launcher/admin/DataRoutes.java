@@ -18,6 +18,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
+import nokv.api.MapInfo;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
@@ -41,9 +42,11 @@ import nokv.spi.txn.Limits;
  * {@code next} is the key to continue after.
  * <li>{@code POST /data} writes atomically. With {@code read_version}, it fails with status 409 if one of the keys
  * has changed since. An operation may have a {@code family} of its own, and {@code expires} instead of {@code ttl}.
+ * <li>{@code GET /data/maps?prefix&limit} lists the named maps, and {@code POST /data/maps/drop?name} deletes one.
  * </ul>
  *
- * <p>A version that is no longer readable has status 410.
+ * <p>Each request can name a {@code map} instead of a {@code family}, see {@link KeySpace}. A version that is no longer
+ * readable has status 410.
  */
 public final class DataRoutes implements AutoCloseable {
   private static final int DEFAULT_ENTRIES = 100;
@@ -68,6 +71,8 @@ public final class DataRoutes implements AutoCloseable {
     admin.addRoute("GET", "/data/entry", Access.DATA, request -> answer(request, this::entry));
     admin.addRoute("GET", "/data/count", Access.DATA, request -> answer(request, this::count));
     admin.addRoute("POST", "/data", Access.DATA, this::write);
+    admin.addRoute("GET", "/data/maps", Access.DATA, request -> answer(request, this::maps));
+    admin.addRoute("POST", "/data/maps/drop", Access.DATA, this::dropMap);
     return this;
   }
 
@@ -113,7 +118,8 @@ public final class DataRoutes implements AutoCloseable {
     int valueLimit = parameters.number("value_limit", MAX_VALUE_BYTES, MAX_VALUE_BYTES);
     var entries = new ArrayList<Map<String, Object>>();
     byte[] next = null;
-    try (Cursor cursor = reader.scan(parameters.family(), parameters.range(), parameters.direction())) {
+    KeySpace space = parameters.space(reader);
+    try (Cursor cursor = reader.scan(space.family(), parameters.range(space), parameters.direction())) {
       long bytes = 0;
       byte[] last = null;
       while (limit > 0 && cursor.next()) {
@@ -125,46 +131,66 @@ public final class DataRoutes implements AutoCloseable {
         MemorySegment value = cursor.valueView();
         byte[] shown = KeyValueText.part(value, 0, valueLimit);
         bytes += last.length + shown.length;
-        entries.add(describe(last, shown, value.byteSize(), cursor.version(), cursor.expiryMillis()));
+        entries.add(describe(space, last, shown, value.byteSize(), cursor.version(), cursor.expiryMillis()));
       }
     }
     var result = new LinkedHashMap<String, Object>();
     result.put("version", String.valueOf(version));
     result.put("entries", entries);
-    result.put("next", next == null ? null : KeyValueText.formatKey(next));
+    result.put("next", next == null ? null : space.formatKey(next));
     return new Answer(AdminResponse.json(200, result), next != null || limit == 0);
   }
 
   private Answer entry(DataParameters parameters, Reader reader, long version) {
-    byte[] key = parameters.key("key");
+    KeySpace space = parameters.space(reader);
+    byte[] key = parameters.key(space, "key");
     int offset = parameters.number("offset", 0, Integer.MAX_VALUE);
     int limit = parameters.number("value_limit", MAX_RESPONSE_BYTES, MAX_RESPONSE_BYTES);
-    Entry entry = reader.getEntry(parameters.family(), key);
+    Entry entry = reader.getEntry(space.family(), key);
     if (entry == null) {
-      return new Answer(AdminResponse.text(404, "there is no key " + KeyValueText.formatKey(key) + "\n"), false);
+      return new Answer(AdminResponse.text(404, "there is no key " + space.formatKey(key) + "\n"), false);
     }
     byte[] value = KeyValueText.part(MemorySegment.ofArray(entry.value()), offset, limit);
-    var row = describe(key, value, entry.value().length, entry.version(), entry.expiryMillis());
+    var row = describe(space, key, value, entry.value().length, entry.version(), entry.expiryMillis());
     return new Answer(AdminResponse.json(200, row), false);
   }
 
   private Answer count(DataParameters parameters, Reader reader, long version) {
     long count = 0;
     byte[] next = null;
-    try (Cursor cursor = reader.scan(parameters.family(), parameters.range(), Direction.FORWARD)) {
+    KeySpace space = parameters.space(reader);
+    try (Cursor cursor = reader.scan(space.family(), parameters.range(space), Direction.FORWARD)) {
       while (next == null && cursor.next()) if (++count == MAX_COUNT) next = cursor.key();
     }
     var result = new LinkedHashMap<String, Object>();
     result.put("version", String.valueOf(version));
     result.put("count", count);
-    result.put("next", next == null ? null : KeyValueText.formatKey(next));
+    result.put("next", next == null ? null : space.formatKey(next));
     return new Answer(AdminResponse.json(200, result), next != null);
   }
 
-  private static Map<String, Object> describe(byte[] key, byte[] value, long bytes, long version, long expiryMillis) {
+  private Answer maps(DataParameters parameters, Reader reader, long version) {
+    int limit = parameters.number("limit", DEFAULT_ENTRIES, MAX_ENTRIES);
+    List<MapInfo> maps = MapInfo.stream(reader, parameters.text("prefix")).limit(limit + 1L).toList();
+    var result = new LinkedHashMap<String, Object>();
+    result.put("version", String.valueOf(version));
+    result.put("maps", maps.stream().limit(limit).map(KeySpace::describe).toList());
+    result.put("more", maps.size() > limit);
+    return new Answer(AdminResponse.json(200, result), false);
+  }
+
+  private AdminResponse dropMap(AdminRequest request) {
+    String name = new DataParameters(request.parameters()).text("name");
+    return store.dropMap(name)
+        ? AdminResponse.json(200, Map.of("dropped", name))
+        : AdminResponse.text(404, "there is no map " + name + "\n");
+  }
+
+  private static Map<String, Object> describe(KeySpace space, byte[] key, byte[] value, long bytes, long version,
+      long expiryMillis) {
     var row = new LinkedHashMap<String, Object>();
-    row.put("key", KeyValueText.formatKey(key));
-    row.put("value", KeyValueText.formatValue(value));
+    row.put("key", space.formatKey(key));
+    row.put("value", space.formatValue(value));
     row.put("bytes", bytes);
     row.put("version", String.valueOf(version));
     row.put("expires", expiryMillis == 0 ? null : expiryMillis);
@@ -175,10 +201,8 @@ public final class DataRoutes implements AutoCloseable {
     try {
       Config body = ConfigFactory.parseString(new String(request.body(), StandardCharsets.UTF_8),
           ConfigParseOptions.defaults().setSyntax(ConfigSyntax.JSON));
-      String family = body.hasPath("family") ? body.getString("family") : "";
       long readVersion = body.hasPath("read_version") ? KeyValueText.parseVersion(body.getString("read_version")) : 0;
-      return AdminResponse.json(200, Map.of("version",
-          String.valueOf(write(KeyValueText.parseFamily(family), readVersion, body.getConfigList("operations")))));
+      return AdminResponse.json(200, Map.of("version", String.valueOf(write(body, readVersion))));
     } catch (ConflictException e) {
       return AdminResponse.text(409, e.getMessage() + "\n");
     } catch (ConfigException e) {
@@ -187,22 +211,32 @@ public final class DataRoutes implements AutoCloseable {
     }
   }
 
-  private long write(ColumnFamily defaultFamily, long readVersion, List<? extends Config> operations) {
+  private static KeySpace space(Reader reader, Config named) {
+    return KeySpace.of(reader, named.hasPath("family") ? named.getString("family") : "",
+        named.hasPath("map") ? named.getString("map") : "");
+  }
+
+  private long write(Config body, long readVersion) {
     try (Transaction transaction = store.begin()) {
       long now = store.now();
-      for (Config operation : operations) {
-        ColumnFamily family = defaultFamily;
-        if (operation.hasPath("family")) family = KeyValueText.parseFamily(operation.getString("family"));
-        KeyValueText.requireWritable(family);
+      KeySpace common = space(transaction, body);
+      for (Config operation : body.getConfigList("operations")) {
+        KeySpace space = operation.hasPath("family") || operation.hasPath("map")
+            ? space(transaction, operation)
+            : common;
+        ColumnFamily family = space.family();
+        KeyValueText.requireWritableByRequest(family);
         boolean put = operation.hasPath("put");
-        byte[] key = KeyValueText.parseKey(operation.getString(put ? "put" : "delete"));
-        if (readVersion != 0) requireUnchanged(transaction, family, key, readVersion);
+        byte[] key = space.parseKey(operation.getString(put ? "put" : "delete"));
+        if (readVersion != 0) requireUnchanged(transaction, space, key, readVersion);
         if (put) {
           long expiry = operation.hasPath("expires") ? operation.getLong("expires") : 0;
           if (operation.hasPath("ttl")) {
             expiry = Limits.expiry(now, KeyValueText.parseTtl(operation.getString("ttl")));
           }
-          transaction.put(family, key, KeyValueText.parseValue(operation.getString("value")), expiry);
+          byte[] value = space.parseValue(operation.getString("value"));
+          space.checkEntry(key, value);
+          transaction.put(family, key, value, expiry);
         } else {
           transaction.delete(family, key);
         }
@@ -212,7 +246,8 @@ public final class DataRoutes implements AutoCloseable {
     }
   }
 
-  private void requireUnchanged(Transaction transaction, ColumnFamily family, byte[] key, long readVersion) {
+  private void requireUnchanged(Transaction transaction, KeySpace space, byte[] key, long readVersion) {
+    ColumnFamily family = space.family();
     Entry now = transaction.getEntry(family, key);
     boolean changed = now != null && now.version() > readVersion;
     if (now == null) {
@@ -220,12 +255,12 @@ public final class DataRoutes implements AutoCloseable {
       try {
         changed = (kept == null ? store.getAt(family, key, readVersion) : kept.getEntry(family, key)) != null;
       } catch (SnapshotTooOldException e) {
-        throw new ConflictException("key " + KeyValueText.formatKey(key) + " may have been deleted after version "
+        throw new ConflictException("key " + space.formatKey(key) + " may have been deleted after version "
             + readVersion + ", which is no longer readable; nothing was written, read the data again", e);
       }
     }
     if (changed) {
-      throw new ConflictException("key " + KeyValueText.formatKey(key) + " was changed after version " + readVersion
+      throw new ConflictException("key " + space.formatKey(key) + " was changed after version " + readVersion
           + "; nothing was written, read the data again");
     }
   }

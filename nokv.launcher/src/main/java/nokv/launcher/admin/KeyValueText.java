@@ -11,6 +11,7 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.Direction;
@@ -28,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KeyValueText {
   private static final List<ColumnFamily> RESERVED = List.of(ColumnFamily.REDIS, ColumnFamily.LOCK, ColumnFamily.LOCAL,
-      ColumnFamily.REGISTER, ColumnFamily.REDIS_SYSTEM, ColumnFamily.CACHE);
+      ColumnFamily.REGISTER, ColumnFamily.REDIS_SYSTEM, ColumnFamily.CACHE, ColumnFamily.MAPS,
+      ColumnFamily.MAP_CATALOG);
   /** The longest UTF-8 character, which a cut must not divide. */
   private static final int MAX_CHARACTER_BYTES = 4;
   private static final Option TTL = Option.of("ttl", Option.Type.DURATION, "", "").within("1ms", "");
@@ -59,8 +61,13 @@ public final class KeyValueText {
   }
 
   private static InvalidArgumentException invalid(String text, IllegalArgumentException e) {
-    String shown = text.length() > 60 ? text.substring(0, 60) + "…" : text;
-    return new InvalidArgumentException("\"" + shown + "\" is neither text, hex:… nor base64:…: " + e.getMessage(), e);
+    return new InvalidArgumentException(
+        "\"" + shorten(text) + "\" is neither text, hex:… nor base64:…: " + e.getMessage(), e);
+  }
+
+  /** Cuts a text for a message. */
+  static String shorten(String text) {
+    return text.length() > 60 ? text.substring(0, 60) + "…" : text;
   }
 
   /** Formats a key so that {@link #parseKey} returns the same bytes. */
@@ -89,7 +96,7 @@ public final class KeyValueText {
     return value.asSlice(from, to - from).toArray(ValueLayout.JAVA_BYTE);
   }
 
-  private static String hex(byte[] bytes) {
+  static String hex(byte[] bytes) {
     return "hex:" + HexFormat.of().formatHex(bytes);
   }
 
@@ -135,7 +142,12 @@ public final class KeyValueText {
     throw new InvalidArgumentException("family " + family.id() + " (" + family.name() + ") can only be read here: "
         + (family.equals(ColumnFamily.REDIS)
             ? "one Redis key is several records that must fit together; write with a Redis client"
-            : "its records belong to NoKV itself"));
+            : family.equals(ColumnFamily.MAPS) ? "name a map with --map" : "its records belong to NoKV itself"));
+  }
+
+  /** Like {@link #requireWritable}, for a request. A command sends the entries of a map with their stored keys. */
+  static void requireWritableByRequest(ColumnFamily family) {
+    if (!family.equals(ColumnFamily.MAPS)) requireWritable(family);
   }
 
   /** Parses a lifetime such as {@code 10s}. */
@@ -167,8 +179,13 @@ public final class KeyValueText {
    * @param prefix what every key begins with
    */
   public static KeyRange parseRange(String start, String end, String prefix) {
-    KeyRange range = prefix.isEmpty() ? KeyRange.ALL : KeyRange.prefix(parseKey(prefix));
-    return intersect(range, start.isEmpty() ? new byte[0] : parseKey(start), end.isEmpty() ? null : parseKey(end));
+    return parseRange(KeyRange.ALL, KeyValueText::parseKey, start, end, prefix);
+  }
+
+  /** @param keys parses a text into a key within {@code all} */
+  static KeyRange parseRange(KeyRange all, Function<String, byte[]> keys, String start, String end, String prefix) {
+    KeyRange range = prefix.isEmpty() ? all : KeyRange.prefix(keys.apply(prefix));
+    return intersect(range, start.isEmpty() ? new byte[0] : keys.apply(start), end.isEmpty() ? null : keys.apply(end));
   }
 
   /** Returns the part of a range that follows a key in scan order. */

@@ -1,6 +1,7 @@
 package nokv.launcher.cli;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -45,13 +46,12 @@ public final class TableFormatter {
     var rows = new ArrayList<List<String>>();
     rows.add(columns.stream().map(Object::toString).toList());
     for (Object row : list) rows.add(columns.stream().map(column -> cell(((Map<?, ?>) row).get(column))).toList());
+    var widths = new int[columns.size()];
+    for (List<String> row : rows) Arrays.setAll(widths, i -> Math.max(widths[i], row.get(i).length()));
     for (List<String> row : rows) {
       out.append(indent);
       for (int i = 0; i < row.size(); i++) {
-        int column = i;
-        out.append(i == row.size() - 1
-            ? row.get(i)
-            : pad(row.get(i), rows.stream().mapToInt(any -> any.get(column).length()).max().orElse(0)) + "  ");
+        out.append(i == row.size() - 1 ? row.get(i) : pad(row.get(i), widths[i]) + "  ");
       }
       out.append('\n');
     }

@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import nokv.api.Change;
 import nokv.launcher.admin.ChangeText;
-import nokv.launcher.admin.KeyValueText;
+import nokv.launcher.admin.KeySpace;
 import nokv.launcher.cli.StandardOutput;
 import nokv.launcher.cli.StoreSource;
 
@@ -20,13 +20,15 @@ final class ChangePrinter {
   private static final Duration IDLE_INTERVAL = Duration.ofSeconds(10);
 
   private final PrintWriter out;
+  private final KeySpace space;
   private final boolean json;
   private final StoreSource source;
   private boolean resolved;
   private long resolvedNanos;
 
-  ChangePrinter(PrintWriter out, boolean json, StoreSource source) {
+  ChangePrinter(PrintWriter out, KeySpace space, boolean json, StoreSource source) {
     this.out = out;
+    this.space = space;
     this.json = json;
     this.source = source;
   }
@@ -39,7 +41,7 @@ final class ChangePrinter {
    */
   boolean print(List<Change> changes, long version) {
     for (Change change : changes) {
-      out.print((json ? EntryPrinter.line(ChangeText.describe(change)) : text(change)) + "\n");
+      out.print((json ? EntryPrinter.line(ChangeText.describe(space, change)) : text(change)) + "\n");
       out.flush(); // One write for each line, so that a kill leaves no half one.
     }
     if (json) printResolved(!changes.isEmpty(), version);
@@ -58,15 +60,15 @@ final class ChangePrinter {
     out.print(EntryPrinter.line(line) + "\n");
   }
 
-  private static String text(Change change) {
+  private String text(Change change) {
     byte[] value = change.value();
     byte[] previous = change.previous();
     return change.version() + "  " + (value == null ? "delete" : "put   ") + "  "
-        + KeyValueText.formatKey(change.key()) + (value == null ? "" : "  " + shorten(value))
+        + space.formatKey(change.key()) + (value == null ? "" : "  " + shorten(value))
         + (previous == null ? "" : "  (was " + shorten(previous) + ")");
   }
 
-  private static String shorten(byte[] value) {
-    return EntryPrinter.shorten(MemorySegment.ofArray(value));
+  private String shorten(byte[] value) {
+    return EntryPrinter.shorten(space, MemorySegment.ofArray(value));
   }
 }

@@ -2,8 +2,6 @@ package nokv.launcher.data;
 
 import java.util.LinkedHashMap;
 import java.util.function.ToIntFunction;
-import nokv.api.ColumnFamily;
-import nokv.api.KeyRange;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -20,11 +18,11 @@ final class CountCommand extends AbstractDataCommand {
 
   @Override
   ToIntFunction<DataSession> prepare() {
-    ColumnFamily family = family();
-    KeyRange keys = range.range();
+    var chosen = parse(range::parse);
     long version = at.version();
     return session -> session.read(version, reader -> {
-      long count = reader.count(family, keys);
+      RangeOptions.Keys keys = chosen.apply(reader);
+      long count = reader.count(keys.space().family(), keys.range());
       var result = new LinkedHashMap<String, Object>();
       result.put("version", String.valueOf(reader.startTimestamp()));
       result.put("count", count);

@@ -2,6 +2,7 @@ package nokv.launcher.data;
 
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import nokv.launcher.cli.NodeOptions;
@@ -12,6 +13,9 @@ import picocli.CommandLine.Model.CommandSpec;
 /** The commands on the stored data. */
 public final class DataCommands {
   private static final List<String> NAMES = List.of("get", "put", "delete", "scan", "count", "watch");
+  /** The groups that have the commands {@code list} and {@code drop}, with their descriptions. */
+  private static final Map<String, String> GROUPS = new TreeMap<>(Map.of("feed",
+      "Lists and deletes feeds, the positions of readers of changes.", "map", "Lists and deletes named maps."));
 
   private DataCommands() {}
 
@@ -25,24 +29,25 @@ public final class DataCommands {
       case "watch" -> new WatchCommand(source);
       case "feed list" -> new FeedListCommand(source);
       case "feed drop" -> new FeedDropCommand(source);
+      case "map list" -> new MapListCommand(source);
+      case "map drop" -> new MapDropCommand(source);
       default -> throw new IllegalArgumentException(name);
     };
   }
 
-  /** @param create creates the command {@code feed list} or {@code feed drop} */
-  private static CommandLine feedCommands(Function<String, Object> create) {
-    var group = new CommandLine(CommandSpec.create().name("feed"));
-    group.getCommandSpec().usageMessage()
-        .description("Lists and deletes feeds, the positions of readers of changes. Commands, each with --help: list, "
-            + "drop.");
-    for (String name : List.of("list", "drop")) group.addSubcommand(name, create.apply("feed " + name));
+  /** @param create creates a command such as {@code feed list} */
+  private static CommandLine group(String name, Function<String, Object> create) {
+    var group = new CommandLine(CommandSpec.create().name(name));
+    group.getCommandSpec().usageMessage().description(GROUPS.get(name) + " Commands, each with --help: list, drop.");
+    for (String command : List.of("list", "drop")) group.addSubcommand(command, create.apply(name + " " + command));
     return group;
   }
 
   /** Adds the commands of the launcher, with the options that select a node. */
   public static void add(Map<String, Supplier<Object>> commands, PluginRegistry plugins) {
     for (String name : NAMES) commands.put(name, () -> withNodeOptions(name, plugins));
-    commands.put("feed", () -> feedCommands(name -> withNodeOptions(name, plugins)));
+    for (String group : GROUPS.keySet())
+      commands.put(group, () -> group(group, name -> withNodeOptions(name, plugins)));
     commands.put("shell", () -> new ShellCommand(plugins));
   }
 
@@ -62,6 +67,6 @@ public final class DataCommands {
   static void add(CommandLine shell, DataSession session) {
     SessionSource source = (use, action) -> action.applyAsInt(session);
     for (String name : NAMES) shell.addSubcommand(create(name, source));
-    shell.addSubcommand(feedCommands(name -> create(name, source)));
+    for (String group : GROUPS.keySet()) shell.addSubcommand(group(group, name -> create(name, source)));
   }
 }

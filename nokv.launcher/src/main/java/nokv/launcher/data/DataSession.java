@@ -6,10 +6,9 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
-import nokv.api.ColumnFamily;
-import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
+import nokv.api.Reader;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
@@ -65,12 +64,9 @@ final class DataSession implements AutoCloseable {
     }
   }
 
-  /** Returns an entry at a version, or null; the version is that of {@link #read}. */
-  @Nullable
-  Entry find(long at, ColumnFamily family, byte[] key) {
-    // a single read of the present needs no snapshot
-    if (at == 0 && version == 0 && transaction == null) return store.getEntry(family, key);
-    return this.<@Nullable Entry>read(at, reader -> reader.getEntry(family, key));
+  /** Like {@link #read}, for reads of single keys, which need no snapshot of the present. */
+  <T> T readKeys(long at, Function<Reader, T> action) {
+    return at == 0 && version == 0 && transaction == null ? action.apply(store) : read(at, action::apply);
   }
 
   /**

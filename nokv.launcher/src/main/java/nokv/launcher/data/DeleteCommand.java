@@ -3,9 +3,7 @@ package nokv.launcher.data;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ToIntFunction;
-import nokv.api.ColumnFamily;
 import nokv.api.WriteBatch;
-import nokv.launcher.admin.KeyValueText;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -20,12 +18,14 @@ final class DeleteCommand extends AbstractDataCommand {
 
   @Override
   ToIntFunction<DataSession> prepare() {
-    ColumnFamily family = family();
-    KeyValueText.requireWritable(family);
-    var batch = new WriteBatch();
-    for (String key : keys) batch.delete(family, KeyValueText.parseKey(key));
+    var batch = parse(space -> {
+      space.requireWritable();
+      var deletes = new WriteBatch();
+      for (String key : keys) deletes.delete(space.family(), space.parseKey(key));
+      return deletes;
+    });
     return session -> {
-      printVersion(session, session.write(batch));
+      printVersion(session, session.write(batch.apply(session.store)));
       return 0;
     };
   }

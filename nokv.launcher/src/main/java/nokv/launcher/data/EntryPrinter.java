@@ -9,6 +9,7 @@ import java.util.Map;
 import nokv.api.Cursor;
 import nokv.api.Entry;
 import nokv.launcher.admin.JsonWriter;
+import nokv.launcher.admin.KeySpace;
 import nokv.launcher.admin.KeyValueText;
 import nokv.launcher.cli.StoreSource;
 
@@ -25,6 +26,7 @@ final class EntryPrinter implements AutoCloseable {
   private record Row(String key, String value) {}
 
   private final PrintWriter out;
+  private final KeySpace space;
   private final boolean json;
   private final boolean keysOnly;
   private final List<Row> rows = new ArrayList<>();
@@ -32,9 +34,10 @@ final class EntryPrinter implements AutoCloseable {
   private long printed;
   private boolean readerGone;
 
-  EntryPrinter(PrintWriter out, boolean json, boolean keysOnly, long version, StoreSource source) {
+  EntryPrinter(PrintWriter out, KeySpace space, boolean json, boolean keysOnly, long version, StoreSource source) {
     // A writer without automatic flushes; `out` flushes after each line.
     this.out = new PrintWriter(out);
+    this.space = space;
     this.json = json;
     this.keysOnly = keysOnly;
     if (json) {
@@ -52,18 +55,18 @@ final class EntryPrinter implements AutoCloseable {
     if (json) {
       out.print(printed++ == 0 ? "\n" : ",\n");
       out.print(line(keysOnly
-          ? Map.of("key", KeyValueText.formatKey(cursor.key()))
-          : describe(cursor.entry())));
+          ? Map.of("key", space.formatKey(cursor.key()))
+          : describe(space, cursor.entry())));
       if (printed % ROWS == 0) readerGone = out.checkError();
       return;
     }
-    rows.add(new Row(KeyValueText.formatKey(cursor.key()), keysOnly ? "" : shorten(cursor.valueView())));
+    rows.add(new Row(space.formatKey(cursor.key()), keysOnly ? "" : shorten(space, cursor.valueView())));
     if (rows.size() == ROWS) printRows();
   }
 
   /** Formats a value for people. */
-  static String shorten(MemorySegment value) {
-    String text = KeyValueText.formatValue(KeyValueText.part(value, 0, SHOWN_BYTES));
+  static String shorten(KeySpace space, MemorySegment value) {
+    String text = space.formatValue(KeyValueText.part(value, 0, SHOWN_BYTES));
     return value.byteSize() <= SHOWN_BYTES ? text : text + "… (" + value.byteSize() + " bytes)";
   }
 
@@ -79,16 +82,16 @@ final class EntryPrinter implements AutoCloseable {
   }
 
   /** Formats an entry as JSON in one line. */
-  static String json(Entry entry, StoreSource source) {
-    Map<String, Object> row = describe(entry);
+  static String json(KeySpace space, Entry entry, StoreSource source) {
+    Map<String, Object> row = describe(space, entry);
     row.put(StoreSource.FIELD, source.json());
     return line(row);
   }
 
-  private static Map<String, Object> describe(Entry entry) {
+  private static Map<String, Object> describe(KeySpace space, Entry entry) {
     var row = new LinkedHashMap<String, Object>();
-    row.put("key", KeyValueText.formatKey(entry.key()));
-    row.put("value", KeyValueText.formatValue(entry.value()));
+    row.put("key", space.formatKey(entry.key()));
+    row.put("value", space.formatValue(entry.value()));
     row.put("bytes", entry.value().length);
     row.put("version", String.valueOf(entry.version()));
     row.put("expires", entry.expiryMillis() == 0 ? null : entry.expiryMillis());

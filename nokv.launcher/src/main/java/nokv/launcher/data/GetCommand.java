@@ -2,10 +2,9 @@ package nokv.launcher.data;
 
 import java.io.PrintStream;
 import java.util.function.ToIntFunction;
-import nokv.api.ColumnFamily;
 import nokv.api.Entry;
-import nokv.launcher.admin.KeyValueText;
-import org.jspecify.annotations.Nullable;
+import nokv.api.Reader;
+import nokv.launcher.admin.KeySpace;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -26,22 +25,25 @@ final class GetCommand extends AbstractDataCommand {
 
   @Override
   ToIntFunction<DataSession> prepare() {
-    byte[] name = KeyValueText.parseKey(key);
+    var chosen = parse(space -> new Key(space, space.parseKey(key)));
     long version = at.version();
-    ColumnFamily family = family();
-    return session -> print(session, name, session.find(version, family, name));
+    return session -> session.readKeys(version, reader -> print(session, chosen.apply(reader), reader));
   }
 
-  private int print(DataSession session, byte[] name, @Nullable Entry entry) {
-    if (entry == null) return fail("there is no key " + KeyValueText.formatKey(name) + "; used " + session.source);
+  private record Key(KeySpace space, byte[] stored) {}
+
+  private int print(DataSession session, Key name, Reader reader) {
+    KeySpace space = name.space;
+    Entry entry = reader.getEntry(space.family(), name.stored);
+    if (entry == null) return fail("there is no key " + space.formatKey(name.stored) + "; used " + session.source);
     if (raw) {
       PrintStream bytes = System.out;
       bytes.write(entry.value(), 0, entry.value().length);
       bytes.flush();
     } else if (json(session)) {
-      out().println(EntryPrinter.json(entry, session.source));
+      out().println(EntryPrinter.json(space, entry, session.source));
     } else {
-      out().println(KeyValueText.formatValue(entry.value()));
+      out().println(space.formatValue(entry.value()));
     }
     return 0;
   }

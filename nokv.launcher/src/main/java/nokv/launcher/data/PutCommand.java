@@ -6,10 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.ToIntFunction;
-import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.WriteBatch;
+import nokv.launcher.admin.KeySpace;
 import nokv.launcher.admin.KeyValueText;
 import nokv.spi.txn.Limits;
 import picocli.CommandLine.Command;
@@ -33,21 +33,24 @@ final class PutCommand extends AbstractDataCommand {
 
   @Override
   ToIntFunction<DataSession> prepare() {
-    ColumnFamily family = family();
-    KeyValueText.requireWritable(family);
-    byte[] name = KeyValueText.parseKey(key);
-    byte[] content = content(value);
+    var chosen = parse(space -> {
+      space.requireWritable();
+      var put = new WriteBatch.Put(space.family(), space.parseKey(key), content(space, value), 0);
+      space.checkEntry(put.key(), put.value());
+      return put;
+    });
     Duration lifetime = ttl.isEmpty() ? null : KeyValueText.parseTtl(ttl);
     return session -> {
+      WriteBatch.Put put = chosen.apply(session.store);
       long expiry = lifetime == null ? 0 : Limits.expiry(session.store.now(), lifetime);
-      printVersion(session, session.write(new WriteBatch().put(family, name, content, expiry)));
+      printVersion(session, session.write(new WriteBatch().put(put.family(), put.key(), put.value(), expiry)));
       return 0;
     };
   }
 
-  private static byte[] content(String value) {
+  private static byte[] content(KeySpace space, String value) {
     boolean standardInput = value.equals("-");
-    if (!standardInput && !value.startsWith("@")) return KeyValueText.parseValue(value);
+    if (!standardInput && !value.startsWith("@")) return space.parseValue(value);
     try (InputStream in = standardInput ? System.in : Files.newInputStream(Path.of(value.substring(1)))) {
       byte[] content = in.readNBytes(KvStore.MAX_VALUE_BYTES + 1);
       Limits.checkPut(new byte[0], content, 0);

@@ -1,7 +1,7 @@
 package nokv.launcher.data;
 
 import nokv.api.KeyRange;
-import nokv.launcher.admin.KeyValueText;
+import nokv.launcher.admin.KeySpace;
 import picocli.CommandLine.Option;
 
 /** Options of the commands on a range of keys. */
@@ -13,7 +13,10 @@ final class RangeOptions {
   @Option(names = "--end", paramLabel = "KEY", defaultValue = "", description = "Key before which the range ends.")
   private String end = "";
 
-  KeyRange range() {
-    return KeyValueText.parseRange(start, end, prefix);
+  /** The chosen keys of a family or map. */
+  record Keys(KeySpace space, KeyRange range) {}
+
+  Keys parse(KeySpace space) {
+    return new Keys(space, space.parseRange(start, end, prefix));
   }
 }

@@ -1,11 +1,9 @@
 package nokv.launcher.data;
 
 import java.util.function.ToIntFunction;
-import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
-import nokv.api.KeyRange;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -33,13 +31,14 @@ final class ScanCommand extends AbstractDataCommand {
   @Override
   ToIntFunction<DataSession> prepare() {
     if (limit < 0) throw new InvalidArgumentException("--limit is " + limit + ", expected a number of entries");
-    ColumnFamily family = family();
-    KeyRange keys = range.range();
+    var chosen = parse(range::parse);
     Direction direction = reverse ? Direction.REVERSE : Direction.FORWARD;
     long version = at.version();
     return session -> session.read(version, reader -> {
-      try (Cursor cursor = reader.scan(family, keys, direction);
-          var printer = new EntryPrinter(out(), json(session), keysOnly, reader.startTimestamp(), session.source)) {
+      RangeOptions.Keys keys = chosen.apply(reader);
+      try (Cursor cursor = reader.scan(keys.space().family(), keys.range(), direction);
+          var printer = new EntryPrinter(out(), keys.space(), json(session), keysOnly, reader.startTimestamp(),
+              session.source)) {
         for (long i = 0; (limit == 0 || i < limit) && !printer.isClosedByReader() && cursor.next(); i++) {
           printer.print(cursor);
         }

@@ -12,9 +12,9 @@ import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.Feed;
 import nokv.api.InvalidArgumentException;
-import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.launcher.admin.KeySpace;
 import nokv.launcher.cli.Moment;
 import nokv.launcher.cli.StoreSource;
 import org.jspecify.annotations.Nullable;
@@ -55,8 +55,7 @@ final class WatchCommand extends AbstractDataCommand {
   @Override
   ToIntFunction<DataSession> prepare() {
     if (limit < 0) throw new InvalidArgumentException("--limit is " + limit + ", expected a number of changes");
-    ColumnFamily family = family();
-    KeyRange keys = range.range();
+    var watched = parse(range::parse);
     var options = new ArrayList<ChangeOption>();
     if (previous) options.add(ChangeOption.PREVIOUS_VALUES);
     boolean onlyNew = from == null ? feed == null : from.equals("now");
@@ -75,24 +74,26 @@ final class WatchCommand extends AbstractDataCommand {
       }
       boolean isTime = after == Timestamp.endOf(Timestamp.physicalMillis(after));
       if (after != 0 && !isTime) session.requireIssued.accept(after);
+      RangeOptions.Keys keys = watched.apply(session.store);
+      ColumnFamily family = keys.space().family();
       try (ChangeStream changes = feed == null
-          ? session.store.changes(family, keys, after, chosen)
-          : session.store.feed(feed, family, keys, chosen)) {
+          ? session.store.changes(family, keys.range(), after, chosen)
+          : session.store.feed(feed, family, keys.range(), chosen)) {
         if (!json(session)) nameSource(session);
-        return print(session, changes, !changing);
+        return print(session, keys.space(), changes, !changing);
       }
     };
   }
 
   /** @param ends true if no changes will follow */
-  private int print(DataSession session, ChangeStream changes, boolean ends) {
+  private int print(DataSession session, KeySpace space, ChangeStream changes, boolean ends) {
     var interrupted = new AtomicBoolean();
     session.onInterrupt.accept(() -> {
       interrupted.set(true);
       changes.close();
     });
     try {
-      var printer = new ChangePrinter(out(), json(session), session.source);
+      var printer = new ChangePrinter(out(), space, json(session), session.source);
       for (long left = limit == 0 ? Long.MAX_VALUE : limit; left > 0;) {
         ChangeBatch batch = changes.next();
         List<Change> shown = batch.changes();

@@ -12,8 +12,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
-import nokv.launcher.RunningNode;
+import nokv.api.Codec;
 import nokv.launcher.InProcessLauncher;
+import nokv.launcher.RunningNode;
 import org.jline.reader.impl.DefaultParser;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,7 @@ final class ShellPageTest {
     int examples = 0;
     InputStream standardInput = System.in;
     try (var node = new RunningNode(directory)) {
+      node.store().map("orders", Codec.TUPLE, Codec.LONG);
       for (var block = BLOCK.matcher(page); block.find();) {
         for (var example = EXAMPLE.matcher(block.group(1)); example.find(); examples++) {
           List<String> words = new ArrayList<>(new DefaultParser().parse(example.group(1), 0).words());
