@@ -106,7 +106,7 @@ final class MapViewTest {
   @Tag("long")
   @Test
   void passesGuavasSuiteWithAllParts() {
-    run(ConcurrentNavigableMapTestSuiteBuilder.using(generator(map -> map)), 30_000);
+    run(ConcurrentNavigableMapTestSuiteBuilder.using(generator(map -> map)), 5000);
   }
 
   @Test
