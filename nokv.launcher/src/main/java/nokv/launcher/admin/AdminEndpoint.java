@@ -42,6 +42,8 @@ import org.slf4j.LoggerFactory;
  * endpoint listens before the node is open; {@code /health} then returns 503 and {@code starting}.
  */
 public final class AdminEndpoint implements AutoCloseable {
+  /** The routes below these paths are added while the node opens. */
+  private static final List<String> NODE_PATHS = List.of("/data", "/commands", "/standby", "/node");
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
   private static final int BACKLOG = 64;
   static final int MAX_BODY_BYTES = 8 << 20;
@@ -240,6 +242,9 @@ public final class AdminEndpoint implements AutoCloseable {
   private AdminResponse unknown(HttpExchange exchange, String method, String path) {
     String allowed = Stream.of("GET", "POST").filter(other -> routes.containsKey(other + " " + path))
         .collect(Collectors.joining(", "));
+    if (allowed.isEmpty() && node.openNode == null && NODE_PATHS.stream().anyMatch(path::startsWith)) {
+      return AdminResponse.text(503, "the node is starting or stopping; try again when /health answers ok\n");
+    }
     if (allowed.isEmpty()) {
       return AdminResponse.text(404,
           "unknown path; available are " + String.join(", ", new TreeSet<>(routes.keySet())) + "\n");

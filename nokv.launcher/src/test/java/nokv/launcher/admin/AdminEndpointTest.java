@@ -128,6 +128,7 @@ final class AdminEndpointTest {
   void otherRequestsAreRejected() throws IOException {
     assertTrue(ask("GET", "/secret").startsWith("404 "));
     assertTrue(ask("GET", "/health/x").startsWith("404 "));
+    assertTrue(ask("GET", "/data/feeds").startsWith("503 the node is starting"));
     assertTrue(ask("DELETE", "/stats").startsWith("405 "));
   }
 
