@@ -57,8 +57,9 @@ record Change(byte[] encoded, int terminator, byte @Nullable [] value, long expi
 
   /** Returns true if the commands depend on the record before the change. */
   boolean needsBefore() {
-    if (value == null) return false;
+    // Also for a deleted element: a piece of a string is deleted when it has become all zeros.
     if (!isKey()) return WrittenRecords.needsBefore(encoded);
+    if (value == null) return false;
     return value.length > SHORT_STRING_BYTES || Metadata.type(value) != Metadata.Type.STRING
         || Metadata.hasElements(value);
   }

@@ -96,6 +96,31 @@ final class ClusterReplicationTest {
     }
   }
 
+  @Test
+  void zerosThatReplaceAPartOfALongStringFollow() throws IOException {
+    try (var replica = new TestReplica(gateway);
+        var copy = TestServer.inMemory();
+        var executor = copy.client();
+        var client = other.client()) {
+      replica.synchronize();
+      for (String write : List.of("SETBIT a 1000000 1", "SETBIT a 7 1", "SETBIT a 7 0",
+          "SETRANGE b 0 " + "x".repeat(60_000), "SETRANGE b 2048 \"" + "\\x00".repeat(8192) + "\"",
+          "SETBIT a 7 1", "BITOP XOR a a a")) {
+        client.call(write);
+        String end = "SET end " + client.call("INCR writes").substring(1).strip();
+        client.call(end);
+        for (boolean ended = false; !ended;) {
+          for (List<byte[]> command : transaction(replica)) {
+            executor.command(command);
+            executor.reply();
+            ended |= TestReplica.text(command).equals(end);
+          }
+        }
+        assertEquals(client.call("DEBUG DIGEST"), executor.call("DEBUG DIGEST"), write.substring(0, 12));
+      }
+    }
+  }
+
   /** Method: messages are sent again until one arrives, because the gateways have to find each other first. */
   @Test
   void messagesThatArePublishedAtOtherGatewaysFollow() throws IOException {
