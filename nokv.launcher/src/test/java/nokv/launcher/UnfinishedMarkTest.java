@@ -249,6 +249,14 @@ final class UnfinishedMarkTest {
   }
 
   @Test
+  void aStoreOfAHalfRestoredClusterIsNotExported() {
+    with(config("source"), node -> node.store().put(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]));
+    String message = assertThrows(NoKVException.class, () -> command("export", config("source"), "to", "half"))
+        .getMessage();
+    assertTrue(message.contains("`restore` into its cluster has not finished"), message);
+  }
+
+  @Test
   void aRefusalLeavesAStoreUsable() {
     restore(TARGET, 0, "full");
     StoredFiles.flipBit(shared.disk, "later/000001.sst", 20);

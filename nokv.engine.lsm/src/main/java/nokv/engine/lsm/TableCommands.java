@@ -19,8 +19,8 @@ import nokv.spi.Node;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;
-import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.UnfinishedMark;
+import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
@@ -52,6 +52,10 @@ final class TableCommands {
     requireEmbedded(context);
     var onlyLogged = new LinkedHashMap<String, Object>();
     try (Node node = ReplicatorCatchUp.open(context, onlyLogged)) {
+      if (node.engine().get(ColumnFamily.STANDBY.id(), UnfinishedMark.clusterKey(), Timestamp.MAX) != null) {
+        throw new NoKVException(context.node().directory() + " is incomplete: `restore` into its cluster has not "
+            + "finished. Restore the backup again, into a directory or a new cluster");
+      }
       Vfs vfs = node.vfs();
       vfs.createDirectories(directory);
       // A failed export deletes its tables, and leaves its mark.
