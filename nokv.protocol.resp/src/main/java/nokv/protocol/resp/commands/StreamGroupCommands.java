@@ -198,7 +198,7 @@ final class StreamGroupCommands {
     long deliveries = -1;
     boolean force = false;
     while (args.hasNext()) {
-      if (args.accepts("IDS")) named = StreamCommands.countedIds(args);
+      if (args.accepts("IDS")) named = nackedIds(args);
       else if (args.accepts("FORCE")) force = true;
       else
         if (args.accepts("RETRYCOUNT", 1))
@@ -221,6 +221,15 @@ final class StreamGroupCommands {
     }
     if (released > 0) save(group);
     call.reply().integer(released);
+  }
+
+  /** As {@link StreamCommands#countedIds}, with the errors that Redis has for XNACK. */
+  private static List<byte[]> nackedIds(Arguments args) {
+    long count = args.nextIntegerOr(1, "ERR numids must be a positive integer");
+    if (count > args.remaining()) throw new RedisError("ERR number of IDs doesn't match numids");
+    var ids = new ArrayList<byte[]>();
+    while (ids.size() < count) ids.add(args.next());
+    return ids;
   }
 
   static void xackdel(Call call) {
