@@ -55,6 +55,10 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
    */
   public static StoreOptions of(String where, Options options) {
     Duration tick = options.duration("tick");
+    if (tick.toDays() > 0) {
+      throw new ConfigException(where + ".tick is " + tick.toHours() + "h, expected less than a day: the first "
+          + "election would take weeks");
+    }
     long election = options.integer("election_ticks");
     long heartbeat = options.integer("heartbeat_ticks");
     if (election < heartbeat * 3) {
