@@ -25,7 +25,7 @@ final class PackageDependenciesTest {
       .map("nokv.protocol.resp."::concat).toList();
   /** {@code NoKV.open} in the API assembles a store from plugins, which implement the API. */
   private static final Set<String> API = Set.of("nokv.api", "nokv.spi", "nokv.spi.assembly", "nokv.spi.feed",
-      "nokv.spi.standby", "nokv.spi.txn");
+      "nokv.spi.history", "nokv.spi.standby", "nokv.spi.txn");
 
   /** The packages that each package imports. */
   private final Map<String, Set<String>> imports = new TreeMap<>();

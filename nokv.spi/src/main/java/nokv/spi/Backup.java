@@ -17,6 +17,7 @@ import java.util.zip.CRC32C;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.Direction;
+import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -25,6 +26,7 @@ import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
 import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.feed.FeedRecord;
+import nokv.spi.history.RestoredRecords;
 import nokv.spi.standby.StandbyRecord;
 
 /**
@@ -435,7 +437,8 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
 
   /**
    * Ends the feeds of the backup. Their readers may have processed changes that were lost, so they must begin anew.
-   * Ends the role as a standby. The records keep their versions, since the store must not seem to have been written to.
+   * Ends the role as a standby or as the replica of a Redis. The records keep their versions, since the store must not
+   * seem to have been written to.
    */
   private static CompletionStage<?> detach(StorageEngine engine, long oldest) {
     var records = new EngineBatch();
@@ -452,6 +455,11 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
         byte[] restored = StandbyRecord.restoredValue(own.key(), own.value());
         if (!Arrays.equals(restored, own.value())) records.put(family, own.key(), own.version(), 0, 0, restored);
       }
+    }
+    family = ColumnFamily.REDIS_SYSTEM.id();
+    if (engine.getEntry(family, RestoredRecords.replicaKey(), Timestamp.MAX) instanceof Entry replica) {
+      records.put(family, replica.key(), replica.version(), 0, 0,
+          RestoredRecords.redisValue(replica.key(), replica.value()));
     }
     return records.entries().isEmpty() ? CompletableFuture.completedFuture(null) : engine.writeAsync(records);
   }

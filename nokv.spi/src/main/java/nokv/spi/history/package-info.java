@@ -1,4 +1,4 @@
-/** What a store's history lacks: versions that another history has issued, and the rest of interrupted imports. */
+/** Breaks in a store's history: versions of another history, interrupted imports, and what a restore ends. */
 @NullMarked
 package nokv.spi.history;
 

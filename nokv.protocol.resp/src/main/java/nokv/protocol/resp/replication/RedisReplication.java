@@ -23,7 +23,7 @@ public final class RedisReplication extends ReplicationServer {
   RedisReplication(ReplicationContext context) {
     super(context);
     this.context = context;
-    this.follower = new PrimaryFollower(context);
+    this.follower = new PrimaryFollower(context, () -> restart("this server replaces all its keys"));
   }
 
   /** Returns the replication of a server that has it. */
@@ -71,6 +71,11 @@ public final class RedisReplication extends ReplicationServer {
   @Override
   public @Nullable String problem() {
     return follower.problem();
+  }
+
+  @Override
+  public void onSourceChanged() {
+    follower.refresh();
   }
 
   @Override

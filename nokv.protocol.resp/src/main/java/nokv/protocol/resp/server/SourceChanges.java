@@ -20,9 +20,10 @@ import nokv.spi.standby.StandbyStore;
 record SourceChanges(RemoteChanges remote, Runnable takeOver) implements StandbyStore.Listener {
   @Override
   public void onApplied(List<WriteBatch.Write> writes) {
-    if (remote.server().context().settings().isLoading()) return; // the users are read when the data are whole
+    if (remote.server().context().settings().isLoadingItself()) return; // the users are read when the data are whole
     // Not in the background: a user's new rights must apply before later data can be read.
     if (writes.stream().anyMatch(write -> write.family().id() == ColumnFamily.REDIS_SYSTEM.id())) {
+      remote.server().replication().onSourceChanged();
       remote.acl().reloadFromSource();
       remote.server().links().reportUsers();
     }
@@ -60,6 +61,7 @@ record SourceChanges(RemoteChanges remote, Runnable takeOver) implements Standby
       return;
     }
     remote.acl().reloadFromSource();
+    remote.server().replication().onSourceChanged();
     remote.server().keyCounts().forget();
     settings.setLoading(false);
     if (phase == Phase.PROMOTED) {

@@ -177,6 +177,7 @@ public final class ServerSettings {
   private final ClusterMode clusterMode;
   private final boolean clusterNode;
   private volatile boolean loading;
+  private volatile boolean sourceLoading;
   private volatile Runnable beforeLoadingEnds = () -> {};
 
   public ServerSettings(RespOptions options) {
@@ -396,7 +397,18 @@ public final class ServerSettings {
     beforeLoadingEnds = action;
   }
 
+  /** Sets whether the source of this standby is loading a snapshot, so that the copied keys are incomplete. */
+  public void setSourceLoading(boolean is) {
+    sourceLoading = is;
+  }
+
+  /** Returns true if the keys are incomplete. */
   public boolean isLoading() {
+    return loading || sourceLoading;
+  }
+
+  /** Returns what {@link #setLoading} has set. */
+  public boolean isLoadingItself() {
     return loading;
   }
 

@@ -9,11 +9,13 @@ import java.util.function.LongConsumer;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.UnavailableException;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.rdb.RdbFileWriter;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
+import nokv.protocol.resp.replication.replica.PrimaryFollower;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.Glob;
 import nokv.redis.RedisModule;
@@ -60,6 +62,10 @@ public final class RdbExport {
       keys.view.holdSnapshot();
       long expected = embedded ? node.engine().approximateBytes(KeyRange.ALL) : 0;
       try {
+        if (PrimaryFollower.loadedSource(keys) instanceof String primary) {
+          throw new UnavailableException("keys are missing: the snapshot of the Redis at " + primary + " is not loaded "
+              + "yet. Repeat the export when INFO has loading:0, or after REPLICAOF NO ONE to export only a part");
+        }
         return write(node.vfs(), path, keys, selection, bytes -> context.progress().report(bytes, expected));
       } finally {
         keys.view.releaseSnapshot();

@@ -340,7 +340,7 @@ public class ReplicationServer implements Replication {
   }
 
   /** Starts a new stream, so that all replicas begin with a file. */
-  synchronized void restart(String reason) {
+  protected synchronized void restart(String reason) {
     for (Replica replica : replicas) replica.close(reason);
     stream = new ReplicationStream(stream.end());
     id = newId();
@@ -414,6 +414,8 @@ public class ReplicationServer implements Replication {
    */
   void start(Replica replica, Keyspace keys, RdbFileWriter.KeyListener listener, Runnable release) {
     if (!replica.options.fileOnly) attach(replica);
+    // Its request has passed just before the load began. Checked after attaching, so that no restart misses it.
+    if (settings.isLoading()) replica.close("this server replaces all its keys");
     var lacksExpiries = new AtomicBoolean(!replica.options.fileOnly);
     environment.io().execute(() -> {
       try {

@@ -59,6 +59,7 @@ public final class PrimaryFollower {
   private final ReplicationContext context;
   private final ServerSettings settings;
   private final GatewayRegistry gateways;
+  private final Runnable dropReplicas;
   private final Path directory;
   /** False for a gateway: another one may continue the load, and several can share a directory. */
   private final boolean keepsSnapshot;
@@ -79,9 +80,12 @@ public final class PrimaryFollower {
   /**
    * Creates the follower; {@link #start} follows the stored primary. Temporary files are in the node's directory, or
    * in that of the system if it does not exist.
+   *
+   * @param dropReplicas disconnects the replicas of this server, so that they keep their keys until they get a new copy
    */
-  public PrimaryFollower(ReplicationContext context) {
+  public PrimaryFollower(ReplicationContext context, Runnable dropReplicas) {
     this.context = context;
+    this.dropReplicas = dropReplicas;
     this.settings = context.settings();
     this.gateways = context.gateways();
     Path own = Path.of(context.config().directory());
@@ -114,6 +118,12 @@ public final class PrimaryFollower {
     if (current == null) return;
     throw new InvalidArgumentException("this " + (context.sharedStore() ? "cluster" : "node") + " follows the Redis at "
         + current.host() + ":" + current.port() + "; end that with REPLICAOF NO ONE before an import");
+  }
+
+  /** Returns the address of the Redis of whose snapshot a store has only a part; null = there is none. */
+  public static @Nullable String loadedSource(Keyspace keys) {
+    ReplicaState followed = unlessEnded(ReplicaState.read(keys));
+    return followed == null || followed.complete() ? null : followed.host() + ":" + followed.port();
   }
 
   /** Returns the folder for temporary files. */
@@ -251,7 +261,8 @@ public final class PrimaryFollower {
     }
   }
 
-  private void refresh() {
+  /** Acts on the stored record. */
+  public void refresh() {
     try {
       update();
     } catch (NoKVException e) {
@@ -262,8 +273,12 @@ public final class PrimaryFollower {
 
   /** The record is read under the lock, so that an older state never replaces a newer one. */
   private synchronized void update() {
+    if (closed) return;
     // The record of a standby is that of its source, until the promotion starts this follower.
-    if (closed || settings.isStandby() && !serving) return;
+    if (settings.isStandby() && !serving) {
+      settings.setSourceLoading(loadedSource(context.keyspaces().get()) != null);
+      return;
+    }
     ReplicaState before = unlessEnded(state);
     ReplicaState now = ReplicaState.read(context.keyspaces().get());
     ReplicaState followed = unlessEnded(now);
@@ -271,7 +286,11 @@ public final class PrimaryFollower {
     settings.setReplica(followed != null);
     boolean restoring = context.sharedStore() && !settings.isStandby()
         && UnfinishedMark.ofCluster(context.store()) != null;
-    settings.setLoading(restoring || followed != null && !followed.complete());
+    boolean loading = restoring || followed != null && !followed.complete();
+    boolean begins = loading && !settings.isLoadingItself();
+    settings.setLoading(loading);
+    settings.setSourceLoading(false);
+    if (begins) dropReplicas.run();
     state = now;
     if (before == null && followed != null) endBlockedWrites();
     if (before != null && followed == null) logEnd(before);
@@ -282,7 +301,7 @@ public final class PrimaryFollower {
       old.stop();
       client = null;
     }
-    if (now != null) runFollower(now);
+    if (now != null && !restoring) runFollower(now);
     String current = describe(now);
     // an import never confirms a replication: its writes would mix with the data of the primary
     if (context.sharedStore() && (serving || followed == null) && !current.equals(confirmed)) {

@@ -34,6 +34,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ProtocolException;
 import nokv.spi.Timer;
+import nokv.spi.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -346,12 +347,16 @@ final class ReplicationClient implements Runnable {
     if (follower.snapshotFile() != null) snapshot.force(true);
     store(state.loading(replicationId, offset));
     awaitGateways();
+    // For backups, and for the store that REPLICAOF NO ONE leaves in the middle of the load.
+    String source = "the Redis at " + state.host() + ":" + state.port() + " by REPLICAOF";
+    UnfinishedImports.update(context.store(), imports -> imports.put(UnfinishedImports.name(source), 0L));
     report.reset();
     replayer.select(0);
     play(new byte[][] {PrimaryFollower.text("FLUSHALL")});
     play(new byte[][] {PrimaryFollower.text("FUNCTION"), PrimaryFollower.text("FLUSH")});
     read(snapshot, new KeyLoader(applier, replayer, KeySelection.REPLICA, report));
     applier.commit();
+    UnfinishedImports.update(context.store(), Map::clear);
     store(state.synced(replicationId, offset, 0));
     needsSnapshot = false;
     incomplete = false;

@@ -81,6 +81,9 @@ public interface Replication {
     return List.of();
   }
 
+  /** Reads the records about replication that a standby has copied from its source. */
+  default void onSourceChanged() {}
+
   /** Continues the work of the last run. Called once, before the first command. */
   default void resume() {}
 

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.UnavailableException;
@@ -21,6 +22,10 @@ import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.replication.RedisReplication;
+import nokv.protocol.resp.replication.primary.TestReplica;
+import nokv.spi.history.RestoredRecords;
+import nokv.spi.history.UnfinishedImports;
+import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -183,6 +188,52 @@ final class PrimaryFollowerTest {
       }
       try (var left = Files.list(directory)) {
         assertEquals(List.of(), left.toList());
+      }
+    }
+  }
+
+  @Test
+  void halfASnapshotReachesNoReplicaAndIsMarked(@TempDir Path directory) throws Exception {
+    var broken = new AtomicBoolean(true);
+    try (KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+        var primary = new MockPrimary(snapshot());
+        var served = TestServer.on(failingAfterFlush(store, broken), directory);
+        var client = served.client();
+        var replica = new TestReplica(served)) {
+      replica.synchronize();
+      client.call("REPLICAOF 127.0.0.1 " + primary.port());
+      await(client, "INFO replication", "master_link_error:broken");
+      await(client, "INFO replication", "connected_slaves:0");
+      assertTrue(client.call("PSYNC ? -1").startsWith("-LOADING"));
+      var keys = RedisReplication.of(served.frontend()).context().keyspaces();
+      assertEquals("127.0.0.1:" + primary.port(), PrimaryFollower.loadedSource(keys.get()));
+      assertEquals(1, UnfinishedImports.read(store).size());
+      broken.set(false);
+      await(client, "GET new", "$1\r\n1\r\n");
+      assertEquals(0, UnfinishedImports.read(store).size());
+    }
+  }
+
+  @Test
+  void aRestoredReplicaDoesNotReplayWhatFollowedItsBackup(@TempDir Path directory) throws Exception {
+    try (var primary = new MockPrimary(snapshot())) {
+      try (KvStore store = NoKV.open(directory.resolve("data"));
+          var served = TestServer.on(store, false);
+          var client = served.client()) {
+        follow(client, primary);
+        primary.execute("SET timed 1 PXAT 4000000000000");
+        await(client, "EXISTS timed", ":1");
+        store.backup(directory.resolve("backup"), 0, bytes -> {});
+      }
+      primary.execute("FLUSHALL");
+      NoKV.restore(directory.resolve("restored"), List.of(directory.resolve("backup")));
+      try (KvStore store = NoKV.open(directory.resolve("restored"));
+          var served = TestServer.on(store, false);
+          var client = served.client()) {
+        assertTrue(client.call("ROLE").contains("master"));
+        Await.until("the expiries are converted",
+            () -> store.get(ColumnFamily.REDIS_SYSTEM, RestoredRecords.replicaKey()) == null);
+        assertEquals(":2\r\n:4000000000000\r\n", client.call("INCR new") + client.call("PEXPIRETIME timed"));
       }
     }
   }
