@@ -298,11 +298,7 @@ final class LsmEngine implements StorageEngine {
     int stripe = SuperVersion.stripe();
     SuperVersion superVersion = versions.enter(stripe);
     try {
-      long bytes = 0;
-      for (int level = 0; level < LevelLayout.LEVELS; level++) {
-        for (TableFile table : superVersion.levels.level(level)) bytes += table.approximateBytes(range);
-      }
-      return bytes;
+      return superVersion.levels.approximateBytes(range);
     } finally {
       superVersion.leave(stripe);
     }

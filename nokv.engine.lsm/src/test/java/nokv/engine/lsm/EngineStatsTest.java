@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Map;
+import java.util.Random;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
@@ -53,6 +54,52 @@ final class EngineStatsTest {
     node.close();
     assertEquals(Map.of(), node.environment.metrics().getGauges());
     held.forEach((name, gauge) -> assertNotNull(gauge.getValue(), name));
+  }
+
+  @Test
+  void sizesOfRangesAddUpOverLevelsAndFamilies() {
+    try (var node = new SingleThreadedNode(MemVfs.strict(1), 1, Map.of("table_size", "32KiB"))) {
+      var random = new Random(1);
+      for (int i = 0; i < 1000; i++) {
+        var batch = new EngineBatch();
+        for (int family : new int[] {0, 1, 8}) {
+          byte[] value = new byte[100];
+          random.nextBytes(value);
+          batch.put(family, "%03d".formatted(i).getBytes(), i + 1, 0, 0, value);
+        }
+        node.write(batch);
+      }
+      node.await(node.engine.flush());
+      node.await(node.engine.compact(KeyRange.ALL));
+      long all = node.engine.approximateBytes(KeyRange.ALL);
+      long sum = 0;
+      for (int digit = 0; digit < 10; digit++) {
+        long part = node.engine.approximateBytes(KeyRange.prefix(("" + digit).getBytes()));
+        assertTrue(part > all / 15 && part < all / 7, part + " of " + all);
+        sum += part;
+      }
+      assertTrue(all > 300_000 && Math.abs(all - sum) < all / 10, sum + " and " + all);
+    }
+  }
+
+  @Test
+  void aRangeWithAHundredthOfTheLargeValuesOfATableHasTheirSize() {
+    var oneTable = Map.of("memtable_size", "16MiB", "table_size", "16MiB", "level_size", "64MiB");
+    try (var node = new SingleThreadedNode(MemVfs.strict(1), 1, oneTable)) {
+      for (int part = 0; part < 100; part++) {
+        var batch = new EngineBatch();
+        for (int i = 0; i < 100; i++) {
+          batch.put(0, ("%02d/%02d".formatted(part, i) + "x".repeat(50)).getBytes(), part + 1, 0, 0, new byte[500]);
+        }
+        node.write(batch);
+        node.runTasks();
+      }
+      node.await(node.engine.flush());
+      for (int part = 0; part < 100; part++) {
+        long bytes = node.engine.approximateBytes(KeyRange.prefix("%02d/".formatted(part).getBytes()));
+        assertTrue(bytes > 20_000 && bytes < 100_000, "part " + part + ": " + bytes);
+      }
+    }
   }
 
   /** The index of a table shows the large values as small as their pointers. */

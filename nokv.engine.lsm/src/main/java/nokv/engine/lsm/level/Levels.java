@@ -6,6 +6,8 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import nokv.api.KeyRange;
+import nokv.engine.lsm.manifest.KeyBound;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
@@ -127,6 +129,27 @@ public final class Levels extends RefCounted {
     var found = new ArrayList<TableFile>();
     for (TableFile table : tables) if (table.meta.span().overlaps(span)) found.add(table);
     return found;
+  }
+
+  /** Estimated size of a range of user keys over all families. Below level 0, visits only tables that overlap it. */
+  public long approximateBytes(KeyRange range) {
+    long bytes = 0;
+    for (TableFile table : levels[0]) bytes += table.approximateBytes(range);
+    for (int level = 1; level < LevelLayout.LEVELS; level++) {
+      TableFile[] tables = levels[level];
+      if (tables.length == 0) continue;
+      int lastFamily = Math.min(255, tables[tables.length - 1].meta.span().end().family());
+      TableFile counted = null;
+      for (int family = tables[0].meta.span().start().family(); family <= lastFamily; family++) {
+        var span = new Span(new KeyBound(family, range.start()), KeyBound.endOf(family, range.end()));
+        for (TableFile table : overlapping(level, span)) {
+          // A table with several families is found once for each.
+          if (!table.equals(counted)) bytes += table.approximateBytes(range);
+          counted = table;
+        }
+      }
+    }
+    return bytes;
   }
 
   /** The greatest version in the tables of a level that overlap a span, or 0 if there are none. */

@@ -78,6 +78,9 @@ public final class TableFile extends RefCounted {
    * share of the data blocks, and on what the table knows about its values.
    */
   public long approximateBytes(KeyRange range) {
+    if (range.start().length == 0 && range.end() == null) {
+      return meta.bytes() + reader.properties().storedBytes().total();
+    }
     return approximateBytes(0, 255, range);
   }
 

@@ -3,6 +3,7 @@ package nokv.engine.lsm.table;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.ToLongFunction;
 
 /**
  * Where the values lie that a table has in the value log: at some of its keys, the size of the values before them. The
@@ -27,11 +28,14 @@ public record StoredBytes(List<Mark> marks, long total) {
   static final StoredBytes NONE = new StoredBytes(List.of(), 0);
 
   /**
-   * Returns the size of the values before a key, exact to one mark.
+   * Returns the size of the values before a key, exact to one mark. Where a mark stands for many values, they count as
+   * spread evenly over the data blocks up to the next one: a table can point to many times the size of a region.
    *
    * @param userLength length of family byte and user key
+   * @param offset returns the size of the data blocks before a family byte and user key
+   * @param dataBytes size of all data blocks
    */
-  long before(byte[] key, int userLength) {
+  long before(byte[] key, int userLength, ToLongFunction<byte[]> offset, long dataBytes) {
     int low = 0;
     int high = marks.size();
     while (low < high) {
@@ -40,7 +44,18 @@ public record StoredBytes(List<Mark> marks, long total) {
       if (Arrays.compareUnsigned(mark, 0, mark.length, key, 0, userLength) < 0) low = middle + 1;
       else high = middle;
     }
-    return low < marks.size() ? marks.get(low).before : total;
+    if (low == 0) return 0;
+    Mark last = marks.get(low - 1);
+    long untilNext = low < marks.size() ? marks.get(low).before : total;
+    long spread = untilNext - last.before;
+    // The rest of a larger step is the value at the mark itself.
+    if (last.key.length < MAX_KEY_BYTES) spread = marks.size() < MAX_MARKS / 2 ? 0 : Math.min(spread, total / 16);
+    if (spread == 0) return untilNext;
+    long from = offset.applyAsLong(last.key);
+    long to = low < marks.size() ? offset.applyAsLong(marks.get(low).key) : dataBytes;
+    if (to == from) return untilNext;
+    return untilNext
+        - (long) ((double) spread * (to - offset.applyAsLong(Arrays.copyOf(key, userLength))) / (to - from));
   }
 
   /** Size in memory. */

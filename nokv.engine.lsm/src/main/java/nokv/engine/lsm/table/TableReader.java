@@ -3,6 +3,7 @@ package nokv.engine.lsm.table;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
@@ -176,7 +177,14 @@ public final class TableReader implements AutoCloseable {
     if (stored.total() == 0) return 0;
     return stored.marks().isEmpty()
         ? (long) ((double) bytesBefore(internalKey) / Math.max(1, dataBytes()) * stored.total())
-        : stored.before(internalKey, internalKey.length - InternalKey.TRAILER_BYTES);
+        : stored.before(internalKey, internalKey.length - InternalKey.TRAILER_BYTES, this::bytesBeforeUserKey,
+            dataBytes());
+  }
+
+  /** @param key family byte and user key */
+  private long bytesBeforeUserKey(byte[] key) {
+    return bytesBefore(
+        InternalKey.of(key[0] & 0xff, Arrays.copyOfRange(key, 1, key.length), Long.MAX_VALUE, Long.MAX_VALUE));
   }
 
   /**
