@@ -18,7 +18,9 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
+import nokv.api.KeyRange;
 import nokv.launcher.AwkwardText;
 import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
@@ -67,6 +69,15 @@ final class HoconTopologyReaderTest {
     assertEquals(null, node.topology().tso());
     assertEquals("tso", node.plugins().oracle());
     assertEquals("2s", node.blocks().get("tso").get("lease"));
+  }
+
+  @Test
+  void withoutRegionsOneBeginsOnTheFirstThreeStoresWhateverOthersAreListed() throws IOException {
+    Path file = file(Stream.of(7, 3, 2, 1).map(id -> "{ store_id = %1$s, listen_addr = \"h:%1$s\" }".formatted(id))
+        .collect(Collectors.joining(", ", "stores = [", "]")));
+    var regions = reader.read(file, Map.of(), PLUGINS).topology().regions();
+    assertEquals(List.of(KeyRange.ALL), regions.stream().map(region -> region.range()).toList());
+    assertEquals(List.of(1L, 2L, 3L), regions.getFirst().peers().stream().map(peer -> peer.storeId()).toList());
   }
 
   @Test
