@@ -25,6 +25,8 @@ import picocli.CommandLine.Option;
 final class ClusterBench implements Callable<Integer> {
   private static final String IDLE = "idle";
   private static final String REGIONS = "regions";
+  /** Keeps the number of regions that a row names. */
+  static final String FIXED_REGIONS = "raft.region_max_load = 0\n";
   private static final int IDLE_REGIONS = 100;
   /** Time until regions hibernate. */
   private static final int SETTLE_SECONDS = 60;
@@ -50,7 +52,8 @@ final class ClusterBench implements Callable<Integer> {
   @Option(names = "--rows", split = ",", defaultValue = "put:1,put:64,put:512,get:1,get:64,get:512,regions,idle",
       description = "put:N and get:N = with N requests in flight; regions = 512 puts in flight, four regions "
           + "compared with one; "
-          + "idle = CPU time of 100 idle regions (default: ${DEFAULT-VALUE})")
+          + "idle = CPU time of 100 idle regions; many = start, idle cost and failover of many regions; grown = a "
+          + "cluster that grows by itself, gets a fourth store and is emptied (default: ${DEFAULT-VALUE})")
   private List<String> rows = List.of();
 
   @Option(names = "--rounds", defaultValue = "5", description = "rounds (default: ${DEFAULT-VALUE})")
@@ -67,6 +70,19 @@ final class ClusterBench implements Callable<Integer> {
           + "(default: "
           + "${DEFAULT-VALUE})")
   private double warmUp;
+
+  @Option(names = "--many", defaultValue = "10000", description = "regions of the row many (default: ${DEFAULT-VALUE})")
+  private int manyRegions;
+
+  @Option(
+      names = "--idle-seconds", defaultValue = "300",
+      description = "duration of each idle measurement of the row many (default: ${DEFAULT-VALUE})")
+  private int idleSeconds;
+
+  @Option(
+      names = "--grown", defaultValue = "2000",
+      description = "regions of the row grown, with up to 1 MiB each on each store (default: ${DEFAULT-VALUE})")
+  private int grownRegions;
 
   @Mixin
   private final ServerBenchOptions runs = new ServerBenchOptions();
@@ -91,6 +107,12 @@ final class ClusterBench implements Callable<Integer> {
         for (ClusterLoad load : loads.values()) load.cluster.close();
       }
       if (rows.contains(IDLE)) measureIdle(work, report);
+      var figures = new Figures(report, engines.getFirst());
+      Path home = runs.home.toAbsolutePath();
+      if (rows.contains("many")) {
+        new ManyRegionsBench(figures, manyRegions, idleSeconds).run(home, work, port, warmUp, rounds);
+      }
+      if (rows.contains("grown")) new GrowthBench(figures, grownRegions).run(home, work, port);
     });
   }
 
@@ -106,7 +128,7 @@ final class ClusterBench implements Callable<Integer> {
 
   private Map<String, Double> run(String row, ClusterLoad load) throws InterruptedException {
     if (!row.matches("(put|get):\\d+"))
-      throw new IllegalStateException("no row named " + row + "; available: put:N, get:N, " + REGIONS + " and " + IDLE);
+      throw new IllegalStateException("no row named " + row + "; see --help");
     return load.run(row.startsWith("put"), Integer.parseInt(row.substring(4)), seconds);
   }
 
@@ -164,13 +186,14 @@ final class ClusterBench implements Callable<Integer> {
     return switch (engine) {
       case "etcd" -> new EtcdCluster(directory, first);
       case "nokv", "nokv-feed" ->
-        new NoKvCluster(runs.home.toAbsolutePath(), directory, first, 1, engine.equals("nokv-feed"));
+        new NoKvCluster(runs.home.toAbsolutePath(), directory, first, 1, engine.equals("nokv-feed"), FIXED_REGIONS);
       default -> {
         if (!engine.matches("nokv-\\d+"))
           throw new IllegalStateException(
               "no engine named " + engine + "; available: nokv, nokv-N, nokv-feed and etcd");
         yield new NoKvCluster(
-            runs.home.toAbsolutePath(), directory, first, Integer.parseInt(engine.substring("nokv-".length())), false);
+            runs.home.toAbsolutePath(), directory, first, Integer.parseInt(engine.substring("nokv-".length())), false,
+            FIXED_REGIONS);
       }
     };
   }

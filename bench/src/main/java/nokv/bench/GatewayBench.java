@@ -75,7 +75,7 @@ final class GatewayBench implements Callable<Integer> {
 
   private void measure(Path work, Report report) throws Exception {
     List<String> compared = rows.stream().filter(row -> !row.equals(TWO_GATEWAYS)).toList();
-    try (var cluster = new NoKvCluster(runs.home.toAbsolutePath(), work.resolve("cluster"), port + 4, 1, false);
+    try (var cluster = new NoKvCluster(runs.home.toAbsolutePath(), work.resolve("cluster"), port + 4, 1, false, "");
         var _ = RedisServers.start("nokv", "always", runs.home, runs.redis, port + 1, work.resolve("node"));
         var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("redis"))) {
       cluster.startGateway(port);

@@ -1,6 +1,10 @@
 package nokv.bench;
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,38 +21,35 @@ import org.jspecify.annotations.Nullable;
  * client opened from the same topology file.
  */
 final class NoKvCluster implements Cluster {
-  private static final int STORES = 3;
+  static final int STORES = 3;
   private static final int PEERS_BEGIN = 100;
 
   private final ServerProcesses servers;
   private final Path home;
   private final Path file;
-  private final KvStore store;
+  private final int firstPort;
+  final KvStore store;
   private final @Nullable FeedFollower follower;
 
   /**
    * Starts the cluster.
    *
    * @param home the distribution
-   * @param firstPort first of eight free ports
+   * @param firstPort first of ten free ports
    * @param regions number of regions; the first four digits of the keys divide them evenly, and the stores lead them in
    *     turn
    * @param followed true to read a feed of all changes meanwhile
+   * @param settings further lines of the config file
    */
-  NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed)
+  NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed, String settings)
       throws IOException, InterruptedException {
     servers = new ServerProcesses(directory);
     this.home = home;
+    this.firstPort = firstPort;
     file = Files.writeString(Files.createDirectories(directory).resolve("raft_config.json"),
-        config(firstPort, regions));
+        config(firstPort, regions) + settings);
     try {
-      start("tso", "-Xmx128m", firstPort + STORES + 1, "tso");
-      for (int id = 1; id <= STORES; id++) {
-        start("store-" + id, "-Xmx1g", firstPort + STORES + 1 + id, "serve", "--store-id",
-            Integer.toString(id), "--workdir", directory.resolve("store-" + id).toString());
-      }
-      for (int id = 1; id <= STORES; id++) servers.await("store-" + id, "nokv: ready");
-      servers.await("tso", "nokv: ready");
+      startAll();
       store = NoKV.fromConfig(file);
       follower = followed ? new FeedFollower(store) : null;
     } catch (Throwable e) {
@@ -57,18 +58,55 @@ final class NoKvCluster implements Cluster {
     }
   }
 
+  /** Starts the timestamp service and the three stores, and waits until they are ready. */
+  void startAll() throws IOException, InterruptedException {
+    start("tso", "-Xmx128m", firstPort + STORES + 1, file, "tso");
+    for (int id = 1; id <= STORES; id++) startStore(id, file);
+    for (int id = 1; id <= STORES; id++) servers.await("store-" + id, "nokv: ready");
+    servers.await("tso", "nokv: ready");
+  }
+
+  private void startStore(int id, Path config) throws IOException {
+    start("store-" + id, "-Xmx1g", adminPort(id), config, "serve", "--store-id", Integer.toString(id), "--workdir",
+        file.resolveSibling("store-" + id).toString());
+  }
+
+  private int adminPort(int id) {
+    return firstPort + STORES + 1 + id;
+  }
+
+  /** Starts store 4, which is not in the config file of the others. */
+  void addFourthStore() throws IOException, InterruptedException {
+    String added = "stores += {store_id = 4, listen_addr = \"127.0.0.1:%s\"}\n".formatted(adminPort(4) + 1);
+    startStore(4, Files.writeString(file.resolveSibling("four.conf"), Files.readString(file) + added));
+    servers.await("store-4", "nokv: ready");
+  }
+
+  /** Returns the sum of a gauge over some stores, by its name for Prometheus. */
+  long sum(String gauge, int... stores) throws IOException {
+    long sum = 0;
+    for (int id : stores) {
+      var url = URI.create("http://127.0.0.1:" + adminPort(id) + "/metrics").toURL();
+      try (var lines = new BufferedReader(new InputStreamReader(url.openStream(), StandardCharsets.UTF_8))) {
+        sum += lines.lines().filter(line -> line.startsWith(gauge + " "))
+            .mapToLong(line -> (long) Double.parseDouble(line.substring(gauge.length()))).sum();
+      }
+    }
+    return sum;
+  }
+
   /** Starts a gateway for Redis clients, and waits until it is ready. */
   void startGateway(int port) throws IOException, InterruptedException {
-    start("gateway-" + port, "-Xmx1g", 0, "gateway", "-Dresp.listen_addr=127.0.0.1:" + port);
+    start("gateway-" + port, "-Xmx1g", 0, file, "gateway", "-Dresp.listen_addr=127.0.0.1:" + port);
     servers.await("gateway-" + port, "nokv: ready");
   }
 
-  private void start(String name, String jvm, int adminPort, String... arguments) throws IOException {
+  private void start(String name, String jvm, int adminPort, Path config, String... arguments) throws IOException {
     var command = new ArrayList<String>();
     command.add(home.resolve("bin/nokv-launcher").toString());
     command.addAll(java.util.List.of(arguments));
     command.addAll(
-        java.util.List.of("--config", file.toString(), "-Dmetrics.listen_addr=127.0.0.1:" + adminPort));
+        java.util.List.of("--config", config.toString(), "-Dmetrics.listen_addr=127.0.0.1:" + adminPort));
     var builder = new ProcessBuilder(command).directory(file.resolveSibling(".").toFile());
     builder.environment().merge("JAVA_OPTS", jvm, (own, added) -> added + " " + own);
     servers.start(name, builder);
@@ -95,7 +133,8 @@ final class NoKvCluster implements Cluster {
             firstPort, String.join(",\n", stores), String.join(",\n", parts));
   }
 
-  private static String bound(int i, int regions) {
+  /** Returns the first key of a region; the first one has the number 0. */
+  static String bound(int i, int regions) {
     return i == 0 || i == regions ? "" : String.format(Locale.ROOT, "%04x", (i << 16) / regions);
   }
 

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -35,6 +36,22 @@ final class ServerProcesses implements AutoCloseable {
   void start(String name, ProcessBuilder command) throws IOException {
     Files.createDirectories(directory);
     processes.put(name, command.redirectErrorStream(true).redirectOutput(log(name).toFile()).start());
+  }
+
+  /** Ends a server by SIGKILL. */
+  void kill(String name) {
+    Objects.requireNonNull(processes.remove(name)).destroyForcibly().onExit().join();
+  }
+
+  /** Returns the size of the objects that remain in a server's heap after a full collection. */
+  long liveHeapBytes(String name) throws IOException {
+    String pid = Long.toString(Objects.requireNonNull(processes.get(name)).pid());
+    String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
+    try (var lines = new ProcessBuilder(jcmd, pid, "GC.class_histogram").start().inputReader()) {
+      String total = lines.lines().filter(line -> line.startsWith("Total")).findFirst()
+          .orElseThrow(() -> new IllegalStateException("jcmd has not shown the heap of " + name));
+      return Long.parseLong(total.substring(total.lastIndexOf(' ') + 1));
+    }
   }
 
   private Path log(String name) {

@@ -1,0 +1,36 @@
+package nokv.bench;
+
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+
+/** Prints and records the results of rows that are measured once, each beside its goal. */
+record Figures(Report report, String engine) {
+  private static final int MAX_WAIT_MINUTES = 30;
+
+  /** @param text follows the value: its unit, meaning and goal */
+  void add(String row, String metric, double value, String text) {
+    report.add(row, engine, Map.of(metric, value));
+    System.out.printf(Locale.ROOT, "%-17s  %.2f %s%n", row, value, text);
+  }
+
+  static double secondsSince(long nanos) {
+    return (System.nanoTime() - nanos) / 1e9;
+  }
+
+  /**
+   * Waits until a condition is true.
+   *
+   * @throws IllegalStateException if that takes half an hour
+   */
+  static void await(String what, Callable<Boolean> condition) throws Exception {
+    long began = System.nanoTime();
+    while (!condition.call()) {
+      if (secondsSince(began) > TimeUnit.MINUTES.toSeconds(MAX_WAIT_MINUTES)) {
+        throw new IllegalStateException("waited " + MAX_WAIT_MINUTES + " minutes for " + what);
+      }
+      TimeUnit.MILLISECONDS.sleep(500);
+    }
+  }
+}
