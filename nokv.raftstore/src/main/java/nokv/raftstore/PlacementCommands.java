@@ -1,23 +1,45 @@
 package nokv.raftstore;
 
+import com.google.protobuf.ByteString;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import nokv.api.Timestamp;
 import nokv.raftstore.proto.PlacementStatus;
+import nokv.raftstore.proto.PlacementStatusRequest;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.spi.Command;
+import nokv.spi.Option;
+import nokv.spi.Options;
 import nokv.spi.txn.Stages;
 
 /** Operator commands for the placement service. */
 final class PlacementCommands {
+  /** A cluster with more regions is shown by its busiest ones. */
+  private static final int MAX_LISTED_REGIONS = 1000;
+  private static final int BUSIEST_REGIONS = 20;
+
   static final List<Command> COMMANDS = List.of(
-      Command.readOnly("scheduler", "Shows the state of the placement service: stores, regions, and current and recent "
-          + "operators with their reasons.",
+      new Command("scheduler", "Shows the state of the placement service: stores, regions, and current and recent "
+          + "operators with their reasons. Of more than 1,000 regions it shows the 20 busiest.", true,
+          List.of(RegionCommands.FROM_KEY, Option.of("limit", Option.Type.INTEGER, "",
+              "Show at most this many regions: the busiest, or those from --key on; 0 = all.")
+              .within("0", "1000000000")),
           context -> RegionCommands.runOnCluster(context,
-              client -> describe(Stages.await(client.placement()), context.environment().clock().millis()))));
+              client -> describe(status(client, context.arguments()), context.environment().clock().millis()))));
 
   private PlacementCommands() {}
+
+  private static PlacementStatus status(RaftReplicator client, Options arguments) {
+    boolean limited = arguments.has("limit");
+    var asked = PlacementStatusRequest.newBuilder()
+        .setLimit(limited ? (int) arguments.integer("limit") : MAX_LISTED_REGIONS);
+    if (arguments.has("key")) asked.setKey(ByteString.copyFrom(RegionCommands.key(arguments)));
+    PlacementStatus status = Stages.await(client.placement(asked.build()));
+    if (limited || status.getRegionCount() <= MAX_LISTED_REGIONS) return status;
+    return status.toBuilder().clearRegions()
+        .addAllRegions(status.getRegionsList().stream().limit(BUSIEST_REGIONS).toList()).build();
+  }
 
   private static Map<String, Object> describe(PlacementStatus status, long nowMillis) {
     var tree = new LinkedHashMap<String, Object>();
@@ -29,6 +51,8 @@ final class PlacementCommands {
     tree.put("clients", status.getClients());
     tree.put("stores", status.getStoresList().stream().map(PlacementCommands::describe).toList());
     tree.put("regions", status.getRegionsList().stream().map(PlacementCommands::describe).toList());
+    long omitted = status.getRegionCount() - status.getRegionsCount();
+    if (omitted > 0) tree.put("regions_not_shown", omitted);
     tree.put("under_way", status.getOperatorsList().stream().filter(each -> each.getOutcome().isEmpty())
         .map(PlacementCommands::describe).toList());
     tree.put("ended", status.getOperatorsList().stream().filter(each -> !each.getOutcome().isEmpty())

@@ -1,11 +1,13 @@
 package nokv.raftstore;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.spi.Command;
@@ -13,9 +15,12 @@ import nokv.spi.txn.Stages;
 
 /** Operator command for the processes of a cluster's stores. */
 final class ProcessCommands {
+  /** Of more lagging regions, those that lag most are listed. */
+  private static final int MAX_LAGGING_REGIONS = 20;
+
   static final List<Command> COMMANDS = List.of(
       Command.readOnly("processes", "Shows the process of each store that answers: version, data, free disk space, and "
-          + "the regions whose replica lags behind, in log entries.",
+          + "the regions whose replica lags behind, with the 20 greatest lags in log entries.",
           context -> RegionCommands.runOnCluster(context,
               client -> Map.of("processes", describe(Stages.await(client.admin().stores()))))));
 
@@ -30,13 +35,15 @@ final class ProcessCommands {
     }
     var rows = new ArrayList<Map<String, Object>>();
     new TreeMap<>(stores).forEach((id, store) -> {
+      ToLongFunction<RegionStatus> entries = region -> committed.getOrDefault(region.getRegion().getId(), 0L)
+          - region.getApplied();
+      var behind = store.getRegionsList().stream().filter(region -> entries.applyAsLong(region) > 0)
+          .sorted(Comparator.comparingLong(entries).reversed()).toList();
       var lagging = new ArrayList<Map<String, Object>>();
-      for (RegionStatus region : store.getRegionsList()) {
-        long entries = committed.getOrDefault(region.getRegion().getId(), 0L) - region.getApplied();
-        if (entries <= 0) continue;
+      for (RegionStatus region : behind.subList(0, Math.min(behind.size(), MAX_LAGGING_REGIONS))) {
         var lag = new LinkedHashMap<String, Object>();
         lag.put("region", region.getRegion().getId());
-        lag.put("entries", entries);
+        lag.put("entries", entries.applyAsLong(region));
         lagging.add(lag);
       }
       var row = new LinkedHashMap<String, Object>();
@@ -46,6 +53,7 @@ final class ProcessCommands {
       long free = store.getProcess().getDiskFreeBytes();
       row.put("disk_free_bytes", free < 0 ? null : free);
       row.put("writable", !store.getUnwritable());
+      row.put("lagging_regions", behind.size());
       row.put("lagging", lagging);
       rows.add(row);
     });

@@ -77,7 +77,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
    *
    * @param ioThreads number of event loops for all connections
    * @param regionMaxBytes size above which a region is split; 0 disables splits by size
-   * @param regionMaxPerSecond commands per second above which a region is split; 0 disables splits by load
+   * @param regionMaxPerSecond keys per second above which a region is split; 0 disables splits by load
    */
   record ReplicatorSettings(Duration deadline, Duration attemptTimeout, long maxTransactionBytes, long commandBytes,
       int ioThreads, long regionMaxBytes, long regionMaxPerSecond,
@@ -124,14 +124,15 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
               store.recentWrites(), settings.commandBytes));
       var placement = closeLater(parts,
           new PlacementService(environment, settings.placement, config.topology(), stores, store.identities(),
-              store.safePoint(), store.feedHistory(), opened, regions, store.admin(), commands.loadStats()));
+              store.safePoint(), store.feedHistory(), opened, regions, store.catalog(), store::isUnwritable,
+              commands.loadStats()));
       store.start();
       var endpoint = store.endpoint(
           request -> PlacementService.isFor(request) ? placement.handle(request) : commands.handle(request));
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), endpoint));
       awaitAdmission(store, own);
       var router = router(environment, settings, config, network, stores);
-      closeLater(parts, new RegionSplitter(environment, regions, opened,
+      closeLater(parts, new RegionSplitter(environment, store.catalog(), store.sizes(), opened,
           new RegionAdmin(environment, router, config.topology()), settings.regionMaxBytes, commands.loadStats(),
           settings.regionMaxPerSecond)).start();
       return new RaftReplicator(environment, settings, config, transport, router, commands, placement,
@@ -192,9 +193,9 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   }
 
   /** Returns the state of the placement service, regardless of the store on which it runs. */
-  CompletionStage<PlacementStatus> placement() {
+  CompletionStage<PlacementStatus> placement(PlacementStatusRequest asked) {
     return Stages.plain(router.send(PlacementKey.bytes(),
-        Request.newBuilder().setPlacementStatus(PlacementStatusRequest.getDefaultInstance()))
+        Request.newBuilder().setPlacementStatus(asked))
         .thenApply(Response::getPlacementStatus));
   }
 

@@ -49,12 +49,13 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
         + "executes at a time. Further commands are refused as busy, and clients retry. "
         + "Commands above 256 KiB are counted apart, so that they do not keep out small ones."));
     options.add(Option.of("region_max_size", Option.Type.SIZE, "256MiB", "Size in tables and value log above which a "
-        + "region is split near its middle; 0 = regions are split only by command. "
+        + "region is split near its middle. Neighbours with at most a quarter of it and little load are merged again; "
+        + "0 = neither. "
         + "Smaller: more regions to balance over the stores, but each has its own log and heartbeats, and transactions "
         + "over several regions need a second phase."));
-    options.add(Option.of("region_max_load", Option.Type.INTEGER, "100000", "Commands per second above which a region "
-        + "is split in two halves of equal load, if the other regions led by its store have less "
-        + "than half its load; 0 = never. The placement service then balances the leaders by load. Lower it if "
+    options.add(Option.of("region_max_load", Option.Type.INTEGER, "20000", "Keys read or written per second above "
+        + "which a region is split in two halves of equal load, if the other regions led by its store together have "
+        + "less than half its load; 0 = never. The placement service then balances the leaders by load. Lower it if "
         + "commands are expensive.").within("0", ""));
     options.add(Option.of("io_threads", Option.Type.INTEGER, "1",
         "Event loops for the connections of this process. One handles about 100,000 small requests per second.")

@@ -1,14 +1,18 @@
 package nokv.raftstore;
 
-import java.util.ArrayList;
+import com.google.protobuf.ByteString;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
+import nokv.api.KeyRange;
 import nokv.raftstore.admin.RegionAdmin;
+import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
@@ -26,10 +30,15 @@ final class RegionCommands {
       "The region's id, as shown by the command regions.");
   private static final Option STORE = Option.of("store", Option.Type.INTEGER, "",
       "The store's id, as in the config file.");
+  static final Option FROM_KEY = Option.of("key", Option.Type.TEXT, "",
+      "Begin with the region that contains this key: text, hex:… or base64:….");
+  private static final Option LIMIT = Option.of("limit", Option.Type.INTEGER, "0",
+      "Show at most this many regions; 0 = all.").within("0", "");
 
   static final List<Command> COMMANDS = List.of(
-      Command.readOnly("regions", "Lists the regions of the cluster in --config. With --store-id, or without a cluster "
-          + "config, lists the regions in a stopped store's directory.", RegionCommands::list),
+      new Command("regions", "Lists the regions of the cluster in --config. With --store-id, or without a cluster "
+          + "config, lists the regions in a stopped store's directory.", true, List.of(FROM_KEY, LIMIT),
+          RegionCommands::list),
       command("region split", "Splits a region in two; the given key is the first key of the new region.",
           (admin, arguments) -> admin.split(key(arguments)),
           Option.of("key", Option.Type.TEXT, "", "The split key: text, hex:… or base64:….")),
@@ -74,7 +83,7 @@ final class RegionCommands {
     return arguments.integer(name);
   }
 
-  private static byte[] key(Options arguments) {
+  static byte[] key(Options arguments) {
     if (!arguments.has("key")) throw new ConfigException("--key is missing, expected the first key of the new region");
     try {
       return Keys.parse(arguments.text("key"));
@@ -103,11 +112,28 @@ final class RegionCommands {
     if (context.node().topology().embedded() || context.node().storeId() != null) return listStoppedStore(context);
     return runOnCluster(context, client -> {
       var overview = Stages.await(client.admin().regions());
-      var result = new LinkedHashMap<String, Object>();
-      result.put("regions", overview.regions().stream().map(RegionCommands::describe).toList());
+      var result = select(overview.regions(), RegionStatus::getRegion, RegionCommands::describe, context.arguments());
       if (!overview.silentStores().isEmpty()) result.put("stores_that_do_not_answer", overview.silentStores());
       return result;
     });
+  }
+
+  /** Returns the rows of the regions that the options select, and the number of the others. */
+  private static <T> Map<String, Object> select(List<T> all, Function<T, Region> regionOf,
+      Function<T, Map<String, Object>> row, Options arguments) {
+    Stream<T> chosen = all.stream();
+    if (arguments.has("key")) {
+      var from = KeyRange.from(key(arguments));
+      chosen = chosen.filter(each -> !RegionRange.clip(from, regionOf.apply(each)).isEmpty()).sorted(
+          Comparator.comparing(each -> regionOf.apply(each).getStartKey(),
+              ByteString.unsignedLexicographicalComparator()));
+    }
+    long limit = arguments.integer("limit");
+    var rows = chosen.limit(limit == 0 ? Long.MAX_VALUE : limit).map(row).toList();
+    var result = new LinkedHashMap<String, Object>();
+    result.put("regions", rows);
+    if (rows.size() < all.size()) result.put("regions_not_shown", all.size() - rows.size());
+    return result;
   }
 
   /**
@@ -119,15 +145,13 @@ final class RegionCommands {
         throw new ConfigException("there is no directory " + context.node().directory() + "; set --workdir DIR");
       }
       var engine = node.engine();
-      var rows = new ArrayList<Map<String, Object>>();
-      for (RegionState state : RegionState.loadAll(engine)) {
+      return select(RegionState.loadAll(engine), RegionState::region, state -> {
         var row = describe(state.region());
         row.put("size_bytes", engine.approximateBytes(RegionState.range(state.region())));
         row.put("applied", state.appliedIndex());
         row.put("status", state.status().name().toLowerCase(java.util.Locale.ROOT));
-        rows.add(row);
-      }
-      return Map.of("regions", rows);
+        return row;
+      }, context.arguments());
     }
   }
 

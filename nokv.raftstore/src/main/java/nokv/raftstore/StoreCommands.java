@@ -1,5 +1,6 @@
 package nokv.raftstore;
 
+import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -8,7 +9,7 @@ import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.proto.PlacementStatus;
-import nokv.raftstore.proto.RegionStatus;
+import nokv.raftstore.proto.PlacementStatusRequest;
 import nokv.raftstore.proto.StoreMember;
 import nokv.spi.Command;
 import nokv.spi.Option;
@@ -56,7 +57,8 @@ final class StoreCommands {
   }
 
   private static PlacementStatus status(RaftReplicator client) {
-    return Stages.await(client.placement());
+    return Stages.await(
+        client.placement(PlacementStatusRequest.newBuilder().setKey(ByteString.EMPTY).setLimit(1).build()));
   }
 
   private static Map<String, Object> list(PlacementStatus status) {
@@ -140,13 +142,12 @@ final class StoreCommands {
       long total = 0;
       while (true) {
         PlacementStatus status = completeStatus();
-        long left = status.getRegionsList().stream().filter(this::hasPeer)
-            .mapToLong(region -> Math.max(LEAST_REGION_BYTES, region.getApproximateBytes())).sum();
         PlacementStatus.Store now = find(status);
         if (now == null || !now.getDraining()) {
           throw new InvalidArgumentException("the drain of store " + store + " was taken back");
         }
-        if (left == 0) return;
+        if (now.getPeers() == 0) return;
+        long left = Math.max(now.getBytes(), now.getPeers() * LEAST_REGION_BYTES);
         total = Math.max(total, left);
         context.progress().report(total - left, total);
         pause();
@@ -161,10 +162,6 @@ final class StoreCommands {
         context.progress().report(0, 0);
         pause();
       }
-    }
-
-    private boolean hasPeer(RegionStatus region) {
-      return region.getRegion().getPeersList().stream().anyMatch(peer -> peer.getStoreId() == store);
     }
 
     private PlacementStatus.@Nullable Store find(PlacementStatus status) {

@@ -18,15 +18,13 @@ final class ClusterStatus implements AutoCloseable {
 
   private final Environment.Owned environment;
   private final PluginRegistry plugins;
-  private final Command.Context context;
+  private final NodeConfig node;
 
   /** @param config the config file of the cluster */
   ClusterStatus(Path config, PluginRegistry plugins) {
-    NodeConfig node = new HoconTopologyReader().read(config, Map.of(), plugins);
+    node = new HoconTopologyReader().read(config, Map.of(), plugins);
     this.plugins = plugins;
     environment = ProcessEnvironment.ofCommand(node, plugins);
-    context = new Command.Context(node, environment.environment(), plugins, Options.parse("", List.of(), Map.of()),
-        (bytes, total) -> {});
   }
 
   /** Returns the rows of the table that a command without options prints. */
@@ -34,6 +32,8 @@ final class ClusterStatus implements AutoCloseable {
   private List<Map<String, Object>> run(String name) {
     Command command = plugins.all().stream().flatMap(plugin -> plugin.commands().stream())
         .filter(each -> each.name().equals(name)).findFirst().orElseThrow();
+    var context = new Command.Context(node, environment.environment(), plugins,
+        Options.parse(name, command.options(), Map.of()), (bytes, total) -> {});
     return (List<Map<String, Object>>) command.action().run(context).getOrDefault(name, List.of());
   }
 

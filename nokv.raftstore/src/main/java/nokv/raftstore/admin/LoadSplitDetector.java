@@ -1,68 +1,50 @@
 package nokv.raftstore.admin;
 
+import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import nokv.raftstore.proto.Region;
-import nokv.raftstore.txn.server.RegionLoadStats;
+import nokv.raftstore.txn.server.RegionLoadStats.Counts;
 import nokv.spi.Clock;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Finds regions that should be split because of their load. In two consecutive measurements, such a region
- * exceeds a request rate and has more than twice the average rate of the other regions led by the store. If all regions
- * are busy, splitting would only increase their number. Not thread-safe.
+ * Finds the region that should be split because of its load. In two consecutive periods, it exceeds a rate and has more
+ * than twice the load of all other regions of the store together. A store with several busy regions needs no further
+ * ones: placement can move those. So load alone makes about two regions for each store. Not thread-safe.
  */
 final class LoadSplitDetector {
-  private static final int MIN_RATIO_TO_AVERAGE = 2;
+  private static final Duration PERIOD = Duration.ofSeconds(10);
+  private static final int MIN_RATIO_TO_OTHERS = 2;
 
-  private final RegionLoadStats traffic;
   private final Clock clock;
   private final long maxPerSecond;
-  private Map<Long, Long> lastCounts = new HashMap<>();
-  private long lastCountNanos;
-  private Set<Long> busyRegions = new HashSet<>();
+  /** By region id: the keys that were read and written in this period. */
+  private Map<Long, Long> keys = new HashMap<>();
+  private long periodStartNanos;
+  /** The region that exceeded the limits in the last period; 0 = none. */
+  private long busyRegion;
 
-  LoadSplitDetector(RegionLoadStats traffic, Clock clock, long maxPerSecond) {
-    this.traffic = traffic;
+  LoadSplitDetector(Clock clock, long maxPerSecond) {
     this.clock = clock;
     this.maxPerSecond = maxPerSecond;
-    lastCountNanos = clock.nanos();
+    periodStartNanos = clock.nanos();
   }
 
-  /**
-   * Returns the region with the highest load of those that exceeded the limits in this and the previous call, or null.
-   *
-   * @param led all regions led by this store
-   */
-  @Nullable
-  Region findBusiest(List<Region> led) {
-    double seconds = Math.max(1e-3, (clock.nanos() - lastCountNanos) / 1e9);
-    lastCountNanos = clock.nanos();
-    var counts = new HashMap<Long, Long>();
-    var rates = new HashMap<Long, Double>();
-    for (Region region : led) {
-      var now = traffic.counts(region.getId());
-      long all = now.reads() + now.writes();
-      counts.put(region.getId(), all);
-      rates.put(region.getId(), (all - lastCounts.getOrDefault(region.getId(), all)) / seconds);
-    }
-    lastCounts = counts;
-    double sum = rates.values().stream().mapToDouble(Double::doubleValue).sum();
-    var before = busyRegions;
-    busyRegions = new HashSet<>();
-    Region busiest = null;
-    for (Region region : led) {
-      double rate = rates.getOrDefault(region.getId(), 0.0);
-      boolean more = rate * (led.size() - 1) > MIN_RATIO_TO_AVERAGE * (sum - rate);
-      if (rate <= maxPerSecond || (led.size() > 1 && !more)) continue;
-      busyRegions.add(region.getId());
-      if (before.contains(region.getId()) && (busiest == null || rate > rates.getOrDefault(busiest.getId(), 0.0))) {
-        busiest = region;
-      }
-    }
-    return busiest;
+  /** Adds the usage since the last call. Returns the id of the region to split now; 0 = none. */
+  long add(Map<Long, Counts> usage) {
+    usage.forEach((region, counts) -> keys.merge(region, counts.total(), Long::sum));
+    long nanos = clock.nanos() - periodStartNanos;
+    if (nanos < PERIOD.toNanos()) return 0;
+    periodStartNanos += nanos;
+    long before = busyRegion;
+    long sum = keys.values().stream().mapToLong(Long::longValue).sum();
+    busyRegion = 0;
+    keys.forEach((region, count) -> {
+      if (count * 1e9 / nanos > maxPerSecond && count > MIN_RATIO_TO_OTHERS * (sum - count)) busyRegion = region;
+    });
+    keys = new HashMap<>();
+    if (busyRegion != before) return 0;
+    // The region keeps its id, and needs two new periods.
+    busyRegion = 0;
+    return before;
   }
 }

@@ -3,9 +3,11 @@ package nokv.raftstore.admin;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -25,6 +27,7 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.SplitRegion;
 import nokv.raftstore.proto.StoreStatus;
+import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.spi.Environment;
 import nokv.spi.Topology;
@@ -44,6 +47,8 @@ public final class RegionAdmin {
   private static final Duration STATUS_DEADLINE = Duration.ofSeconds(30);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(10);
+  /** Maximum number of regions named in an error. */
+  private static final int NAMED_REGIONS = 20;
 
   private final Environment environment;
   private final Router router;
@@ -68,43 +73,85 @@ public final class RegionAdmin {
    * the merge.
    */
   public CompletionStage<RegionOverview> regions() {
-    return stores().thenApply(answers -> {
-      var byId = new TreeMap<Long, RegionStatus>();
+    return regions(StoreStatusRequest.getDefaultInstance());
+  }
+
+  private CompletionStage<RegionOverview> regions(StoreStatusRequest asked) {
+    return stores(asked).thenApply(answers -> {
+      var byId = new HashMap<Long, RegionStatus>();
       for (var store : answers.values()) {
         for (RegionStatus status : store.getRegionsList()) {
           byId.merge(status.getRegion().getId(), status, RegionAdmin::newer);
         }
       }
-      var known = new ArrayList<>(byId.values());
-      known.removeIf(status -> byId.values().stream()
-          .anyMatch(other -> RegionRange.hasMerged(other.getRegion(), status.getRegion())));
-      var order = ByteString.unsignedLexicographicalComparator();
-      known.sort((a, b) -> order.compare(a.getRegion().getStartKey(), b.getRegion().getStartKey()));
-      return new RegionOverview(known,
+      return new RegionOverview(withoutMerged(byId.values()),
           router.stores().ids().stream().filter(store -> !answers.containsKey(store)).toList());
+    });
+  }
+
+  /** Returns the regions that no other has merged, sorted by start key. */
+  private static List<RegionStatus> withoutMerged(Collection<RegionStatus> regions) {
+    var sorted = new ArrayList<>(regions);
+    sorted.sort(Comparator.comparing(RegionStatus::getRegion,
+        Comparator.comparing(Region::getStartKey, ByteString.unsignedLexicographicalComparator())
+            .thenComparingLong(region -> -region.getEpoch().getVersion())));
+    var kept = new ArrayList<RegionStatus>();
+    // The earlier regions that reach the present one.
+    var open = new ArrayList<Region>();
+    for (RegionStatus status : sorted) {
+      Region region = status.getRegion();
+      open.removeIf(other -> !RegionRange.of(other).contains(start(region)));
+      if (open.stream().noneMatch(other -> RegionRange.hasMerged(other, region))) kept.add(status);
+      open.add(region);
+    }
+    return kept;
+  }
+
+  /** Returns one region, without asking for the others. */
+  private CompletionStage<RegionStatus> region(long id) {
+    return findRegion(id).thenApply(found -> {
+      router.learn(found);
+      return found;
+    });
+  }
+
+  private CompletionStage<RegionStatus> findRegion(long id) {
+    return regions(StoreStatusRequest.newBuilder().setRegionId(id).build()).thenCompose(overview -> {
+      RegionStatus found = overview.regions().stream().filter(each -> each.getRegion().getId() == id).findFirst()
+          .orElse(null);
+      if (found == null) return regions().thenApply(all -> find(all, id));
+      // A peer that has missed a merge still reports the region.
+      return regions(StoreStatusRequest.newBuilder().setKey(found.getRegion().getStartKey()).build())
+          .thenCompose(there -> there.regions().stream().anyMatch(each -> each.getRegion().getId() == id)
+              ? CompletableFuture.completedFuture(found)
+              : regions().thenApply(all -> find(all, id)));
     });
   }
 
   /** Returns the status of each store that answers, by store id. */
   public CompletionStage<Map<Long, StoreStatus>> stores() {
-    return storeStatuses(environment.clock().nanos() + STATUS_DEADLINE.toNanos());
+    return stores(StoreStatusRequest.getDefaultInstance());
   }
 
-  private CompletionStage<Map<Long, StoreStatus>> storeStatuses(long limitNanos) {
+  private CompletionStage<Map<Long, StoreStatus>> stores(StoreStatusRequest request) {
+    return storeStatuses(request, environment.clock().nanos() + STATUS_DEADLINE.toNanos());
+  }
+
+  private CompletionStage<Map<Long, StoreStatus>> storeStatuses(StoreStatusRequest request, long limitNanos) {
     List<Long> asked = router.stores().ids();
-    return router.status(STATUS_TIMEOUT).thenCompose(answers -> {
+    return router.status(request, STATUS_TIMEOUT).thenCompose(answers -> {
       if (!answers.isEmpty()) {
         // The answers may have brought a newer list of stores, with some that were not asked.
         return asked.containsAll(router.stores().ids())
             ? CompletableFuture.completedFuture(answers)
-            : storeStatuses(limitNanos);
+            : storeStatuses(request, limitNanos);
       }
       if (environment.clock().nanos() > limitNanos) {
         throw new UnavailableException(
             "none of the stores " + router.stores().ids() + " has answered within " + STATUS_DEADLINE.toSeconds()
                 + " s");
       }
-      return pause().thenCompose(paused -> storeStatuses(limitNanos));
+      return pause().thenCompose(paused -> storeStatuses(request, limitNanos));
     });
   }
 
@@ -118,35 +165,46 @@ public final class RegionAdmin {
     return a.getApplied() >= b.getApplied() ? a : b;
   }
 
-  /** Splits the region that contains the key, directly before it. Completes with both halves. */
+  /**
+   * Splits the region that contains the key, directly before it. Completes with both halves, which placement does not
+   * merge again.
+   */
   public CompletionStage<List<Region>> split(byte[] key) {
-    return router.region(key)
-        .thenCompose(region -> ids.allocate(1 + region.getPeersCount()).thenCompose(first -> send(key, current -> {
-          var peers = LongStream
-              .rangeClosed(first + 1, first + Math.min(region.getPeersCount(), current.getPeersCount()))
-              .boxed().toList();
-          return Request.newBuilder().setSplitRegion(SplitRegion.newBuilder().setKey(ByteString.copyFrom(key))
-              .setNewRegionId(first).addAllNewPeerIds(peers));
-        }))).thenApply(response -> response.getSplitRegion().getRegionsList());
+    return router.region(key).thenCompose(region -> split(region, key, false));
+  }
+
+  /** Splits a region at a key that its store has chosen. Placement may merge the halves again. */
+  CompletionStage<List<Region>> splitAutomatically(RegionStatus known, byte[] key) {
+    router.learn(known);
+    return split(known.getRegion(), key, true);
+  }
+
+  private CompletionStage<List<Region>> split(Region region, byte[] key, boolean automatic) {
+    return ids.allocate(1 + region.getPeersCount()).thenCompose(first -> send(key, current -> {
+      var peers = LongStream.rangeClosed(first + 1, first + Math.min(region.getPeersCount(), current.getPeersCount()))
+          .boxed().toList();
+      return Request.newBuilder().setSplitRegion(SplitRegion.newBuilder().setKey(ByteString.copyFrom(key))
+          .setNewRegionId(first).addAllNewPeerIds(peers).setAutomatic(automatic));
+    })).thenApply(response -> response.getSplitRegion().getRegionsList());
   }
 
   /** Merges the right neighbour of a region into it. */
   public CompletionStage<Region> merge(long region) {
-    return regions().thenCompose(overview -> {
-      Region left = find(overview, region).getRegion();
-      Region right = overview.regions().stream().map(RegionStatus::getRegion)
-          .filter(each -> !left.getEndKey().isEmpty() && each.getStartKey().equals(left.getEndKey())).findFirst()
-          .orElseThrow(() -> new InvalidArgumentException("found no region that begins where region " + region
-              + " ends"));
-      return send(start(left), current -> Request.newBuilder()
-          .setMergeRegion(MergeRegion.newBuilder().setNeighbour(right)));
-    }).thenApply(response -> response.getMergeRegion().getRegions(0));
+    return region(region).thenApply(RegionStatus::getRegion).thenCompose(
+        left -> regions(StoreStatusRequest.newBuilder().setKey(left.getEndKey()).build()).thenCompose(overview -> {
+          Region right = overview.regions().stream().map(RegionStatus::getRegion)
+              .filter(each -> !left.getEndKey().isEmpty() && each.getStartKey().equals(left.getEndKey())).findFirst()
+              .orElseThrow(() -> new InvalidArgumentException("found no region that begins where region " + region
+                  + " ends"));
+          return send(start(left), current -> Request.newBuilder()
+              .setMergeRegion(MergeRegion.newBuilder().setNeighbour(right)));
+        })).thenApply(response -> response.getMergeRegion().getRegions(0));
   }
 
   /** Transfers a region's leadership to its peer on a store, and waits for the result. */
   public CompletionStage<Region> transfer(long region, long store) {
-    return regions().thenCompose(overview -> {
-      Region known = find(overview, region).getRegion();
+    return region(region).thenCompose(status -> {
+      Region known = status.getRegion();
       Peer to = peer(known, store);
       long limit = environment.clock().nanos() + TRANSFER_TIMEOUT.toNanos();
       return send(start(known), current -> Request.newBuilder()
@@ -156,8 +214,7 @@ public final class RegionAdmin {
   }
 
   private CompletionStage<Region> awaitLeader(long region, long store, long limitNanos) {
-    return regions().thenCompose(overview -> {
-      RegionStatus now = find(overview, region);
+    return region(region).thenCompose(now -> {
       if (now.getLeader().getStoreId() == store) return CompletableFuture.completedFuture(now.getRegion());
       if (environment.clock().nanos() > limitNanos) {
         throw new UnavailableException("store " + store + " has not taken over region " + region + " within "
@@ -169,11 +226,11 @@ public final class RegionAdmin {
 
   /** Adds a peer on a store. Completes when it has all data and, unless it is a learner, its vote. */
   public CompletionStage<Region> addPeer(long region, long store, boolean learner) {
-    return regions().thenCompose(overview -> {
+    return region(region).thenCompose(status -> {
       if (router.stores().address(store) == null) {
         throw new InvalidArgumentException("there is no store " + store + "; there are " + router.stores().ids());
       }
-      Region known = find(overview, region).getRegion();
+      Region known = status.getRegion();
       Peer existing = known.getPeersList().stream().filter(peer -> peer.getStoreId() == store).findFirst().orElse(null);
       CompletionStage<Long> id = existing != null
           ? CompletableFuture.completedFuture(existing.getPeerId())
@@ -185,8 +242,8 @@ public final class RegionAdmin {
 
   /** Removes a region's peer from a store. If that peer leads, leadership is transferred first. */
   public CompletionStage<Region> removePeer(long region, long store) {
-    return regions().thenCompose(overview -> {
-      Region known = find(overview, region).getRegion();
+    return region(region).thenCompose(status -> {
+      Region known = status.getRegion();
       return changePeer(known, ChangePeer.Change.REMOVE, peer(known, store));
     });
   }
@@ -199,8 +256,7 @@ public final class RegionAdmin {
    * last, and the old one is removed right after, but not if placement was faster: the region would have too few peers.
    */
   public CompletionStage<Region> move(long region, long from, long to) {
-    return regions().thenCompose(overview -> {
-      RegionStatus known = find(overview, region);
+    return region(region).thenCompose(known -> {
       Peer old = peer(known.getRegion(), from);
       if (known.getRegion().getPeersList().stream().anyMatch(peer -> peer.getStoreId() == to)) {
         throw new InvalidArgumentException("region " + region + " already has a peer on store " + to);
@@ -268,8 +324,9 @@ public final class RegionAdmin {
   private static RegionStatus find(RegionOverview overview, long region) {
     return overview.regions().stream().filter(each -> each.getRegion().getId() == region).findFirst()
         .orElseThrow(() -> new InvalidArgumentException(
-            "there is no region " + region + "; there are "
-                + overview.regions().stream().map(each -> each.getRegion().getId()).sorted().toList()));
+            "there is no region " + region + "; there are " + (overview.regions().size() > NAMED_REGIONS
+                ? overview.regions().size() + " others, which the command regions lists"
+                : overview.regions().stream().map(each -> each.getRegion().getId()).sorted().toList())));
   }
 
   private static Peer peer(Region region, long store) {

@@ -1,6 +1,9 @@
 package nokv.raftstore.admin;
 
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
@@ -9,8 +12,10 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
+import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.txn.client.RaftRegister;
 import nokv.spi.Topology;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Allocates ids for new regions and peers. No id is used twice in the life of a cluster. A register stores the next
@@ -23,6 +28,10 @@ public final class RegionIdAllocator {
   private final Router router;
   private final RaftRegister nextIdRegister;
   private final Topology topology;
+  /** The requests that wait for the allocation in progress; null = none is in progress. */
+  private @Nullable List<IdRequest> waiting;
+
+  private record IdRequest(int count, CompletableFuture<Long> first) {}
 
   public RegionIdAllocator(Router router, Topology topology) {
     this.router = router;
@@ -30,17 +39,51 @@ public final class RegionIdAllocator {
     nextIdRegister = new RaftRegister(router, REGISTER);
   }
 
-  /** Allocates consecutive ids and returns the first. Some ids may be skipped if a response is lost. */
+  /**
+   * Allocates consecutive ids and returns the first. Some ids may be skipped if a response is lost. Concurrent callers
+   * share one change of the register, because all but one of their own changes would fail.
+   */
   public CompletionStage<Long> allocate(int count) {
-    return nextIdRegister.read().thenCompose(free -> free != 0
-        ? allocate(free, free, count)
-        : router.status(RegionAdmin.STATUS_TIMEOUT)
-            .thenCompose(stores -> allocate(0, firstFreeId(stores.values()), count)));
+    var request = new IdRequest(count, new CompletableFuture<>());
+    synchronized (this) {
+      if (waiting != null) {
+        waiting.add(request);
+        return request.first;
+      }
+      waiting = new ArrayList<>();
+    }
+    serve(List.of(request));
+    return request.first;
   }
 
-  private CompletionStage<Long> allocate(long expected, long first, int count) {
+  private void serve(List<IdRequest> requests) {
+    int total = requests.stream().mapToInt(IdRequest::count).sum();
+    var _ = CompletableFuture.completedFuture(total).thenCompose(this::reserve).whenComplete((first, error) -> {
+      List<IdRequest> next;
+      synchronized (this) {
+        next = Objects.requireNonNull(waiting);
+        waiting = next.isEmpty() ? null : new ArrayList<>();
+      }
+      long taken = 0;
+      for (IdRequest request : requests) {
+        if (error == null) request.first.complete(first + taken);
+        else request.first.completeExceptionally(error);
+        taken += request.count;
+      }
+      if (!next.isEmpty()) serve(next);
+    });
+  }
+
+  private CompletionStage<Long> reserve(int count) {
+    return nextIdRegister.read().thenCompose(free -> free != 0
+        ? reserve(free, free, count)
+        : router.status(StoreStatusRequest.getDefaultInstance(), RegionAdmin.STATUS_TIMEOUT)
+            .thenCompose(stores -> reserve(0, firstFreeId(stores.values()), count)));
+  }
+
+  private CompletionStage<Long> reserve(long expected, long first, int count) {
     return nextIdRegister.compareAndSet(expected, first + count)
-        .thenCompose(done -> done ? CompletableFuture.completedFuture(first) : allocate(count));
+        .thenCompose(done -> done ? CompletableFuture.completedFuture(first) : reserve(count));
   }
 
   /** Returns an id greater than all in the config file and all in use. */

@@ -1,13 +1,17 @@
 package nokv.raftstore.admin;
 
 import java.time.Duration;
-import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import nokv.api.NoKVException;
 import nokv.raftstore.key.RegionRange;
-import nokv.raftstore.proto.Region;
-import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.proto.RegionStatus;
+import nokv.raftstore.store.RegionCatalog;
+import nokv.raftstore.store.RegionSizes;
 import nokv.raftstore.txn.server.RegionLoadStats;
 import nokv.spi.Environment;
 import nokv.spi.StorageEngine;
@@ -18,80 +22,140 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Splits regions led by this store, one at a time: first the largest that exceeds the size limit, then the busiest that
- * has far more load than others. Sizes come from the engine's tables, so no state has to survive a restart. Each half
- * has about half the size and is far from another split. Thread-safe.
+ * Measures the regions of a store every second, and splits those that it leads if they are too large or too busy.
+ * Several splits run at a time, and halves that are still too large are split at once. Sizes come from the engine's
+ * tables, so no state has to survive a restart. Thread-safe.
  */
 public final class RegionSplitter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RegionSplitter.class);
-  private static final Duration INTERVAL = Duration.ofSeconds(10);
+  private static final Duration INTERVAL = Duration.ofSeconds(1);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
+  /** Minimum time between two log lines about regions that were not split. */
+  private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
+  private static final int MAX_SPLITS = 16;
+  /** A region without a key to split at is searched again when its size has changed by this fraction. */
+  private static final int NEW_SIZE_DIVISOR = 16;
 
   private final Environment environment;
-  private final RegionAccess regions;
+  private final RegionCatalog catalog;
+  private final RegionSizes sizes;
   private final StorageEngine engine;
   private final RegionAdmin admin;
-  private final long maxBytes;
   private final RegionLoadStats traffic;
+  private final RegionMeter meter;
   private final LoadSplitDetector loadDetector;
+  /** The led regions above the size limit. */
+  private final Set<Long> oversized = ConcurrentHashMap.newKeySet();
+  private final Set<Long> splitting = new HashSet<>();
+  /** By region id: the time of the next attempt after a failure. */
+  private final Map<Long, Long> retryNanos = new HashMap<>();
+  /** By region id: the size at which no key was found. */
+  private final Map<Long, Long> indivisibleBytes = new HashMap<>();
+  private long nextLogNanos;
   private Timer.@Nullable Cancellable nextRun;
   private boolean closed;
-
-  private record SizedRegion(Region region, long bytes) {}
 
   /**
    * Creates a splitter for the regions of one store.
    *
-   * @param maxBytes size above which a region is split; 0 disables splits by size
+   * @param maxBytes size above which a region is split; 0 disables splits by size, and merges
    * @param traffic load statistics of the store's regions
-   * @param maxPerSecond commands per second above which a region may be split; 0 disables splits by load
+   * @param maxPerSecond keys per second above which a region may be split; 0 disables splits by load
    */
-  public RegionSplitter(Environment environment, RegionAccess regions, StorageEngine engine, RegionAdmin admin,
-      long maxBytes, RegionLoadStats traffic, long maxPerSecond) {
+  public RegionSplitter(Environment environment, RegionCatalog catalog, RegionSizes sizes, StorageEngine engine,
+      RegionAdmin admin, long maxBytes, RegionLoadStats traffic, long maxPerSecond) {
     this.environment = environment;
-    this.regions = regions;
+    this.catalog = catalog;
+    this.sizes = sizes;
     this.engine = engine;
     this.admin = admin;
-    this.maxBytes = maxBytes == 0 ? Long.MAX_VALUE : maxBytes;
     this.traffic = traffic;
-    loadDetector = new LoadSplitDetector(traffic, environment.clock(),
-        maxPerSecond == 0 ? Long.MAX_VALUE : maxPerSecond);
+    long maxRate = maxPerSecond == 0 ? Long.MAX_VALUE : maxPerSecond;
+    meter = new RegionMeter(environment.clock(), catalog, sizes, traffic, maxBytes, maxRate);
+    loadDetector = new LoadSplitDetector(environment.clock(), maxRate);
+    nextLogNanos = environment.clock().nanos();
+    catalog.listen((id, before, now) -> {
+      if (now != null && catalog.leads(now) && maxBytes != 0 && now.getApproximateBytes() > maxBytes) oversized.add(id);
+      else oversized.remove(id);
+    });
   }
 
   /** Checks the regions periodically until {@link #close}. */
-  public void start() {
-    schedule();
-  }
-
-  private synchronized void schedule() {
+  public synchronized void start() {
     if (closed) return;
-    nextRun = environment.timer().schedule(INTERVAL, () -> splitOne().whenComplete((split, error) -> {
-      if (error != null) {
-        LOG.info("cannot split a region that is too large or too busy: {}; retrying", Stages.cause(error).getMessage());
+    nextRun = environment.timer().schedule(INTERVAL, () -> {
+      try {
+        run(this::check);
+      } finally {
+        start();
       }
-      schedule();
-    }));
+    });
   }
 
-  /** Splits at most one region. Completes with its halves, or with an empty list. */
-  public CompletionStage<List<Region>> splitOne() {
-    return Stages.on(environment.background(), this::findSplitKey)
-        .thenCompose(key -> key == null ? CompletableFuture.completedFuture(List.of()) : admin.split(key));
+  private synchronized void run(Runnable step) {
+    if (closed) return;
+    try {
+      step.run();
+    } catch (NoKVException e) {
+      log("cannot measure the regions: " + e.getMessage() + "; retrying");
+    }
   }
 
-  private byte @Nullable [] findSplitKey() {
-    var led = regions.ledRegions();
-    Region tooBusy = loadDetector.findBusiest(led);
-    SizedRegion largest = largest(led);
-    if (largest != null) return SplitKeyFinder.bySize(engine, RegionRange.of(largest.region));
-    return tooBusy == null
-        ? null
-        : SplitKeyFinder.byLoad(engine, RegionRange.of(tooBusy), traffic.sampledKeys(tooBusy.getId()));
+  private void check() {
+    RegionStatus busy = catalog.find(loadDetector.add(meter.update()));
+    long now = environment.clock().nanos();
+    retryNanos.values().removeIf(time -> now - time >= 0);
+    indivisibleBytes.keySet().retainAll(oversized);
+    splitOversized();
+    if (busy == null || !catalog.leads(busy) || splitting.contains(busy.getRegion().getId())) return;
+    byte[] key = SplitKeyFinder.byLoad(engine, RegionRange.of(busy.getRegion()),
+        traffic.sampledKeys(busy.getRegion().getId()));
+    if (key != null) split(busy, key);
   }
 
-  private @Nullable SizedRegion largest(List<Region> led) {
-    return led.stream().map(region -> new SizedRegion(region, engine.approximateBytes(RegionRange.of(region))))
-        .filter(each -> each.bytes > maxBytes)
-        .max(Comparator.comparingLong(SizedRegion::bytes)).orElse(null);
+  private void splitOversized() {
+    for (long id : List.copyOf(oversized)) {
+      if (splitting.size() >= MAX_SPLITS) return;
+      RegionStatus status = catalog.find(id);
+      // The region may have been split since the set was copied.
+      if (status == null || !oversized.contains(id) || splitting.contains(id) || retryNanos.containsKey(id)) continue;
+      long bytes = status.getApproximateBytes();
+      Long searched = indivisibleBytes.get(id);
+      if (searched != null && Math.abs(bytes - searched) < searched / NEW_SIZE_DIVISOR) continue;
+      byte[] key = SplitKeyFinder.bySize(engine, RegionRange.of(status.getRegion()));
+      if (key != null) {
+        split(status, key);
+      } else if (indivisibleBytes.put(id, bytes) == null) {
+        log("region " + id + " has " + bytes + " bytes, more than raft.region_max_size, and stays whole: almost all "
+            + "of them belong to one key");
+      }
+    }
+  }
+
+  private void split(RegionStatus status, byte[] key) {
+    long id = status.getRegion().getId();
+    splitting.add(id);
+    // Not on the thread of the network, which must not wait for a measurement.
+    admin.splitAutomatically(status, key)
+        .whenCompleteAsync((halves, error) -> run(() -> onSplit(id, error)), environment.io());
+  }
+
+  private void onSplit(long id, @Nullable Throwable error) {
+    splitting.remove(id);
+    if (error != null) {
+      retryNanos.put(id, environment.clock().nanos() + RETRY_DELAY.toNanos());
+      log("cannot split region " + id + ", which is too large or too busy: " + Stages.cause(error).getMessage()
+          + "; retrying");
+    }
+    sizes.measureNewBounds();
+    splitOversized();
+  }
+
+  private void log(String message) {
+    boolean due = environment.clock().nanos() - nextLogNanos >= 0;
+    if (due) nextLogNanos = environment.clock().nanos() + LOG_INTERVAL.toNanos();
+    if (due) LOG.info("{}", message);
+    else LOG.debug("{}", message);
   }
 
   @Override

@@ -15,30 +15,50 @@ import org.jspecify.annotations.Nullable;
  * requested keys. Both read at most one entry.
  */
 final class SplitKeyFinder {
-  /** Maximum length of the key. This many bytes distinguish keys finely enough. */
-  private static final int MAX_BYTES = 32;
-  /** The search ends when the error is at most this fraction of the total size. */
+  /** Maximum length of the key. Keys with a longer common prefix stay in one region. */
+  private static final int MAX_BYTES = 256;
+  /** The search ends when the error is at most this fraction of the total size. No half is smaller than that. */
   private static final int TOLERANCE = 16;
+  /** If the key is good enough, the search also ends when this many further bytes have not improved it. */
+  private static final int BYTES_WITHOUT_GAIN = 4;
   /** Terminator of the user key in keys of the Redis front; see docs/reference/formats/redis.md. */
   private static final byte[] END_OF_USER_KEY = {0, 1};
 
   private SplitKeyFinder() {}
 
   /**
-   * Returns a key inside the range, but not its first, that divides the data in half. Returns null if there is none.
+   * Returns a key inside the range, but not its first, that divides the data as evenly as possible. Returns null if
+   * almost all data belong to one key.
    */
   static byte @Nullable [] bySize(StorageEngine engine, KeyRange range) {
     long total = engine.approximateBytes(range);
     byte[] key = {};
-    for (int length = 0; length < MAX_BYTES; length++) {
-      byte[] candidate = Arrays.copyOf(key, length + 1);
-      candidate[length] = greatestLastByte(engine, range, candidate, total / 2);
-      key = candidate;
-      long before = bytesBefore(engine, range, key);
-      if (Math.abs(before - total / 2) <= total / TOLERANCE) break;
+    byte[] best = key;
+    long leastError = total / 2;
+    while (key.length < MAX_BYTES && leastError > total / TOLERANCE) {
+      // The estimates have steps, such as the blocks of tables.
+      if (leastError <= total / 4 && key.length >= best.length + BYTES_WITHOUT_GAIN) break;
+      key = Arrays.copyOf(key, key.length + 1);
+      key[key.length - 1] = greatestLastByte(engine, range, key, total / 2);
+      // If one large entry is in the middle, its end may be nearer than its start.
+      byte[] next = KeyRange.prefixEnd(key);
+      for (byte[] candidate : next == null ? List.of(key) : List.of(key, next)) {
+        long error = Math.abs(bytesBefore(engine, range, candidate) - total / 2);
+        if (error >= leastError) continue;
+        leastError = error;
+        best = candidate;
+      }
     }
-    byte[] split = alignToRedisKey(engine, key);
-    return isInside(range, split) ? split : null;
+    byte[] aligned = alignToRedisKey(engine, best);
+    if (divides(engine, range, aligned, total)) return aligned;
+    if (aligned.length == best.length) return null;
+    byte[] behind = KeyRange.prefixEnd(Arrays.copyOf(best, aligned.length + END_OF_USER_KEY.length));
+    return behind != null && divides(engine, range, behind, total) ? behind : null;
+  }
+
+  private static boolean divides(StorageEngine engine, KeyRange range, byte[] key, long total) {
+    long before = bytesBefore(engine, range, key);
+    return isInside(range, key) && Math.min(before, total - before) >= total / TOLERANCE;
   }
 
   /**

@@ -3,11 +3,14 @@ package nokv.raftstore.client;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.RegionStatus;
@@ -23,10 +26,16 @@ import org.jspecify.annotations.Nullable;
 final class ClusterDirectory {
   private static final Duration STATUS_TIMEOUT = Duration.ofMillis(500);
 
+  /** Routes that all stores together return for a key without a route. The regions after it are often needed next. */
+  private static final int ROUTES_PER_MISS = 768;
+  private static final int MIN_ROUTES_PER_STORE = 8;
+  /** Maximum number of keys that are looked up at a time. Keys that have a route get half of them. */
+  private static final int MAX_LOOKUPS = 8;
+
   final KnownStores stores;
   final RegionCache regions = new RegionCache();
   private final Network network;
-  private @Nullable CompletableFuture<Void> regionRefresh;
+  private final SequencedMap<ByteString, CompletableFuture<@Nullable Void>> lookups = new LinkedHashMap<>();
   private CompletionStage<?> storesRefresh = CompletableFuture.completedFuture(null);
 
   /** @param stores updated from the answers of the stores */
@@ -64,29 +73,72 @@ final class ClusterDirectory {
   /** Asks the stores for the newest list of stores. Concurrent callers share one refresh. Never fails. */
   synchronized CompletionStage<?> refreshStores() {
     if (storesRefresh.toCompletableFuture().isDone()) {
-      storesRefresh = status(StoreStatusRequest.newBuilder().setKey(ByteString.EMPTY).build(), STATUS_TIMEOUT);
+      storesRefresh = status(StoreStatusRequest.newBuilder().setKey(ByteString.EMPTY).setRoutes(1).build(),
+          STATUS_TIMEOUT);
     }
     return storesRefresh;
   }
 
-  /** Refreshes the regions from all stores. Concurrent callers share one refresh. Never fails. */
-  CompletableFuture<@Nullable Void> refreshRegions() {
-    var refresh = new CompletableFuture<@Nullable Void>();
-    synchronized (this) {
-      if (regionRefresh != null) return regionRefresh;
-      regionRefresh = refresh;
+  /** Looks up the keys without a route, one after the other, until one is not found. Never fails. */
+  <T> CompletableFuture<@Nullable Void> lookUpMissing(List<T> items, Function<T, byte[]> keyOf) {
+    for (int at = 0; at < items.size(); at++) {
+      byte[] key = keyOf.apply(items.get(at));
+      if (regions.find(key) != null) continue;
+      List<T> rest = items.subList(at + 1, items.size());
+      return lookUp(key).thenCompose(done -> regions.find(key) == null
+          ? CompletableFuture.<@Nullable Void>completedFuture(null)
+          : lookUpMissing(rest, keyOf));
     }
-    status(StoreStatusRequest.getDefaultInstance(), STATUS_TIMEOUT).thenAccept(answers -> {
-      var statuses = new ArrayList<RegionStatus>();
-      for (var answer : answers.values()) statuses.addAll(answer.getRegionsList());
-      statuses.sort(Comparator.comparingLong(RegionStatus::getTerm));
-      for (var status : statuses) regions.update(status.getRegion(), status.hasLeader() ? status.getLeader() : null);
-    }).whenComplete((done, error) -> {
-      synchronized (this) {
-        regionRefresh = null;
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /**
+   * Asks the stores for the region of a key. Completes as soon as the cache has another route for it, or when all have
+   * answered. If too many keys are being looked up, it only waits for one of them. Never fails.
+   */
+  CompletableFuture<@Nullable Void> lookUp(byte[] key) {
+    Route known = regions.find(key);
+    ByteString asked = ByteString.copyFrom(known == null ? key : known.start);
+    var done = new CompletableFuture<@Nullable Void>();
+    synchronized (this) {
+      var running = lookups.get(asked);
+      if (running != null) return running;
+      if (lookups.size() >= (known == null ? MAX_LOOKUPS : MAX_LOOKUPS / 2)) return lookups.firstEntry().getValue();
+      lookups.put(asked, done);
+    }
+    List<Long> ids = stores.ids();
+    int routes = Math.max(MIN_ROUTES_PER_STORE, known == null ? ROUTES_PER_MISS / Math.max(1, ids.size()) : 0);
+    var request = Request.newBuilder().setStoreStatus(StoreStatusRequest.newBuilder().setKey(asked).setRoutes(routes))
+        .build();
+    var terms = new HashMap<Long, Long>();
+    var answers = new ArrayList<CompletableFuture<?>>();
+    for (long store : ids) {
+      answers.add(network.call(store, request, STATUS_TIMEOUT).thenAccept(response -> {
+        learn(response.getStoreStatus(), terms);
+        Route now = regions.find(key);
+        if (now != null && !now.equals(known)) finish(asked, done);
+      }).toCompletableFuture());
+    }
+    var _ = CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
+        .whenComplete((all, error) -> finish(asked, done));
+    return done;
+  }
+
+  /** @param terms by region id: the latest term in the answers so far, so that a lagging store names no leader */
+  private void learn(StoreStatus answer, Map<Long, Long> terms) {
+    stores.update(answer.getStores());
+    synchronized (terms) {
+      for (RegionStatus status : answer.getRegionsList()) {
+        boolean latest = terms.merge(status.getRegion().getId(), status.getTerm(), Math::max) == status.getTerm();
+        regions.update(status.getRegion(), latest && status.hasLeader() ? status.getLeader() : null);
       }
-      refresh.complete(null);
-    });
-    return refresh;
+    }
+  }
+
+  private void finish(ByteString key, CompletableFuture<@Nullable Void> done) {
+    synchronized (this) {
+      lookups.remove(key, done);
+    }
+    done.complete(null);
   }
 }

@@ -18,6 +18,12 @@ final class RegionCache {
     return below != null && below.getValue().contains(key) ? below.getValue() : null;
   }
 
+  /** Returns the last known region that begins below a key; null stands for the end of all keys. */
+  synchronized @Nullable Route lastBelow(byte @Nullable [] key) {
+    var below = key == null ? routes.lastEntry() : routes.lowerEntry(key);
+    return below == null ? null : below.getValue();
+  }
+
   /**
    * Adds a region and removes the regions it overlaps, unless one of them is newer. If no leader is given, the known
    * leader of the same region is kept as long as it still has a peer.

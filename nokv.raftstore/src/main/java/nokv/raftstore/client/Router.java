@@ -4,6 +4,7 @@ import com.codahale.metrics.Counter;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,7 @@ import java.util.function.Function;
 import nokv.api.ClosedException;
 import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.ReadOnlyException;
 import nokv.api.UnavailableException;
@@ -27,6 +29,7 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.ReadIndex;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionError;
+import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreStatus;
@@ -45,8 +48,9 @@ import org.jspecify.annotations.Nullable;
  *   success                 the store that responded leads the region
  *   NotLeader with a hint   try the hinted store at once, unless it was already tried since the last wait
  *   EpochNotMatch           add the returned regions to the cache; if none is new, the store lags: wait
- *   anything else           wait, then try the next peer; RegionNotFound and every tenth wait also refresh the cache
- *                           from all stores
+ *   anything else           wait, then try the next peer; RegionNotFound and every tenth wait also look the key up
+ *
+ * A key that is not in the cache is looked up too: the stores return its region and some after it.
  *
  * A leader that this process does not reach, but that another store still follows, is asked through that store.
  *
@@ -108,7 +112,7 @@ public final class Router {
     record Answered(Route route, Response response) implements AttemptResult {}
 
     /**
-     * @param refreshRegions true to refresh the region cache from all stores first
+     * @param refreshRegions true to look up the region of the key first
      */
     record Retry(long waitMicros, boolean refreshRegions) implements AttemptResult {}
   }
@@ -195,7 +199,7 @@ public final class Router {
   private CompletableFuture<Response> send(RetryState trial, byte[] key, Request.Builder request) {
     return attempt(trial, cache.find(key), request).thenCompose(verdict -> switch (verdict) {
       case AttemptResult.Answered answered -> CompletableFuture.completedFuture(answered.response);
-      case AttemptResult.Retry retry -> awaitRetry(trial, retry).thenCompose(ignored -> send(trial, key, request));
+      case AttemptResult.Retry retry -> awaitRetry(trial, retry, key).thenCompose(ignored -> send(trial, key, request));
     });
   }
 
@@ -228,7 +232,8 @@ public final class Router {
     for (T item : items) {
       var route = cache.find(key.apply(item));
       if (route == null)
-        return retryUnknownRegion(trial).thenCompose(retry -> awaitRetry(trial, retry))
+        return retryUnknownRegion(trial).thenCompose(retry -> pause(trial, retry))
+            .thenCompose(ignored -> directory.lookUpMissing(items, key))
             .thenCompose(ignored -> sendEach(trial, items, key, request));
       groups.computeIfAbsent(route, each -> new ArrayList<>()).add(item);
     }
@@ -245,7 +250,8 @@ public final class Router {
       case AttemptResult.Answered answered -> CompletableFuture.completedFuture(
           List.of(new Answer<>(group, answered.route.region, answered.response)));
       case AttemptResult.Retry retry ->
-        awaitRetry(trial, retry).thenCompose(ignored -> sendEach(trial, group, key, request));
+        awaitRetry(trial, retry, key.apply(group.getFirst()))
+            .thenCompose(ignored -> sendEach(trial, group, key, request));
     });
   }
 
@@ -280,8 +286,24 @@ public final class Router {
   private CompletableFuture<Region> region(RetryState trial, byte[] key) {
     var route = cache.find(key);
     if (route != null) return CompletableFuture.completedFuture(route.region);
-    return retryUnknownRegion(trial).thenCompose(retry -> awaitRetry(trial, retry))
+    return retryUnknownRegion(trial).thenCompose(retry -> awaitRetry(trial, retry, key))
         .thenCompose(ignored -> region(trial, key));
+  }
+
+  /** Returns the last region with keys of a range that is not empty. Asks the stores if it is unknown. */
+  public CompletionStage<Region> lastRegion(KeyRange range) {
+    byte[] end = range.end();
+    var below = cache.lastBelow(end);
+    if (below != null && (below.end.length == 0 || end != null && Arrays.compareUnsigned(end, below.end) <= 0)) {
+      return CompletableFuture.completedFuture(below.region);
+    }
+    byte[] unknown = below != null && below.isBelowEnd(range.start()) ? below.end : range.start();
+    return region(unknown).thenCompose(found -> lastRegion(range));
+  }
+
+  /** Adds a region that the caller knows from another source to the cache, unless that has a newer one. */
+  public void learn(RegionStatus status) {
+    cache.update(status.getRegion(), status.hasLeader() ? status.getLeader() : null);
   }
 
   private CompletableFuture<AttemptResult> attempt(RetryState trial, @Nullable Route route, Request.Builder request) {
@@ -465,13 +487,17 @@ public final class Router {
     };
   }
 
-  private CompletableFuture<@Nullable Void> awaitRetry(RetryState trial, AttemptResult.Retry retry) {
-    CompletableFuture<@Nullable Void> ready = retry.waitMicros == 0
+  private CompletableFuture<@Nullable Void> awaitRetry(RetryState trial, AttemptResult.Retry retry, byte[] key) {
+    CompletableFuture<@Nullable Void> ready = pause(trial, retry);
+    return retry.refreshRegions ? ready.thenCompose(ignored -> directory.lookUp(key)) : ready;
+  }
+
+  private CompletableFuture<@Nullable Void> pause(RetryState trial, AttemptResult.Retry retry) {
+    return retry.waitMicros == 0
         ? CompletableFuture.completedFuture(null)
         : environment.timer().completeAfter(Duration.ofNanos(retry.waitMicros * 1000)).exceptionally(closed -> {
           throw closed(trial, closed);
         }).toCompletableFuture();
-    return retry.refreshRegions ? ready.thenCompose(ignored -> directory.refreshRegions()) : ready;
   }
 
   /** Returns the failure of a request that cannot be continued, because this process closes its store. */
@@ -483,8 +509,8 @@ public final class Router {
   /**
    * Asks all stores for their regions. A store that does not respond in time is missing from the result. Never fails.
    */
-  public CompletionStage<Map<Long, StoreStatus>> status(Duration timeout) {
-    return directory.status(StoreStatusRequest.getDefaultInstance(), timeout);
+  public CompletionStage<Map<Long, StoreStatus>> status(StoreStatusRequest asked, Duration timeout) {
+    return directory.status(asked, timeout);
   }
 
   /** Creates a client for the requests about changes that go to stores instead of regions. */

@@ -18,6 +18,7 @@ public final class KnownStores {
 
   private final Topology config;
   private final int replicas;
+  private final int mostPeersInConfig;
   private volatile Snapshot snapshot;
   private volatile Consumer<StoreList> listener = list -> {};
 
@@ -31,6 +32,7 @@ public final class KnownStores {
   public KnownStores(Topology config, int replicas) {
     this.config = config;
     this.replicas = replicas;
+    mostPeersInConfig = config.regions().stream().mapToInt(region -> region.peers().size()).max().orElse(1);
     snapshot = merge(StoreList.getDefaultInstance());
   }
 
@@ -96,8 +98,7 @@ public final class KnownStores {
    * from the files does not lower it.
    */
   public int configuredReplicas() {
-    int configured = config.regions().stream().mapToInt(region -> region.peers().size()).max().orElse(1);
-    return Math.max(configured, snapshot.list.getReplicas());
+    return Math.max(mostPeersInConfig, snapshot.list.getReplicas());
   }
 
   public boolean isRemoved(long store) {

@@ -3,23 +3,35 @@ package nokv.raftstore.placement;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import nokv.raftstore.placement.ClusterView.State;
 import nokv.raftstore.placement.ClusterView.StoreView;
-import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.proto.StoreReport;
 import org.jspecify.annotations.Nullable;
 
+/*
+ * Which regions a round of decisions examines
+ *
+ * The totals of each store are kept up to date with every report, so a decision needs only the region that it is
+ * about. A round gets the regions that have changed since the last one, those with an operator or with much load, and
+ * the next ones of a patrol through all keys. The patrol rests once it has passed all regions while nothing changed
+ * and no operator ran. So the cost of a round has a limit, and is almost nothing in a cluster that is in order.
+ */
 /** State of the cluster, built from the stores' reports in one term. Not thread-safe. */
 final class ClusterState {
   /** Missed reports after which a store is silent, and reports required before it receives peers and leaders. */
   private static final int SILENT_REPORTS = 3;
   private static final int STEADY_REPORTS = 5;
+  /** Regions of the patrol in one round, and also the maximum number of changed ones. */
+  private static final int REGIONS_PER_ROUND = 1024;
 
   private record StoreLiveness(long sinceNanos, long lastNanos) {}
 
@@ -28,7 +40,14 @@ final class ClusterState {
   private final long goneNanos;
   private final long startNanos;
   private final Map<Long, StoreLiveness> storeLiveness = new TreeMap<>();
-  private final TreeMap<Long, RegionStatus> regions = new TreeMap<>();
+  final RegionMap regions = new RegionMap();
+  private final Set<Long> changed = new HashSet<>();
+  private final Set<Long> loaded = new HashSet<>();
+  /** What the decisions of the last round depended on, apart from the regions. */
+  private List<Object> conditions = List.of();
+  private ByteString patrolKey = ByteString.EMPTY;
+  /** Number of regions that the patrol has to pass before it rests. */
+  private int unvisited;
 
   /**
    * @param stores returns the stores of the cluster
@@ -53,41 +72,62 @@ final class ClusterState {
   }
 
   private void updateRegion(RegionStatus status) {
-    RegionStatus known = regions.get(status.getRegion().getId());
-    if (known != null && isOlder(status, known)) return;
-    // An older region that overlaps was merged, or its own leader will report it again.
-    var overlapping = regions.values().stream().map(RegionStatus::getRegion)
-        .filter(other -> other.getId() != status.getRegion().getId() && overlap(other, status.getRegion())).toList();
-    for (Region other : overlapping) {
-      if (other.getEpoch().getVersion() > status.getRegion().getEpoch().getVersion()) return;
+    long id = status.getRegion().getId();
+    RegionStatus before = regions.find(id);
+    if (!regions.update(status)) return;
+    if (PlacementPlanner.isLoaded(status)) loaded.add(id);
+    boolean same = before != null && before.getRegion().equals(status.getRegion())
+        && before.getLeader().equals(status.getLeader()) && before.getSmall() == status.getSmall();
+    if (!same && changed.size() < REGIONS_PER_ROUND) changed.add(id);
+  }
+
+  /** Makes the next round examine a region. */
+  void revisit(long region) {
+    changed.add(region);
+  }
+
+  /** Returns the input for a round of decisions, and advances the patrol. */
+  ClusterView nextRound(List<Operator> underWay, int replicas, long nowNanos) {
+    List<StoreView> views = stores(nowNanos);
+    List<Object> now = List.of(replicas,
+        views.stream().map(each -> new StoreView(each.id(), each.state(), 0, each.zone(), each.draining())).toList());
+    if (!changed.isEmpty() || !underWay.isEmpty() || !now.equals(conditions)) unvisited = regions.size();
+    conditions = now;
+    loaded.removeIf(id -> !(regions.find(id) instanceof RegionStatus status && PlacementPlanner.isLoaded(status)));
+    var chosen = new TreeMap<Long, RegionStatus>();
+    for (long id : changed) choose(regions.find(id), chosen);
+    changed.clear();
+    for (long id : loaded) choose(regions.find(id), chosen);
+    for (Operator operator : underWay) choose(regions.find(operator.regionId()), chosen);
+    patrol(chosen);
+    return new ClusterView(views, regions.totals(), List.copyOf(chosen.values()), underWay);
+  }
+
+  private void patrol(Map<Long, RegionStatus> chosen) {
+    Iterator<RegionStatus> next = regions.from(patrolKey).iterator();
+    for (int left = Math.min(REGIONS_PER_ROUND, Math.min(unvisited, regions.size())); left > 0; left--) {
+      if (!next.hasNext()) next = regions.from(ByteString.EMPTY).iterator();
+      RegionStatus status = next.next();
+      choose(status, chosen);
+      patrolKey = status.getRegion().getEndKey();
     }
-    for (Region other : overlapping) regions.remove(other.getId());
-    regions.put(status.getRegion().getId(), status);
+    unvisited = Math.max(0, unvisited - REGIONS_PER_ROUND);
   }
 
-  private static boolean isOlder(RegionStatus status, RegionStatus known) {
-    var epoch = status.getRegion().getEpoch();
-    var other = known.getRegion().getEpoch();
-    if (epoch.getVersion() != other.getVersion()) return epoch.getVersion() < other.getVersion();
-    if (epoch.getConfVersion() != other.getConfVersion()) return epoch.getConfVersion() < other.getConfVersion();
-    return status.getTerm() < known.getTerm();
+  /** The decision about a small region depends on its neighbours. */
+  private void choose(@Nullable RegionStatus status, Map<Long, RegionStatus> chosen) {
+    if (status == null) return;
+    chosen.put(status.getRegion().getId(), status);
+    if (!status.getSmall()) return;
+    for (RegionStatus other : regions.neighbours(status.getRegion())) chosen.put(other.getRegion().getId(), other);
   }
 
-  private static boolean overlap(Region a, Region b) {
-    return startsBeforeEnd(a, b) && startsBeforeEnd(b, a);
+  /** Returns all regions, in the order of their keys. */
+  List<RegionStatus> allRegions() {
+    return List.copyOf(regions.from(ByteString.EMPTY));
   }
 
-  private static boolean startsBeforeEnd(Region a, Region b) {
-    ByteString end = b.getEndKey();
-    return end.isEmpty() || ByteString.unsignedLexicographicalComparator().compare(a.getStartKey(), end) < 0;
-  }
-
-  @Nullable
-  RegionStatus region(long id) {
-    return regions.get(id);
-  }
-
-  ClusterView view(List<Operator> underWay, long nowNanos) {
+  List<StoreView> stores(long nowNanos) {
     var views = new ArrayList<StoreView>();
     for (StoreMember store : stores.get()) {
       StoreLiveness known = storeLiveness.get(store.getStoreId());
@@ -100,6 +140,6 @@ final class ClusterState {
       views.add(new StoreView(store.getStoreId(), state, silent / 1_000_000, store.getZone(),
           store.getState() == StoreMember.State.DRAINING));
     }
-    return new ClusterView(views, List.copyOf(regions.values()), underWay);
+    return views;
   }
 }

@@ -1,20 +1,47 @@
 package nokv.raftstore.placement;
 
-import com.google.protobuf.ByteString;
-import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import nokv.raftstore.proto.Peer;
-import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Immutable state of the cluster, the only input of {@link PlacementPlanner}.
  *
- * @param regions in the order of their ids, each as reported by its leader
+ * @param totals by store id, over all regions of the cluster
+ * @param regions the regions to decide about, each as reported by its leader; includes those with an operator
  * @param operators operators in progress, at most one per region
  */
-record ClusterView(List<StoreView> stores, List<RegionStatus> regions, List<Operator> operators) {
+record ClusterView(List<StoreView> stores, Map<Long, Totals> totals, List<RegionStatus> regions,
+    List<Operator> operators) {
+  /**
+   * The share of one store.
+   *
+   * @param load keys per second in the regions that it leads
+   * @param bytes size of the regions of which it has a peer
+   */
+  record Totals(int peers, int leaders, long load, long bytes) {
+    static final Totals NONE = new Totals(0, 0, 0, 0);
+
+    /**
+     * Counts a region in the totals of its stores.
+     *
+     * @param sign 1 to add it, -1 to subtract it
+     */
+    static void add(Map<Long, Totals> totals, RegionStatus status, int sign) {
+      for (Peer peer : status.getRegion().getPeersList()) {
+        totals.merge(peer.getStoreId(), new Totals(sign, 0, 0, sign * status.getApproximateBytes()), Totals::plus);
+      }
+      totals.merge(status.getLeader().getStoreId(), new Totals(0, sign, sign * PlacementPlanner.load(status), 0),
+          Totals::plus);
+    }
+
+    private Totals plus(Totals other) {
+      return new Totals(peers + other.peers, leaders + other.leaders, load + other.load, bytes + other.bytes);
+    }
+  }
+
   /** State of a store. */
   enum State {
     /** Reports regularly, and long enough to receive peers and leaders. */
@@ -43,25 +70,6 @@ record ClusterView(List<StoreView> stores, List<RegionStatus> regions, List<Oper
     boolean keepsPeers() {
       return state != State.GONE && !draining;
     }
-  }
-
-  /** Returns the number of peers on a store. */
-  long peers(long store) {
-    return regions.stream().filter(status -> status.getRegion().getPeersList().stream()
-        .anyMatch(peer -> peer.getStoreId() == store)).count();
-  }
-
-  /** Returns true if the reported regions cover all keys. */
-  boolean isComplete() {
-    var order = ByteString.unsignedLexicographicalComparator();
-    var sorted = regions.stream().map(RegionStatus::getRegion)
-        .sorted(Comparator.comparing(Region::getStartKey, order)).toList();
-    ByteString from = ByteString.EMPTY;
-    for (Region region : sorted) {
-      if (!region.getStartKey().equals(from)) return false;
-      from = region.getEndKey();
-    }
-    return !sorted.isEmpty() && from.isEmpty();
   }
 
   /**

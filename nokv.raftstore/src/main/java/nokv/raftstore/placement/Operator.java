@@ -1,5 +1,6 @@
 package nokv.raftstore.placement;
 
+import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.Epoch;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
@@ -58,6 +59,19 @@ sealed interface Operator {
     @Override
     public String toString() {
       return "transfer store=" + to.getStoreId();
+    }
+  }
+
+  /** Merges the right neighbour into the region. */
+  record Merge(long regionId, Epoch epoch, Region source, String reason) implements Operator {
+    @Override
+    public boolean isDone(RegionStatus now) {
+      return RegionRange.hasMerged(now.getRegion(), source);
+    }
+
+    @Override
+    public String toString() {
+      return "merge region=" + source.getId();
     }
   }
 

@@ -4,6 +4,7 @@ import com.codahale.metrics.Counter;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -17,9 +18,12 @@ import nokv.api.UnavailableException;
 import nokv.raftstore.admin.RegionIdAllocator;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.net.KnownStores;
+import nokv.raftstore.placement.ClusterView.Totals;
 import nokv.raftstore.proto.ChangePeer;
+import nokv.raftstore.proto.MergeRegion;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.PlacementStatus;
+import nokv.raftstore.proto.PlacementStatusRequest;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.Request;
@@ -31,8 +35,6 @@ import nokv.spi.Environment;
 import nokv.spi.Topology;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /*
  * How operators are executed
@@ -40,16 +42,16 @@ import org.slf4j.LoggerFactory;
  * An operator is sent to the region's leader once. Its success is read from the stores' reports, not from the response:
  * the leader completes a membership change on its own, and so would its successor. An operator ends when the region has
  * reached the intended state, when the region has changed in another way, or when its time is over. Then the region is
- * evaluated again.
+ * evaluated again. Stores report such changes early, and the next round follows them at once.
  */
 /**
  * Executes the operators chosen by {@link PlacementPlanner}, for one term of the placement service. Thread-safe; no
  * method blocks.
  */
 final class OperatorScheduler {
-  private static final Logger LOG = LoggerFactory.getLogger(OperatorScheduler.class);
   private static final Duration MEMBERSHIP_TIMEOUT = Duration.ofMinutes(10);
-  private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(15);
+  /** For operators that copy no data. */
+  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(15);
   /** Time for which a region is left alone after its leader has refused an operator. */
   private static final Duration PAUSE_AFTER_REFUSAL = Duration.ofSeconds(10);
   private static final int MAX_ENDED_OPERATORS = 64;
@@ -62,8 +64,8 @@ final class OperatorScheduler {
     private RunningOperator(Operator operator, long nowNanos) {
       this.operator = operator;
       beganNanos = nowNanos;
-      endNanos = nowNanos
-          + (operator instanceof Operator.TransferLeader ? TRANSFER_TIMEOUT : MEMBERSHIP_TIMEOUT).toNanos();
+      boolean isShort = operator instanceof Operator.TransferLeader || operator instanceof Operator.Merge;
+      endNanos = nowNanos + (isShort ? SHORT_TIMEOUT : MEMBERSHIP_TIMEOUT).toNanos();
     }
   }
 
@@ -78,6 +80,7 @@ final class OperatorScheduler {
   private final long startNanos;
   private long lastDecisionNanos;
   private long lastReportNanos;
+  private final OperatorLog log;
   private final Map<Long, RunningOperator> running = new HashMap<>();
   private final ArrayDeque<EndedOperator> ended = new ArrayDeque<>();
   private final Counter startedCounter;
@@ -93,6 +96,7 @@ final class OperatorScheduler {
     startNanos = environment.clock().nanos();
     lastDecisionNanos = startNanos;
     lastReportNanos = startNanos;
+    log = new OperatorLog(startNanos);
     state = new ClusterState(stores::members, options.report(), options.goneAfter(), startNanos);
     startedCounter = environment.metrics().counter("placement.operators_started");
     doneCounter = environment.metrics().counter("placement.operators_done");
@@ -105,12 +109,12 @@ final class OperatorScheduler {
       long now = environment.clock().nanos();
       state.onReport(report, now);
       lastReportNanos = now;
-      removeFinished(now);
-      if (!hasHeardAll(now) || now - lastDecisionNanos < options.report().toNanos()) {
-        return;
-      }
+      log.tick(now);
+      boolean progress = removeFinished(now);
+      if (!hasHeardAll(now) || (!progress && now - lastDecisionNanos < options.report().toNanos())) return;
       lastDecisionNanos = now;
-      for (Operator operator : PlacementPlanner.plan(state.view(operators(), now), stores.replicas())) {
+      int replicas = stores.replicas();
+      for (Operator operator : PlacementPlanner.plan(state.nextRound(operators(), replicas, now), replicas)) {
         var each = new RunningOperator(operator, now);
         running.put(operator.regionId(), each);
         begun.add(each);
@@ -128,18 +132,23 @@ final class OperatorScheduler {
     return running.values().stream().map(each -> each.operator).toList();
   }
 
-  private void removeFinished(long now) {
+  /** Returns true if an operator has succeeded. */
+  private boolean removeFinished(long now) {
+    boolean progress = false;
     for (Iterator<RunningOperator> each = running.values().iterator(); each.hasNext();) {
       RunningOperator next = each.next();
-      RegionStatus region = state.region(next.operator.regionId());
+      RegionStatus region = state.regions.find(next.operator.regionId());
       boolean isDone = region != null && next.operator.isDone(region);
       boolean isOver = region == null || next.endNanos - now < 0
           || hasChangedOtherwise(next.operator, region.getRegion());
       if (!isDone && !isOver) continue;
       each.remove();
+      state.revisit(next.operator.regionId());
       if (isDone) doneCounter.inc();
+      progress |= isDone;
       recordOutcome(next.operator, isDone ? "done" : "given up", now);
     }
+    return progress;
   }
 
   /**
@@ -153,14 +162,14 @@ final class OperatorScheduler {
   }
 
   private void recordOutcome(Operator operator, String outcome, long now) {
-    LOG.info("region {}: {} {} ({})", operator.regionId(), operator, outcome, operator.reason());
+    log.add(operator, outcome + " (" + operator.reason() + ")");
     ended.addFirst(new EndedOperator(operator, now, outcome));
     if (ended.size() > MAX_ENDED_OPERATORS) ended.removeLast();
   }
 
   private void execute(RunningOperator begun) {
     startedCounter.inc();
-    LOG.info("region {}: {} ({})", begun.operator.regionId(), begun.operator, begun.operator.reason());
+    log.add(begun.operator, "(" + begun.operator.reason() + ")");
     trySend(begun.operator).whenComplete((answer, error) -> {
       if (error == null) return;
       Throwable cause = Stages.cause(error);
@@ -168,7 +177,7 @@ final class OperatorScheduler {
       if (cause instanceof OutcomeUnknownException || cause instanceof UnavailableException
           || cause instanceof ClosedException)
         return;
-      LOG.info("region {}: {} was refused: {}", begun.operator.regionId(), begun.operator, cause.getMessage());
+      log.add(begun.operator, "was refused: " + cause.getMessage());
       synchronized (this) {
         begun.endNanos = environment.clock().nanos() + PAUSE_AFTER_REFUSAL.toNanos();
       }
@@ -191,6 +200,8 @@ final class OperatorScheduler {
       case Operator.TransferLeader transfer ->
         sendToLeader(operator,
             Request.newBuilder().setTransferLeader(TransferLeader.newBuilder().setPeer(transfer.to())));
+      case Operator.Merge merge -> sendToLeader(operator,
+          Request.newBuilder().setMergeRegion(MergeRegion.newBuilder().setNeighbour(merge.source())));
     };
   }
 
@@ -202,10 +213,11 @@ final class OperatorScheduler {
   private CompletionStage<?> sendToLeader(Operator operator, Request.Builder request) {
     byte[] start;
     synchronized (this) {
-      RegionStatus region = state.region(operator.regionId());
+      RegionStatus region = state.regions.find(operator.regionId());
       if (region == null) {
         return CompletableFuture.failedFuture(new IllegalStateException("the region no longer exists"));
       }
+      router.learn(region);
       start = region.getRegion().getStartKey().toByteArray();
     }
     return router.sendEach(List.of(start), key -> key, (region, one) -> {
@@ -227,7 +239,7 @@ final class OperatorScheduler {
   /** Returns the reason why a store cannot be removed, or null if it can. Throws like {@link #drainObstacle}. */
   synchronized @Nullable String removalObstacle(StoreMember store) {
     ClusterView view = completeView();
-    long peers = view.peers(store.getStoreId()) + view.operators().stream()
+    long peers = view.totals().getOrDefault(store.getStoreId(), Totals.NONE).peers() + view.operators().stream()
         .filter(each -> each instanceof Operator.AddPeer add && add.store() == store.getStoreId()).count();
     return peers == 0 && store.getState() == StoreMember.State.DRAINING
         ? null
@@ -236,9 +248,13 @@ final class OperatorScheduler {
 
   private ClusterView completeView() {
     long now = environment.clock().nanos();
-    ClusterView view = state.view(operators(), now);
-    if (hasHeardAll(now) && view.isComplete()) return view;
+    if (isComplete(now))
+      return new ClusterView(state.stores(now), state.regions.totals(), state.allRegions(), operators());
     throw RegionErrors.busy("placement does not know the leaders of all regions yet; retry");
+  }
+
+  private boolean isComplete(long now) {
+    return hasHeardAll(now) && state.regions.isComplete();
   }
 
   /** Returns true if stores still report to this instance. */
@@ -247,28 +263,44 @@ final class OperatorScheduler {
   }
 
   synchronized Map<String, Object> stats() {
-    ClusterView view = state.view(operators(), environment.clock().nanos());
-    return Map.of("stores_up", view.stores().stream().filter(ClusterView.StoreView::isUp).count(), "regions",
-        view.regions().size(), "operators_under_way", running.size(),
+    long up = state.stores(environment.clock().nanos()).stream().filter(ClusterView.StoreView::isUp).count();
+    return Map.of("stores_up", up, "regions", state.regions.size(), "operators_under_way", running.size(),
         "operators_started", startedCounter.getCount(), "operators_done", doneCounter.getCount());
   }
 
   /** Adds stores, regions and operators to the status shown to operators of the cluster. */
-  synchronized void describe(PlacementStatus.Builder status) {
+  synchronized void describe(PlacementStatusRequest asked, PlacementStatus.Builder status) {
     long now = environment.clock().nanos();
-    ClusterView view = state.view(operators(), now);
-    for (var store : view.stores()) {
-      long leaders = view.regions().stream().filter(region -> region.getLeader().getStoreId() == store.id()).count();
+    Map<Long, Totals> totals = state.regions.totals();
+    for (var store : state.stores(now)) {
+      Totals share = totals.getOrDefault(store.id(), Totals.NONE);
       status.addStores(PlacementStatus.Store.newBuilder().setId(store.id())
           .setState(store.isUp() ? "up" : store.state() == ClusterView.State.GONE ? "gone" : "silent")
-          .setSilentMillis(store.silentMillis()).setPeers(view.peers(store.id())).setLeaders(leaders)
+          .setSilentMillis(store.silentMillis()).setPeers(share.peers()).setLeaders(share.leaders())
+          .setBytes(share.bytes())
           .setZone(store.zone()).setDraining(store.draining())
           .setAddr(Objects.requireNonNullElse(stores.address(store.id()), "")));
     }
-    status.addAllRegions(view.regions()).setComplete(hasHeardAll(now) && view.isComplete());
+    status.addAllRegions(select(asked)).setRegionCount(state.regions.size()).setComplete(isComplete(now));
     for (RunningOperator each : running.values())
       status.addOperators(operator(each.operator, now - each.beganNanos, ""));
     for (EndedOperator each : ended) status.addOperators(operator(each.operator, now - each.nanos, each.outcome));
+  }
+
+  private List<RegionStatus> select(PlacementStatusRequest asked) {
+    long limit = asked.getLimit() == 0 ? Long.MAX_VALUE : Integer.toUnsignedLong(asked.getLimit());
+    if (asked.hasKey()) {
+      var found = new ArrayList<RegionStatus>();
+      for (var each = state.regions.from(asked.getKey()).iterator(); each.hasNext() && found.size() < limit;) {
+        found.add(each.next());
+      }
+      return found;
+    }
+    Comparator<RegionStatus> order = limit >= state.regions.size()
+        ? Comparator.comparingLong(region -> region.getRegion().getId())
+        : Comparator.<RegionStatus>comparingLong(PlacementPlanner::load)
+            .thenComparingLong(RegionStatus::getApproximateBytes).reversed();
+    return state.allRegions().stream().sorted(order).limit(limit).toList();
   }
 
   private static PlacementStatus.Operator operator(Operator operator, long ageNanos, String outcome) {

@@ -49,6 +49,11 @@ public record PlacementOptions(Duration report, Duration lease, Duration maxSnap
               + "region of a config file has had. Set it to lower that number. Must be the same on every store.")
           .within("0", ""));
 
+  /** Returns the shorter interval of reports and decisions while regions are being changed. */
+  Duration earlyReport() {
+    return Duration.ofNanos(report.toNanos() / 20);
+  }
+
   /**
    * Reads and validates the options of a config block.
    *

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import java.util.function.ToLongFunction;
 import nokv.raftstore.placement.ClusterView.StoreView;
 import nokv.raftstore.proto.Peer;
@@ -24,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  *                     with others, or else the one on the fullest store
  *   shared zone       two peers are in one zone: add one on a steady store in a zone without any. The region then has
  *                     one too many and loses one of the two
+ *   small neighbours  (see MergePairs) merge them. If they are on different stores, first add a peer of the right one
+ *                     on a store of the left one; it then loses one that the left one lacks. The rules below skip both
  *   peers uneven      add a peer of a fuller store's regions on an emptier store, unless more peers would share a zone.
  *                     The region then has one too many and loses the one on the fuller store
  *   leaders uneven    transfer a region to its voter on the store with the fewest leaders
@@ -42,10 +45,17 @@ final class PlacementPlanner {
    * data, or as either side of a leadership transfer.
    */
   private static final int MAX_OPERATORS_PER_STORE = 2;
+  /** Transfers copy no data. A store may take part in one more for this many of its peers, up to a maximum. */
+  private static final int PEERS_PER_EXTRA_TRANSFER = 64;
+  private static final int MAX_EXTRA_TRANSFERS = 14;
+  /** Maximum number of merges into regions that one store leads. */
+  private static final int MAX_MERGES_PER_STORE = 16;
   /** Differences below this fraction of a count are ignored. */
   private static final int TOLERANCE_DIVISOR = 20;
-  /** Differences in load below this many commands per second are ignored. */
+  /** Differences in load below this many keys per second are ignored. */
   private static final long LOAD_TOLERANCE = 2000;
+  /** A region is moved for its load only if it has this fraction of the difference between two stores. */
+  private static final int LEAST_LOAD_DIVISOR = 8;
 
   private final int replicas;
   private final ClusterView view;
@@ -53,9 +63,12 @@ final class PlacementPlanner {
   private final Map<Long, List<RegionStatus>> regionsByStore = new HashMap<>();
   private final Map<Long, Integer> peerCounts = new HashMap<>();
   private final Map<Long, Integer> leaderCounts = new HashMap<>();
-  /** By store id: commands per second to the regions that the store leads. */
+  /** By store id: keys per second in the regions that the store leads. */
   private final Map<Long, Long> loads = new HashMap<>();
   private final Map<Long, Integer> operatorsPerStore = new HashMap<>();
+  private final Map<Long, Integer> transfersPerStore = new HashMap<>();
+  private final Map<Long, Integer> mergesPerStore = new HashMap<>();
+  private final MergePairs pairs;
   private final Set<Long> regionsWithOperator = new HashSet<>();
   private final List<Operator> operators = new ArrayList<>();
 
@@ -63,13 +76,16 @@ final class PlacementPlanner {
     this.view = view;
     this.replicas = replicas;
     stores = new StoreIndex(view.stores());
+    pairs = new MergePairs(view.regions());
+    view.totals().forEach((store, totals) -> {
+      peerCounts.put(store, totals.peers());
+      leaderCounts.put(store, totals.leaders());
+      loads.put(store, totals.load());
+    });
     for (RegionStatus region : view.regions()) {
       for (Peer peer : region.getRegion().getPeersList()) {
-        add(peerCounts, peer.getStoreId(), 1);
         regionsByStore.computeIfAbsent(peer.getStoreId(), none -> new ArrayList<>()).add(region);
       }
-      add(leaderCounts, region.getLeader().getStoreId(), 1);
-      loads.merge(region.getLeader().getStoreId(), load(region), Long::sum);
     }
     var byId = new HashMap<Long, RegionStatus>();
     for (RegionStatus region : view.regions()) byId.put(region.getRegion().getId(), region);
@@ -89,6 +105,11 @@ final class PlacementPlanner {
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.leaveDrainingStore(region);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.repair(region);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.spreadOverZones(region);
+    for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.merge(region);
+    for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.moveToNeighbour(region);
+    for (RegionStatus region : view.regions()) {
+      if (decisions.pairs.contains(region)) decisions.regionsWithOperator.add(region.getRegion().getId());
+    }
     while (decisions.balancePeers()) {
       // Each call adds one operator.
     }
@@ -109,8 +130,13 @@ final class PlacementPlanner {
     return leaderCounts.getOrDefault(store, 0);
   }
 
-  private static long load(RegionStatus region) {
+  static long load(RegionStatus region) {
     return region.getReadsPerSecond() + region.getWritesPerSecond();
+  }
+
+  /** Returns true if a region has enough load to be moved for it. */
+  static boolean isLoaded(RegionStatus region) {
+    return load(region) >= LOAD_TOLERANCE / LEAST_LOAD_DIVISOR;
   }
 
   private long load(long store) {
@@ -137,8 +163,12 @@ final class PlacementPlanner {
         add(leaderCounts, transfer.to().getStoreId(), 1);
         loads.merge(leader, -load(region), Long::sum);
         loads.merge(transfer.to().getStoreId(), load(region), Long::sum);
-        add(operatorsPerStore, leader, 1);
-        add(operatorsPerStore, transfer.to().getStoreId(), 1);
+        add(transfersPerStore, leader, 1);
+        add(transfersPerStore, transfer.to().getStoreId(), 1);
+      }
+      case Operator.Merge merge -> {
+        regionsWithOperator.add(merge.source().getId());
+        add(mergesPerStore, leader, 1);
       }
     }
   }
@@ -149,7 +179,16 @@ final class PlacementPlanner {
   }
 
   private boolean canTakeOperator(long store) {
-    return operatorsPerStore.getOrDefault(store, 0) < MAX_OPERATORS_PER_STORE;
+    int transfers = Math.max(0, transfersPerStore.getOrDefault(store, 0) - extraTransfers(store));
+    return operatorsPerStore.getOrDefault(store, 0) + transfers < MAX_OPERATORS_PER_STORE;
+  }
+
+  private boolean canTakeTransfer(long store) {
+    return transfersPerStore.getOrDefault(store, 0) < extraTransfers(store) || canTakeOperator(store);
+  }
+
+  private int extraTransfers(long store) {
+    return Math.min(MAX_EXTRA_TRANSFERS, peers(store) / PEERS_PER_EXTRA_TRANSFER);
   }
 
   private static boolean has(Region region, long store) {
@@ -164,7 +203,7 @@ final class PlacementPlanner {
 
   private void leaveDrainingStore(RegionStatus status) {
     long from = status.getLeader().getStoreId();
-    if (!stores.isDraining(from) || !canTakeOperator(from)) return;
+    if (!stores.isDraining(from) || !canTakeTransfer(from)) return;
     Peer to = successor(status, Comparator.comparingInt(peer -> leaders(peer.getStoreId())));
     if (to == null) return;
     addOperator(new Operator.TransferLeader(status.getRegion().getId(), status.getRegion().getEpoch(), to,
@@ -201,14 +240,19 @@ final class PlacementPlanner {
 
   private void removeOne(RegionStatus status, List<Peer> peers) {
     Region region = status.getRegion();
+    RegionStatus target = pairs.targetOf(status);
+    LongPredicate apart = store -> target != null && !has(target.getRegion(), store);
     Peer removed = peers.stream().max(Comparator.<Peer>comparingInt(peer -> stores.isUp(peer.getStoreId()) ? 0 : 1)
         .thenComparingLong(peer -> stores.peersInZone(region, peer.getStoreId()))
+        .thenComparing(peer -> apart.test(peer.getStoreId()))
         .thenComparingInt(peer -> peers(peer.getStoreId()))
         .thenComparingInt(peer -> peer.getStoreId() == status.getLeader().getStoreId() ? 0 : 1)).orElseThrow();
     long store = removed.getStoreId();
     addOperator(new Operator.RemovePeer(region.getId(), region.getEpoch(), removed,
         peers.size() + " peers exceed " + replicas + ", and store " + store
-            + (stores.peersInZone(region, store) > 0 ? " shares its zone with another" : " has the most")),
+            + (stores.peersInZone(region, store) > 0
+                ? " shares its zone with another"
+                : apart.test(store) ? " lacks the region to merge with" : " has the most")),
         status);
   }
 
@@ -222,6 +266,57 @@ final class PlacementPlanner {
 
   private static Comparator<Long> by(ToLongFunction<Long> count) {
     return Comparator.comparingLong(count).thenComparing(Comparator.naturalOrder());
+  }
+
+  // Merges
+
+  /** Returns the region that should take in this one, if both can be changed now. Otherwise returns null. */
+  private @Nullable RegionStatus readyTarget(RegionStatus source) {
+    RegionStatus target = pairs.targetOf(source);
+    return target != null && isFree(target) && isSettled(target.getRegion()) && isSettled(source.getRegion())
+        ? target
+        : null;
+  }
+
+  /** A merge needs every peer of both regions. */
+  private boolean isSettled(Region region) {
+    return !region.hasMerge() && region.getPeersCount() <= replicas
+        && region.getPeersList().stream().allMatch(peer -> !peer.getLearner() && stores.isTarget(peer.getStoreId()));
+  }
+
+  /** Returns the stores that have a peer of one region and none of the other. */
+  private static List<Long> storesWithout(Region region, Region other) {
+    return region.getPeersList().stream().map(Peer::getStoreId).filter(store -> !has(other, store)).toList();
+  }
+
+  private void merge(RegionStatus source) {
+    RegionStatus target = readyTarget(source);
+    if (target == null) return;
+    Region left = target.getRegion();
+    Region right = source.getRegion();
+    if (!storesWithout(left, right).isEmpty() || !storesWithout(right, left).isEmpty()) return;
+    if (mergesPerStore.getOrDefault(target.getLeader().getStoreId(), 0) < MAX_MERGES_PER_STORE) {
+      addOperator(new Operator.Merge(left.getId(), left.getEpoch(), right, "both have little data and load"), target);
+    } else {
+      // Neither must be moved away while the merge waits.
+      regionsWithOperator.addAll(List.of(left.getId(), right.getId()));
+    }
+  }
+
+  private void moveToNeighbour(RegionStatus source) {
+    RegionStatus target = readyTarget(source);
+    if (target == null || !canTakeOperator(source.getLeader().getStoreId())) return;
+    // The next region may be on its way to the stores of this one.
+    if (pairs.sourceOf(source) instanceof RegionStatus next && !isFree(next)) return;
+    Region region = source.getRegion();
+    for (long to : storesWithout(target.getRegion(), region)) {
+      for (long from : storesWithout(region, target.getRegion())) {
+        if (!canTakeOperator(to) || stores.sharesMoreAfterMove(region, from, to)) continue;
+        addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), to, from,
+            "it is small, and needs the stores of region " + target.getRegion().getId() + " to be merged"), source);
+        return;
+      }
+    }
   }
 
   // Balance
@@ -268,7 +363,7 @@ final class PlacementPlanner {
     Region region = status.getRegion();
     long from = status.getLeader().getStoreId();
     Peer to = successor(status, Comparator.comparingInt(peer -> leaders(peer.getStoreId())));
-    if (to == null || !canTakeOperator(from) || !uneven(leaders(from), leaders(to.getStoreId()))) return;
+    if (to == null || !canTakeTransfer(from) || !uneven(leaders(from), leaders(to.getStoreId()))) return;
     addOperator(new Operator.TransferLeader(region.getId(), region.getEpoch(), to,
         "store " + from + " leads " + leaders(from) + " regions and store " + to.getStoreId() + " leads "
             + leaders(to.getStoreId())),
@@ -280,7 +375,7 @@ final class PlacementPlanner {
     long from = status.getLeader().getStoreId();
     return status.getRegion().getPeersList().stream()
         .filter(peer -> !peer.getLearner() && peer.getStoreId() != from && stores.isTarget(peer.getStoreId())
-            && canTakeOperator(peer.getStoreId()))
+            && canTakeTransfer(peer.getStoreId()))
         .min(order.thenComparingLong(Peer::getStoreId)).orElse(null);
   }
 
@@ -292,9 +387,9 @@ final class PlacementPlanner {
     Region region = status.getRegion();
     long from = status.getLeader().getStoreId();
     Peer to = successor(status, Comparator.comparingLong(peer -> load(peer.getStoreId())));
-    if (to == null || !canTakeOperator(from) || uneven(leaders(to.getStoreId()) + 1, leaders(from) - 1)) return;
+    if (to == null || !canTakeTransfer(from) || uneven(leaders(to.getStoreId()) + 1, leaders(from) - 1)) return;
     long between = load(from) - load(to.getStoreId());
-    if (between <= Math.max(LOAD_TOLERANCE, load(from) / 4) || load(status) < between / 8
+    if (between <= Math.max(LOAD_TOLERANCE, load(from) / 4) || load(status) < between / LEAST_LOAD_DIVISOR
         || load(status) > between * 3 / 4) {
       return;
     }

@@ -4,6 +4,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import nokv.api.Timestamp;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.key.PlacementKey;
@@ -20,6 +22,7 @@ import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.proto.StoreReportResult;
 import nokv.raftstore.store.FeedHistory;
 import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.store.RegionCatalog;
 import nokv.raftstore.store.RegionErrors;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.SafePoint;
@@ -86,12 +89,13 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
    * @param feedHistory what feeds hold on this store
    * @param engine the engine of this store
    * @param regions the regions of this store
-   * @param admin answers status requests about this store
+   * @param catalog the state of these regions
+   * @param unwritable returns true while this store cannot write
    * @param traffic load statistics of this store's regions
    */
   public PlacementService(Environment environment, PlacementOptions options, Topology topology, KnownStores stores,
       StoreIdentities identities, SafePoint safePoint, FeedHistory feedHistory, StorageEngine engine,
-      RegionAccess regions, RequestHandler admin, RegionLoadStats traffic) {
+      RegionAccess regions, RegionCatalog catalog, BooleanSupplier unwritable, RegionLoadStats traffic) {
     this.environment = environment;
     this.options = options;
     this.topology = topology;
@@ -100,7 +104,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
     this.safePoint = safePoint;
     this.feedHistory = feedHistory;
     storeId = identities.own().getStoreId();
-    reports = new StoreReporter(identities, topology, admin, traffic, feedHistory, environment.clock());
+    reports = new StoreReporter(identities, topology, catalog, unwritable, traffic, feedHistory);
     registry = new StoreRegistry(engine, regions, identities, stores);
   }
 
@@ -198,7 +202,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
       case PLACEMENT_STATUS -> {
         var status = PlacementStatus.newBuilder().setStoreId(storeId).setSafePoint(duty.safePoint.publishedSafePoint())
             .setClients(duty.safePoint.clients());
-        duty.scheduler.describe(status);
+        duty.scheduler.describe(request.getPlacementStatus(), status);
         yield Response.newBuilder().setPlacementStatus(status).build();
       }
       default -> throw RegionErrors.invalid("placement does not support " + request.getCommandCase());
@@ -207,18 +211,34 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
 
   private void sendReport(Router router) {
     if (closed) return;
-    reports.createReport().thenCompose(report -> router
-        .send(PlacementKey.bytes(), Request.newBuilder().setStoreReport(report)).thenCompose(response -> {
-          stores.update(response.getStoreReport().getStores());
-          reports.onAcknowledged(report, response.getStoreReport());
-          if (response.getStoreReport().hasFeedPosition()) {
-            feedHistory.update(response.getStoreReport().getFeedPosition(), response.getStoreReport().getEndedFeeds());
-          }
-          return safePoint.raise(response.getStoreReport().getSafePoint());
-        })).whenComplete((done, error) -> {
-          if (error != null) LOG.debug("the report of store {} to placement failed", storeId, error);
-          if (!closed) environment.timer().schedule(options.report(), () -> sendReport(router));
-        });
+    StoreReport report = reports.createReport();
+    router.send(PlacementKey.bytes(), Request.newBuilder().setStoreReport(report)).thenCompose(response -> {
+      stores.update(response.getStoreReport().getStores());
+      reports.onAcknowledged(report, response.getStoreReport());
+      if (response.getStoreReport().hasFeedPosition()) {
+        feedHistory.update(response.getStoreReport().getFeedPosition(), response.getStoreReport().getEndedFeeds());
+      }
+      return safePoint.raise(response.getStoreReport().getSafePoint());
+    }).whenComplete((done, error) -> {
+      if (error != null) {
+        LOG.debug("the report of store {} to placement failed", storeId, error);
+        reports.onFailed(report);
+      }
+      scheduleReport(router);
+    });
+  }
+
+  /** Sends the next report after the interval, or soon after there is news. */
+  private void scheduleReport(Router router) {
+    if (closed) return;
+    var sent = new AtomicBoolean();
+    Runnable send = () -> {
+      if (!sent.getAndSet(true)) sendReport(router);
+    };
+    environment.timer().schedule(options.report(), send);
+    reports.news().thenRun(() -> {
+      if (!closed) environment.timer().schedule(options.earlyReport(), send);
+    });
   }
 
   /** Returns this store's safe point and, if placement is active here, its state. */

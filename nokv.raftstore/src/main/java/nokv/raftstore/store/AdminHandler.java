@@ -5,6 +5,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.net.KnownStores;
@@ -20,6 +22,7 @@ import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.SplitRegion;
 import nokv.raftstore.proto.StoreProcess;
 import nokv.raftstore.proto.StoreStatus;
+import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.spi.Keys;
 import nokv.spi.StorageEngine;
 import nokv.spi.VfsException;
@@ -27,9 +30,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Executes the requests of administrators and of the placement service. */
 record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownStores stores, StorageEngine engine,
-    String directory) implements RequestHandler {
+    String directory, RegionCatalog catalog, RegionSizes sizes, Executor io) implements RequestHandler {
   /** Mailbox bytes charged for a request. */
   private static final long REQUEST_COST_BYTES = 256;
+  private static final int MAX_ROUTES = 1024;
 
   static boolean isAdmin(Request request) {
     return switch (request.getCommandCase()) {
@@ -46,7 +50,9 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
       case TRANSFER_LEADER -> transfer(context, request.getTransferLeader().getPeer());
       case CHANGE_PEER -> change(context, request.getChangePeer());
       case MERGE_REGION -> merge(context, request.getMergeRegion().getNeighbour());
-      case STORE_STATUS -> status(request);
+      case STORE_STATUS -> request.getStoreStatus().getRoutes() != 0
+          ? CompletableFuture.completedFuture(routes(request.getStoreStatus()))
+          : status(request.getStoreStatus());
       default -> CompletableFuture.failedFuture(RegionErrors.invalid("this store does not support "
           + request.getCommandCase()));
     };
@@ -95,6 +101,8 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
     var found = new CompletableFuture<List<Region>>();
     peers.run(right, REQUEST_COST_BYTES, found, peer -> {
       Region newRegion = peer.region();
+      // The splitter reads the catalog as soon as it has the answer.
+      catalog.publish();
       loop.complete(found, List.of(left, newRegion));
     });
     return found;
@@ -193,6 +201,7 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
   private boolean isCurrent(Context context, RegionPeer peer, CompletableFuture<?> done) {
     Region region = peer.region();
     if (!peer.leads()) {
+      peer.ticker.wake();
       loop.fail(done, RegionErrors.notLeader(region.getId(), peer.leader()));
     } else if (!context.getEpoch().equals(region.getEpoch())) {
       loop.fail(done, peers.epochNotMatch(region, context.getEpoch().getVersion()));
@@ -202,30 +211,51 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
     return false;
   }
 
-  private CompletionStage<Response> status(Request request) {
-    var asked = request.getStoreStatus();
-    var done = new CompletableFuture<Response>();
+  /** Uses neither the store loop nor the engine, so that clients find their way while these are busy. */
+  private Response routes(StoreStatusRequest asked) {
+    int limit = (int) Math.min(MAX_ROUTES, Integer.toUnsignedLong(asked.getRoutes()));
+    return Response.newBuilder().setStoreStatus(storeStatus().addAllRegions(catalog.from(asked.getKey(), limit)))
+        .build();
+  }
+
+  private StoreStatus.Builder storeStatus() {
+    return StoreStatus.newBuilder().setStoreId(peers.storeId).setUnwritable(disk.problem() != null)
+        .setStores(stores.list());
+  }
+
+  private CompletionStage<Response> status(StoreStatusRequest asked) {
+    var found = new CompletableFuture<List<RegionStatus.Builder>>();
     loop.post(() -> {
+      catalog.publish();
       var regions = new ArrayList<RegionStatus.Builder>();
-      for (RegionPeer peer : peers.activePeers()) {
-        if (asked.hasKey() && !RegionState.range(peer.region()).contains(asked.getKey().toByteArray())) continue;
+      for (RegionStatus known : select(asked)) {
+        RegionPeer peer = peers.findActive(known.getRegion().getId());
+        if (peer == null) continue;
         var status = RegionStatus.newBuilder().setRegion(peer.region()).setTerm(peer.node.term())
             .setCommitted(peer.node.committed()).setApplied(peer.appliedIndex());
         Peer leader = peer.leader();
         if (leader != null) status.setLeader(leader);
         regions.add(status);
       }
-      loop.completeAll(List.of(done), each -> {
-        var status = StoreStatus.newBuilder().setStoreId(peers.storeId).setUnwritable(disk.problem() != null)
-            .setStores(stores.list());
-        for (var region : regions) {
-          status.addRegions(region.setApproximateBytes(engine.approximateBytes(RegionState.range(region.getRegion()))));
-        }
-        status.setProcess(process());
-        each.complete(Response.newBuilder().setStoreStatus(status).build());
-      });
+      loop.complete(found, regions);
     });
-    return done;
+    return found.thenApplyAsync(regions -> {
+      sizes.measure();
+      var status = storeStatus().setProcess(process());
+      for (var region : regions) {
+        RegionStatus measured = catalog.find(region.getRegion().getId());
+        status.addRegions(region.setApproximateBytes(measured == null ? 0 : measured.getApproximateBytes()));
+      }
+      return Response.newBuilder().setStoreStatus(status).build();
+    }, io);
+  }
+
+  private List<RegionStatus> select(StoreStatusRequest asked) {
+    if (asked.getRegionId() != 0) return Stream.ofNullable(catalog.find(asked.getRegionId())).toList();
+    if (!asked.hasKey()) return catalog.after(0, Integer.MAX_VALUE);
+    byte[] key = asked.getKey().toByteArray();
+    return catalog.from(asked.getKey(), 2).stream().filter(each -> RegionState.range(each.getRegion()).contains(key))
+        .toList();
   }
 
   private StoreProcess process() {

@@ -3,6 +3,7 @@ package nokv.raftstore.store;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -10,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.api.BusyException;
 import nokv.api.DiskFullException;
+import nokv.api.KeyRange;
 import nokv.raftstore.proto.MergeStep;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.ConfChange;
@@ -73,10 +75,12 @@ final class Applier {
    * @param mergedTombstones tombstones of regions that were merged into this one
    * @param sequence the engine's sequence number of the batch
    * @param dataBytes size of the keys and values that were written, without locks
+   * @param emptied true if a range delete has covered the whole region
    */
   record ApplyResult(RegionState state, Message.Applied appliedMessage, List<AppliedConfiguration> configurations,
       List<RegionState> newRegions,
-      List<PendingProposal> staleProposals, List<RegionState> mergedTombstones, long sequence, long dataBytes) {}
+      List<PendingProposal> staleProposals, List<RegionState> mergedTombstones, long sequence, long dataBytes,
+      boolean emptied) {}
 
   /** A configuration that is in effect from an entry on. */
   record AppliedConfiguration(long index, Configuration configuration) {}
@@ -291,7 +295,7 @@ final class Applier {
     }
     for (RegionState ended : mergedTombstones) recentWrites.forget(ended.region().getId());
     var applied = new ApplyResult(state, work.appliedMessage, changes, newRegions, staleProposals, mergedTombstones,
-        sequence, dataBytes());
+        sequence, dataBytes(), isEmptied());
     var callbacks = completions;
     writes = new ArrayList<>();
     changes = new ArrayList<>();
@@ -309,6 +313,18 @@ final class Applier {
       if (!Limits.isInternal(write.family())) bytes += write.key().length + write.value().length;
     }
     return bytes;
+  }
+
+  private boolean isEmptied() {
+    for (EngineBatch.Entry write : writes) {
+      if (write.kind() != Kind.DELETE_RANGE) continue;
+      KeyRange bounds = RegionState.range(state.region());
+      byte[] end = bounds.end();
+      if (Arrays.equals(write.key(), bounds.start()) && Arrays.equals(write.value(), end == null ? new byte[0] : end)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private void prepare(EntriesTask work) {

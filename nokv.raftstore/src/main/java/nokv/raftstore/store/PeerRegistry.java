@@ -458,6 +458,7 @@ final class PeerRegistry {
 
   /** Stops all peers. */
   void stopAll(RegionException reason) {
+    peers.keySet().forEach(this::markChanged);
     peers.values().forEach(peer -> peer.close(reason));
     peers.clear();
     byStart.clear();

@@ -2,23 +2,31 @@ package nokv.raftstore.store;
 
 import com.codahale.metrics.Gauge;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Collection;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Peer;
 import nokv.spi.EventLog.Level;
 import nokv.spi.EventLog;
+import nokv.spi.LabelledMetrics;
 import nokv.spi.OwnMetrics;
 
 /**
  * Watches the health of the regions on this store: publishes how many have no leader or too few replicas, and reports
- * new leaders and lost majorities. Used by the store loop only, except for the metrics.
+ * new leaders and lost majorities. A region is examined when it has changed, and all are when a store falls silent or
+ * returns. Used by the store loop only, except for the metrics.
  *
  * <p>Each figure can be added over the stores: a region counts at its leader or, without one, at the running store with
  * the lowest id.
@@ -30,18 +38,45 @@ final class RegionMonitor {
   private static final int FREE_ELECTIONS = 100;
   /** Maximum number of regions named in an event. */
   private static final int NAMED_REGIONS = 10;
+  /** With more regions, some change all the time. Their events are gathered for {@link #GATHERED_ELECTIONS}. */
+  private static final int FEW_REGIONS = 100;
+  private static final int GATHERED_ELECTIONS = 16;
   private static final String PROCESSOR = "processor";
+
+  /**
+   * A region as it was last examined.
+   *
+   * @param serves true if this store leads it and reaches a majority
+   * @param leaderless true if it has no leader and counts at this store
+   * @param lastLeader the store of the last known leader; 0 = none so far
+   */
+  private record Health(boolean leads, boolean serves, boolean incomplete, boolean leaderless, long lastLeader) {
+    static final Health UNKNOWN = new Health(false, false, false, false, 0);
+  }
+
+  /** @param awake true if the peer was awake at that tick */
+  private record LeaderWait(long sinceTick, boolean awake) {}
 
   private final StoreOptions options;
   private final KnownStores stores;
   private final PeerRegistry peers;
   private final MessageReceiver receiver;
   private final EventLog events;
-  /** By region id: the store of the last known leader. */
-  private final Map<Long, Long> leaders = new HashMap<>();
-  /** By region id: the first tick without a leader. */
-  private final Map<Long, Long> leaderlessSince = new HashMap<>();
+  private final SequencedSet<Long> changed = new LinkedHashSet<>();
+  private final Map<Long, Health> health = new ConcurrentHashMap<>();
+  /** The regions without a leader that are not {@link #lost} yet, the longest waiting first. */
+  private final SequencedMap<Long, LeaderWait> waiting = new LinkedHashMap<>();
   private final Set<Long> lost = new HashSet<>();
+  /** The other stores that have or had a peer of a region on this one. */
+  private final Set<Long> otherStores = new HashSet<>();
+  private Set<Long> silentStores = Set.of();
+  private int replicas;
+  /** Not reported yet: the stores of new leaders by region, and the regions that have lost or regained a majority. */
+  private final Map<Long, Long> newLeaders = new TreeMap<>();
+  private final Set<Long> justLost = new TreeSet<>();
+  private final Set<Long> recovered = new TreeSet<>();
+  private final Set<Long> unreachable = new TreeSet<>();
+  private long nextReportTick;
   /** Tick of the last check; negative before the first one. */
   private long lastCheck = -1;
   /** Tick until which the processor counts as busy. */
@@ -49,11 +84,10 @@ final class RegionMonitor {
   /** Tick at which this store went on after it had stood still. */
   private long resumedAt = -1;
 
-  private volatile int leaderCount;
+  private final AtomicInteger leaderCount = new AtomicInteger();
+  private final AtomicInteger withoutLeader = new AtomicInteger();
+  private final AtomicInteger missingReplicas = new AtomicInteger();
   private volatile int sleepingPeers;
-  private volatile Map<Long, Boolean> leadership = Map.of();
-  private volatile int withoutLeader;
-  private volatile int missingReplicas;
 
   RegionMonitor(StoreOptions options, KnownStores stores, PeerRegistry peers, MessageReceiver receiver,
       EventLog events, OwnMetrics metrics) {
@@ -62,13 +96,16 @@ final class RegionMonitor {
     this.peers = peers;
     this.receiver = receiver;
     this.events = events;
-    metrics.gauge("region.leaders", () -> leaderCount);
+    peers.listen(changed::add);
+    metrics.gauge("region.leaders", leaderCount::get);
     metrics.gauge("region.asleep", () -> sleepingPeers);
-    metrics.gauge("region.without_leader", () -> withoutLeader);
-    metrics.gauge("region.missing_replica", () -> missingReplicas);
+    metrics.gauge("region.without_leader", withoutLeader::get);
+    metrics.gauge("region.missing_replica", missingReplicas::get);
     metrics.family("region.leader", "region", () -> {
       var gauges = new TreeMap<Long, Gauge<Boolean>>();
-      leadership.forEach((region, leads) -> gauges.put(region, () -> leads));
+      // Some of the regions would pass for all.
+      if (health.size() > LabelledMetrics.MAX_METRICS) return gauges;
+      health.forEach((region, known) -> gauges.put(region, known::serves));
       return gauges;
     });
   }
@@ -76,49 +113,74 @@ final class RegionMonitor {
   /** Called several times in an election timeout. */
   void check(long now) {
     checkProcessor(now);
-    leaderCount = (int) peers.all().stream().filter(RegionPeer::leads).count();
-    sleepingPeers = (int) peers.all().stream().filter(peer -> peer.ticker.isAsleep()).count();
-    var leadsNow = new HashMap<Long, Boolean>();
-    var changed = new TreeMap<Long, List<Long>>();
-    var justLost = new ArrayList<Long>();
-    var unreachable = new TreeSet<Long>();
-    var recovered = new ArrayList<Long>();
-    int leaderless = 0;
-    int incomplete = 0;
-    for (RegionPeer peer : peers.activePeers()) {
-      long region = peer.region().getId();
-      // A sleeping leader does not notice that it is alone.
-      Peer leading = reachesMajority(peer, now) ? peer.leader() : null;
-      boolean leads = leading != null && peer.leads();
-      leadsNow.put(region, leads);
-      if (leads && isIncomplete(peer, now)) incomplete++;
-      if (leading == null) {
-        if (countsHere(peer, now)) leaderless++;
-        long since = leaderlessSince.computeIfAbsent(region, first -> now);
-        if (now - since > (long) LOST_ELECTIONS * options.electionTicks() && lost.add(region)) {
-          justLost.add(region);
-          for (Peer other : peer.region().getPeersList()) {
-            if (isSilent(other, now)) unreachable.add(other.getStoreId());
-          }
-        }
-        continue;
-      }
-      leaderlessSince.remove(region);
-      Long before = leaders.put(region, leading.getStoreId());
-      if (lost.remove(region)) recovered.add(region);
-      else if (before != null && before != leading.getStoreId()) {
-        changed.computeIfAbsent(leading.getStoreId(), none -> new ArrayList<>()).add(region);
-      }
-    }
-    leadership = leadsNow;
-    withoutLeader = leaderless;
-    missingReplicas = incomplete;
-    leaders.keySet().retainAll(leadsNow.keySet());
-    leaderlessSince.keySet().retainAll(leadsNow.keySet());
-    lost.retainAll(leadsNow.keySet());
+    sleepingPeers = peers.asleepCount();
+    Set<Long> silent = otherStores.stream().filter(store -> receiver.isSilent(store, now)).collect(Collectors.toSet());
+    if (!silent.equals(silentStores) || replicas != stores.replicas()) changed.addAll(health.keySet());
+    silentStores = silent;
+    replicas = stores.replicas();
+    while (!changed.isEmpty()) examine(changed.removeFirst(), now);
+    findLost(now);
     // While this store stood still, it heard from no other. They get an election timeout to report again.
     if (resumedAt >= 0 && now - resumedAt <= options.electionTicks()) unreachable.clear();
-    report(changed, justLost, unreachable, recovered, now <= busyUntil);
+    if (now >= nextReportTick) report(now);
+  }
+
+  private void examine(long region, long now) {
+    RegionPeer peer = peers.findActive(region);
+    Health before = health.getOrDefault(region, Health.UNKNOWN);
+    count(before, -1);
+    if (peer == null || peer.region().getPeersCount() == 0 || peer.isRemovedByGroup()) {
+      health.remove(region);
+      waiting.remove(region);
+      lost.remove(region);
+      return;
+    }
+    for (Peer each : peer.region().getPeersList()) {
+      if (each.getStoreId() != peers.storeId) otherStores.add(each.getStoreId());
+    }
+    // A sleeping peer does not notice that it is alone, or that its leader is gone.
+    Peer known = reachesMajority(peer) ? peer.leader() : null;
+    long leader = known == null || isSilent(known) ? 0 : known.getStoreId();
+    boolean serves = leader != 0 && peer.leads();
+    var found = new Health(peer.leads(), serves, serves && isIncomplete(peer), leader == 0 && countsHere(peer),
+        leader == 0 ? before.lastLeader : leader);
+    health.put(region, found);
+    count(found, 1);
+    if (leader == 0) {
+      if (!lost.contains(region)) waiting.putIfAbsent(region, new LeaderWait(now, !peer.ticker.isAsleep()));
+      return;
+    }
+    waiting.remove(region);
+    if (lost.remove(region)) {
+      if (!justLost.remove(region)) recovered.add(region);
+    } else if (before.lastLeader != 0 && before.lastLeader != leader) {
+      newLeaders.put(region, leader);
+    }
+  }
+
+  private void count(Health region, int change) {
+    if (region.leads) leaderCount.addAndGet(change);
+    if (region.incomplete) missingReplicas.addAndGet(change);
+    if (region.leaderless) withoutLeader.addAndGet(change);
+  }
+
+  /** A peer that reaches a majority and has slept has not tried to elect a leader yet, and gets more time. */
+  private void findLost(long now) {
+    while (waiting.firstEntry() instanceof Map.Entry<Long, LeaderWait> first
+        && now - first.getValue().sinceTick > (long) LOST_ELECTIONS * options.electionTicks()) {
+      long region = first.getKey();
+      waiting.remove(region);
+      RegionPeer peer = peers.findActive(region);
+      if (peer == null) continue;
+      boolean awake = !peer.ticker.isAsleep();
+      if (reachesMajority(peer) && !(awake && first.getValue().awake)) {
+        waiting.put(region, new LeaderWait(now, awake));
+        continue;
+      }
+      lost.add(region);
+      if (!recovered.remove(region)) justLost.add(region);
+      for (Peer other : peer.region().getPeersList()) if (isSilent(other)) unreachable.add(other.getStoreId());
+    }
   }
 
   /** Detects that this process was paused or gets too little processor time, from the time since the last check. */
@@ -136,18 +198,25 @@ final class RegionMonitor {
     }
   }
 
-  /** Reports the changes since the last check, in one event for all regions with the same change. */
-  private void report(Map<Long, List<Long>> changed, List<Long> justLost, Set<Long> unreachable, List<Long> recovered,
-      boolean busy) {
-    changed.forEach((leader, regions) -> events.report(Level.INFO, "leader-changed",
+  /** Reports the changes since the last report, in one event for all regions with the same change. */
+  private void report(long now) {
+    if (newLeaders.isEmpty() && justLost.isEmpty() && recovered.isEmpty()) return;
+    var byLeader = new TreeMap<Long, List<Long>>();
+    newLeaders.forEach((region, leader) -> byLeader.computeIfAbsent(leader, none -> new ArrayList<>()).add(region));
+    byLeader.forEach((leader, regions) -> events.report(Level.INFO, "leader-changed",
         "store " + leader + " is the new leader of " + names(regions)));
     if (!justLost.isEmpty()) {
       events.report(Level.ERROR, "majority-lost", "store " + peers.storeId + " finds no leader for " + names(justLost)
-          + ". The keys can be neither read nor written here. " + cause(unreachable, busy));
+          + ". The keys can be neither read nor written here. " + cause(unreachable, now <= busyUntil));
     }
     if (!recovered.isEmpty()) {
       events.report(Level.INFO, "majority-restored", "there is a leader again for " + names(recovered));
     }
+    newLeaders.clear();
+    justLost.clear();
+    recovered.clear();
+    unreachable.clear();
+    if (health.size() > FEW_REGIONS) nextReportTick = now + (long) GATHERED_ELECTIONS * options.electionTicks();
   }
 
   /** A missing store comes first: the lack of processor time may be over, and would only delay a leader. */
@@ -162,27 +231,27 @@ final class RegionMonitor {
         + (busy ? ". " + processor : "");
   }
 
-  private static String names(List<Long> regions) {
+  private static String names(Collection<Long> regions) {
     String named = regions.stream().limit(NAMED_REGIONS).map(String::valueOf).collect(Collectors.joining(", "));
     int others = regions.size() - NAMED_REGIONS;
     return (regions.size() == 1 ? "region " : "regions ") + named + (others > 0 ? " and " + others + " others" : "");
   }
 
-  private boolean reachesMajority(RegionPeer peer, long now) {
+  private boolean reachesMajority(RegionPeer peer) {
     List<Peer> voters = peer.region().getPeersList().stream().filter(other -> !other.getLearner()).toList();
-    return 2 * voters.stream().filter(other -> !isSilent(other, now)).count() > voters.size();
+    return 2 * voters.stream().filter(other -> !isSilent(other)).count() > voters.size();
   }
 
-  private boolean isIncomplete(RegionPeer peer, long now) {
-    return peer.region().getPeersList().stream().filter(other -> !isSilent(other, now)).count() < stores.replicas();
+  private boolean isIncomplete(RegionPeer peer) {
+    return peer.region().getPeersList().stream().filter(other -> !isSilent(other)).count() < replicas;
   }
 
-  private boolean countsHere(RegionPeer peer, long now) {
+  private boolean countsHere(RegionPeer peer) {
     return peer.region().getPeersList().stream()
-        .noneMatch(other -> other.getStoreId() < peers.storeId && !isSilent(other, now));
+        .noneMatch(other -> other.getStoreId() < peers.storeId && !isSilent(other));
   }
 
-  private boolean isSilent(Peer peer, long now) {
-    return peer.getStoreId() != peers.storeId && receiver.isSilent(peer.getStoreId(), now);
+  private boolean isSilent(Peer peer) {
+    return silentStores.contains(peer.getStoreId());
   }
 }

@@ -53,7 +53,8 @@ final class RegionTransitions {
     Region region = state.region();
     var epoch = region.getEpoch().toBuilder().setVersion(region.getEpoch().getVersion() + 1);
     var left = region.toBuilder().setEndKey(split.getKey()).setEpoch(epoch);
-    var right = region.toBuilder().setId(split.getNewRegionId()).setStartKey(split.getKey()).setEpoch(epoch);
+    var right = region.toBuilder().setId(split.getNewRegionId()).setStartKey(split.getKey()).setEpoch(epoch)
+        .setAutomaticId(split.getAutomatic() ? split.getNewRegionId() : 0);
     long peerId = 0;
     for (int i = 0; i < region.getPeersCount(); i++) {
       long id = split.getNewPeerIds(i);

@@ -56,6 +56,8 @@ public final class Store implements AutoCloseable {
   private final StoreGreeter greeter;
   private final RegionMonitor monitor;
   private final LocalRegionAccess regionAccess;
+  private final RegionCatalog catalog;
+  private final RegionSizes sizes;
   private final AdminHandler admin;
   private long lastCheckTick;
 
@@ -91,7 +93,9 @@ public final class Store implements AutoCloseable {
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, peers, events);
     regionAccess = new LocalRegionAccess(loop, peers, disk);
-    admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory());
+    catalog = new RegionCatalog(peers);
+    sizes = new RegionSizes(environment.clock(), engine, catalog);
+    admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, environment.io());
     metrics = new OwnMetrics(environment.metrics());
     monitor = new RegionMonitor(options, stores, peers, messages, events, metrics);
     metrics.gauge("region.count", peers::regionCount);
@@ -112,6 +116,7 @@ public final class Store implements AutoCloseable {
 
   private void onApplied(RegionPeer peer, Applier.ApplyResult result) {
     feedHistory.onApplied(result.dataBytes());
+    sizes.onApplied(result);
     loop.post(() -> peer.onApplied(result));
   }
 
@@ -174,12 +179,14 @@ public final class Store implements AutoCloseable {
 
   private void endRound() {
     peers.publish();
+    catalog.publish();
     logTruncator.work();
     logWriter.work();
   }
 
   private void stopRegions(RegionException reason) {
     peers.stopAll(reason);
+    catalog.publish();
   }
 
   private void tick() {
@@ -202,9 +209,19 @@ public final class Store implements AutoCloseable {
     return regionAccess;
   }
 
-  /** Returns the handler for requests of administrators and of the placement service. */
-  public RequestHandler admin() {
-    return admin;
+  /** Returns the state of the regions of this store. */
+  public RegionCatalog catalog() {
+    return catalog;
+  }
+
+  /** Returns the part that measures the regions for the catalog. */
+  public RegionSizes sizes() {
+    return sizes;
+  }
+
+  /** Returns true while the disk is full or hangs. */
+  public boolean isUnwritable() {
+    return disk.problem() != null;
   }
 
   /**

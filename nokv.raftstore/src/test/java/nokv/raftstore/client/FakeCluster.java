@@ -1,8 +1,10 @@
 package nokv.raftstore.client;
 
+import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -14,6 +16,7 @@ import java.util.function.LongConsumer;
 import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
+import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Epoch;
 import nokv.raftstore.proto.Peer;
@@ -26,6 +29,7 @@ import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreStatus;
+import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.spi.Topology;
 import nokv.testkit.ManualClock;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +52,10 @@ final class FakeCluster implements Network {
   final Map<Long, RegionError> broken = new HashMap<>();
   final List<Request> served = new ArrayList<>();
   int calls;
+  /** Regions in all answers to lookups. */
+  int listedRegions;
+  /** True = stores answer a lookup like a release that returns only the region of the key. */
+  boolean ignoresRoutes;
   /** Time that a large request takes to arrive. */
   int slowMillis;
   /** The stores to which large requests were sent. */
@@ -69,8 +77,8 @@ final class FakeCluster implements Network {
     return region.build();
   }
 
-  private static com.google.protobuf.ByteString bytes(String text) {
-    return com.google.protobuf.ByteString.copyFromUtf8(text);
+  private static ByteString bytes(String text) {
+    return ByteString.copyFromUtf8(text);
   }
 
   /** Returns the outdated topology of a configuration file. */
@@ -110,7 +118,8 @@ final class FakeCluster implements Network {
   }
 
   private Response serve(long storeId, Request request) {
-    if (request.hasStoreStatus()) return Response.newBuilder().setStoreStatus(status(storeId)).build();
+    if (request.hasStoreStatus())
+      return Response.newBuilder().setStoreStatus(status(storeId, request.getStoreStatus())).build();
     var context = request.getContext();
     long meant = context.getPeer().getStoreId();
     if (meant != storeId && !dead.contains(meant)) return serve(meant, request);
@@ -122,9 +131,13 @@ final class FakeCluster implements Network {
     return Response.newBuilder().setPrewrite(PrewriteResult.getDefaultInstance()).build();
   }
 
-  private StoreStatus status(long storeId) {
+  private StoreStatus status(long storeId, StoreStatusRequest asked) {
     var status = StoreStatus.newBuilder().setStoreId(storeId);
-    for (var region : regions) {
+    var from = KeyRange.from(asked.getKey().toByteArray());
+    for (var region : regions.stream().filter(each -> !RegionRange.clip(from, each).isEmpty())
+        .sorted(Comparator.comparing(Region::getStartKey, ByteString.unsignedLexicographicalComparator()))
+        .limit(ignoresRoutes ? 1 : asked.getRoutes()).toList()) {
+      listedRegions++;
       var one = RegionStatus.newBuilder().setRegion(region);
       var leader = leaders.get(region.getId());
       if (leader != null) one.setLeader(region.getPeers((int) (leader - 1)));
@@ -146,7 +159,8 @@ final class FakeCluster implements Network {
       return RegionError.newBuilder().setNotLeader(error).build();
     }
     if (!region.getEpoch().equals(context.getEpoch())) {
-      return RegionError.newBuilder().setEpochNotMatch(RegionError.EpochNotMatch.newBuilder().addAllCurrent(regions))
+      return RegionError.newBuilder().setEpochNotMatch(RegionError.EpochNotMatch.newBuilder()
+          .addAllCurrent(regions.size() > 100 ? List.of(region) : regions))
           .build();
     }
     for (var mutation : request.getPrewrite().getMutationsList()) {

@@ -15,8 +15,10 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
 import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.proto.Get;
@@ -248,6 +250,60 @@ class RouterTest {
     for (var answer : answers) grouped.add(answer.region().getId() + "=" + answer.items());
     assertEquals(new TreeSet<>(List.of("1=[a, b]", "2=[z]", "3=[g, h, f]")), grouped);
     assertEquals(3, cluster.served.size());
+  }
+
+  private static String numbered(int number) {
+    return "%05d".formatted(number);
+  }
+
+  /** Replaces the regions of the topology by new ones, which store 3 leads. */
+  private void growTo(int regions) {
+    cluster.regions.clear();
+    for (int i = 0; i < regions; i++) {
+      cluster.regions.add(FakeCluster.region(i + 10, i == 0 ? "" : numbered(i),
+          i == regions - 1 ? "" : numbered(i + 1), 9));
+      cluster.leaders.put(i + 10L, 3L);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aKeyIsFoundAmongManyRegionsWithoutListingThem(boolean earlierRelease) {
+    growTo(10_000);
+    cluster.ignoresRoutes = earlierRelease;
+    finished(write(numbered(7000)));
+    finished(write(numbered(3000)));
+    assertEquals(List.of(7010L, 3010L), cluster.served.stream().map(each -> each.getContext().getRegionId()).toList());
+    assertTrue(cluster.listedRegions < 2000, cluster.listedRegions + " regions were listed");
+  }
+
+  @Test
+  void aStoreThatHangsDoesNotDelayALookup() {
+    growTo(1000);
+    finished(write(numbered(900)));
+    cluster.unresponsive.add(1L);
+    long began = time.nanos();
+    long took = finished(write(numbered(5)).thenApply(done -> time.nanos() - began));
+    assertTrue(took < 50_000_000, took + " ns");
+  }
+
+  @Test
+  void itemsOfManyUnknownRegionsAreSentInTime() {
+    growTo(400);
+    cluster.ignoresRoutes = true;
+    var keys = IntStream.range(0, 400).mapToObj(RouterTest::numbered).toList();
+    assertEquals(400, finished(router.sendEach(keys, key -> key.getBytes(UTF_8), (region, own) -> write(own))).size());
+  }
+
+  @Test
+  void theLastRegionOfARangeIsFoundWithoutPassingTheKnownOnes() {
+    growTo(10_000);
+    finished(write("z"));
+    assertEquals(10_009, finished(router.lastRegion(KeyRange.ALL)).getId());
+    assertEquals(5009, finished(router.lastRegion(KeyRange.ALL.before(numbered(5000).getBytes(UTF_8)))).getId());
+    cluster.calls = 0;
+    assertEquals(5009, finished(router.lastRegion(KeyRange.ALL.before(numbered(5000).getBytes(UTF_8)))).getId());
+    assertEquals(0, cluster.calls);
   }
 
   @Test

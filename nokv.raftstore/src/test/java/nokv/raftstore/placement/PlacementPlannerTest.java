@@ -3,6 +3,7 @@ package nokv.raftstore.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -81,16 +82,20 @@ final class PlacementPlannerTest {
                 parts.length > 2 ? parts[2] : "", draining));
           }
         }
-        case "region" -> regions.add(region(Long.parseLong(words[1]), options.get("peers").split(","),
-            Long.parseLong(options.get("leader"))).toBuilder()
-            .setReadsPerSecond(Long.parseLong(options.getOrDefault("load", "0"))).build());
+        case "region" -> {
+          var status = region(Long.parseLong(words[1]), options.get("peers").split(","),
+              Long.parseLong(options.get("leader"))).toBuilder().setSmall(List.of(words).contains("small"))
+              .setReadsPerSecond(Long.parseLong(options.getOrDefault("load", "0")));
+          status.getRegionBuilder().setAutomaticId(Long.parseLong(options.getOrDefault("automatic", "0")));
+          regions.add(status.build());
+        }
         case "adding" -> underWay.add(new Operator.AddPeer(Long.parseLong(words[1]), Epoch.getDefaultInstance(),
             Long.parseLong(options.get("store")), Long.parseLong(options.getOrDefault("from", "0")), ""));
         default -> throw new IllegalArgumentException(line);
       }
     }
     var text = new StringBuilder();
-    for (Operator operator : PlacementPlanner.plan(new ClusterView(stores, regions, underWay),
+    for (Operator operator : PlacementPlanner.plan(view(stores, regions, underWay),
         Integer.parseInt(command.options().get("replicas")))) {
       text.append("region ").append(operator.regionId()).append(": ").append(operator).append(", since ")
           .append(operator.reason()).append('\n');
@@ -98,11 +103,20 @@ final class PlacementPlannerTest {
     return text.isEmpty() ? "nothing\n" : text.toString();
   }
 
+  private static ClusterView view(List<StoreView> stores, List<RegionStatus> regions, List<Operator> underWay) {
+    var totals = new HashMap<Long, ClusterView.Totals>();
+    for (RegionStatus region : regions) ClusterView.Totals.add(totals, region, 1);
+    return new ClusterView(stores, totals, regions, underWay);
+  }
+
   /**
+   * Returns a region that ends where the one with the next id begins.
+   *
    * @param peers store ids; the suffix l marks a learner, p a learner to be promoted
    */
   private static RegionStatus region(long id, String[] peers, long leader) {
-    var region = Region.newBuilder().setId(id).setEpoch(Epoch.newBuilder().setVersion(1).setConfVersion(1));
+    var region = Region.newBuilder().setId(id).setEpoch(Epoch.newBuilder().setVersion(1).setConfVersion(1))
+        .setStartKey(ByteString.copyFromUtf8("k" + id)).setEndKey(ByteString.copyFromUtf8("k" + (id + 1)));
     for (String peer : peers) {
       long store = Long.parseLong(peer.replaceAll("[lp]", ""));
       region.addPeers(Peer.newBuilder().setStoreId(store).setPeerId(id * 100 + store).setLearner(!peer.matches("\\d+"))
@@ -169,7 +183,7 @@ final class PlacementPlannerTest {
   }
 
   private static List<Operator> decide(List<StoreView> stores, Map<Long, RegionStatus> regions) {
-    return PlacementPlanner.plan(new ClusterView(stores,
+    return PlacementPlanner.plan(view(stores,
         regions.values().stream().sorted(Comparator.comparingLong(region -> region.getRegion().getId())).toList(),
         List.of()), 3);
   }
@@ -187,6 +201,7 @@ final class PlacementPlannerTest {
         if (status.getLeader().getStoreId() == remove.peer().getStoreId()) changed.setLeader(region.getPeers(0));
       }
       case Operator.TransferLeader transfer -> changed.setLeader(transfer.to());
+      case Operator.Merge merge -> throw new AssertionError("no region is small: " + merge);
     }
     return changed.setRegion(region).build();
   }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import nokv.spi.EventLog;
 import nokv.spi.LabelledMetrics;
 import org.junit.jupiter.api.Test;
@@ -32,6 +33,23 @@ class RegionMonitorTest {
     cluster.runUntil("the event", () -> kinds(1).contains("majority-lost"));
     assertTrue(lastMessage(1).contains(" It does not reach stores 2, 3: start what is missing"), lastMessage(1));
     assertTrue(lastMessage(1).endsWith("too little processor time: take other load from its machine"), lastMessage(1));
+  }
+
+  @Test
+  void aStoreWithManyRegionsReportsTheirNewLeadersInAFewEvents() {
+    var many = new ScriptedCluster(3, 3, IntStream.range(1, 150).mapToObj("k%03d"::formatted).toArray(String[]::new));
+    many.pass(Duration.ofSeconds(1));
+    int before = many.store(2).environment.events().after(0).size();
+    for (long region = 1; region <= 40; region++) {
+      long id = region;
+      long from = many.leader(id);
+      many.store(from).store.loop.post(() -> many.peer(from, id).handle(
+          () -> many.peer(from, id).transferLeadership(many.peer(from % 3 + 1, id).self())));
+      many.pass(Duration.ofMillis(100));
+    }
+    int events = many.store(2).environment.events().after(0).size() - before;
+    assertTrue(events > 0 && events <= 6, events + " events");
+    many.cluster.stop();
   }
 
   private long sum(String gauge, long... stores) {

@@ -1,145 +1,227 @@
 package nokv.raftstore.store;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.google.protobuf.ByteString;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import nokv.api.ColumnFamily;
+import nokv.api.KeyRange;
+import nokv.api.WriteBatch;
 import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.admin.RegionSplitter;
 import nokv.raftstore.client.Router;
-import nokv.raftstore.proto.Get;
-import nokv.raftstore.proto.Key;
+import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.Region;
-import nokv.raftstore.proto.Request;
-import nokv.spi.EngineBatch;
-import nokv.spi.Kind;
+import nokv.raftstore.proto.RegionStatus;
+import nokv.raftstore.txn.client.RaftStore;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Goal: a region that is too large, or has far more load than others, is split once, in the middle. Method: a simulated
- * cluster with real engines, with one region in use and the others idle.
+ * Goal: regions follow the data. Those that are too large or too busy are split in the middle, and small ones are
+ * merged again. Method: a simulated cluster with real engines, whose config file has bounds at b and d.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RegionSplitterTest {
   private static final long MAX_BYTES = 96 << 10;
-  private static final int KEYS = 600;
+  private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(500), Duration.ofSeconds(1),
+      Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(72), Duration.ofSeconds(10), Duration.ofMinutes(30), 0);
 
-  private static <T> T get(SimulatedCluster cluster, CompletionStage<T> stage) {
+  private SimulatedCluster cluster;
+  private RegionAdmin admin;
+  private RaftStore client;
+
+  private void start(int stores, @Nullable PlacementOptions placement) {
+    cluster = new SimulatedCluster(8, stores, Map.of(), placement, "b", "d");
+    cluster.start();
+    cluster.healAndAwaitEqualReplicas();
+    var environment = cluster.world.start().environment();
+    var router = new Router(environment, cluster.network.of(99), cluster.topology,
+        Router.Settings.of(cluster.topology));
+    admin = new RegionAdmin(environment, router, cluster.topology);
+    client = new RaftStore(environment, router, cluster.oracle, 8 << 20, PLACEMENT.lease());
+  }
+
+  private void startSplitters(long maxBytes, long maxPerSecond) {
+    for (SimulatedStore each : cluster.stores) {
+      var router = new Router(each.environment, cluster.network.of(each.id), cluster.topology,
+          Router.Settings.of(cluster.topology));
+      new RegionSplitter(each.environment, each.store.catalog(), each.store.sizes(), each.engine,
+          new RegionAdmin(each.environment, router, cluster.topology), maxBytes, each.traffic(), maxPerSecond).start();
+    }
+  }
+
+  @AfterEach
+  void stop() {
+    cluster.stop();
+  }
+
+  private <T> T get(CompletionStage<T> stage) {
     var future = stage.toCompletableFuture();
     cluster.await("an answer", Duration.ofSeconds(30), future::isDone);
     return future.join();
   }
 
-  /** Fills region 2, which covers the keys from b to d. */
-  private static void fillSecond(SimulatedCluster cluster) {
-    SimulatedStore leader = cluster.leader(2);
-    Region region = leader.store.peers.regions().stream().filter(each -> each.getId() == 2).findFirst().orElseThrow();
-    for (int i = 0; i < KEYS; i++) put(cluster, leader, region, "c%06d".formatted(i), i % 2 == 0 ? 150 : 300);
+  /** Writes entries and flushes them to tables. */
+  private void fill(ColumnFamily family, int entries, IntFunction<String> key, int valueBytes) {
+    var batch = new WriteBatch();
+    for (int i = 0; i < entries; i++) {
+      byte[] value = new byte[valueBytes];
+      cluster.world.random().nextBytes(value);
+      batch.put(family, key.apply(i).getBytes(UTF_8), value);
+      if (batch.byteSize() < 32 << 10 && i < entries - 1) continue;
+      get(client.writeAsync(batch));
+      batch = new WriteBatch();
+    }
+    cluster.pass(Duration.ofMillis(200));
+    for (SimulatedStore store : cluster.stores) get(store.engine.flush());
   }
 
-  private static void put(SimulatedCluster cluster, SimulatedStore leader, Region region, String key, int bytes) {
-    var write = new EngineBatch.Entry(0, key.getBytes(StandardCharsets.UTF_8), 1, Kind.PUT, 0, 0, new byte[bytes]);
-    get(cluster, leader.regions.confirmLeadership(SimulatedCluster.context(region))
-        .thenCompose(lead -> leader.regions.propose(lead, List.of(write))));
+  private void fill(String prefix, int entries, int valueBytes) {
+    fill(ColumnFamily.DEFAULT, entries, i -> prefix + "%06d".formatted(i), valueBytes);
   }
 
-  private static List<Region> look(SimulatedCluster cluster, SimulatedStore store) {
-    get(cluster, store.engine.flush());
-    return get(cluster, splitter(cluster, store, MAX_BYTES, 0).splitOne());
+  private List<RegionStatus> regions() {
+    return get(admin.regions()).regions();
   }
 
-  private static RegionSplitter splitter(SimulatedCluster cluster, SimulatedStore store, long maxBytes,
-      long maxPerSecond) {
-    var environment = cluster.world.start().environment();
-    return new RegionSplitter(environment, store.regions, store.engine,
-        new RegionAdmin(environment, client(cluster), cluster.topology), maxBytes, store.traffic(), maxPerSecond);
+  private List<String> starts() {
+    return regions().stream().map(each -> each.getRegion().getStartKey().toStringUtf8()).toList();
   }
 
-  private static Router client(SimulatedCluster cluster) {
-    return new Router(cluster.world.start().environment(), cluster.network.of(99), cluster.topology,
-        Router.Settings.of(cluster.topology));
-  }
-
-  /** Reads keys that start with c0 to c9, the last one as often as all others together. */
-  private static void read(SimulatedCluster cluster, Router router, int times, boolean spread) {
-    for (int i = 0; i < times; i++) {
-      byte[] key = String.format("c%d", spread && i % 2 == 0 ? i / 2 % 9 : 9).getBytes(StandardCharsets.UTF_8);
-      get(cluster, router.send(key, Request.newBuilder()
-          .setGet(Get.newBuilder().setKey(Key.newBuilder().setKey(ByteString.copyFrom(key))))));
+  /** Reads ten keys at a time that start with c0 to c9; if spread, the last one as often as all others together. */
+  private void read(int seconds, boolean spread) {
+    for (int i = 0; i < seconds * 50; i++) {
+      int round = i;
+      get(client.multiGetAsync(ColumnFamily.DEFAULT, IntStream.range(0, 10)
+          .mapToObj(at -> ("c" + (spread && at < 5 ? (round + at) % 9 : 9)).getBytes(UTF_8)).toList()));
+      cluster.pass(Duration.ofMillis(15));
     }
   }
 
   @Test
   void aRegionThatIsAskedFarMoreThanOthersIsSplitWhereItsRequestsHalve() {
-    var cluster = new SimulatedCluster(9, 3, Map.of(), "b", "d");
-    cluster.start();
-    cluster.healAndAwaitEqualReplicas();
-    var router = client(cluster);
-    var splitter = splitter(cluster, cluster.leader(2), 0, 10);
-    assertEquals(List.of(), get(cluster, splitter.splitOne()));
-    read(cluster, router, 800, false);
-    assertEquals(List.of(), get(cluster, splitter.splitOne()));
-    read(cluster, router, 800, false);
-    assertEquals(List.of(), get(cluster, splitter.splitOne()), "a single key has all the load, so no split helps");
-    read(cluster, router, 4500, true);
-    var halves = get(cluster, splitter.splitOne());
-    assertEquals(2, halves.size());
-    assertEquals("c9", halves.get(1).getStartKey().toStringUtf8());
+    start(3, null);
+    // Only the keys exceed this rate, not the commands.
+    startSplitters(0, 100);
+    read(25, false);
+    assertEquals(List.of("", "b", "d"), starts(), "a single key has all the load, so no split helps");
     cluster.pass(Duration.ofSeconds(10));
-    assertEquals(List.of(), get(cluster, splitter.splitOne()), "the load has ended");
+    read(30, true);
+    assertEquals(4, starts().size());
+    assertTrue(starts().get(2).matches("c[7-9]"), starts().toString());
+    cluster.pass(Duration.ofSeconds(30));
+    assertEquals(4, starts().size(), "the load has ended");
   }
 
-  private static long size(SimulatedStore store, Region region) {
-    return store.engine.approximateBytes(RegionState.range(region));
-  }
-
-  @Test
-  void aRegionThatHasGrownIsSplitNearItsMiddleAndNotAgain() {
-    var cluster = new SimulatedCluster(8, 3, Map.of(), "b", "d");
-    cluster.start();
-    cluster.healAndAwaitEqualReplicas();
-    assertEquals(List.of(), look(cluster, cluster.leader(2)));
-    fillSecond(cluster);
-    SimulatedStore leader = cluster.leader(2);
-    var halves = look(cluster, leader);
-    assertEquals(2, halves.size());
-    long left = size(leader, halves.get(0));
-    long right = size(leader, halves.get(1));
+  @ParameterizedTest
+  @ValueSource(ints = {0, 100})
+  void aRegionThatHasGrownIsSplitNearItsMiddleAndNotAgain(int commonPrefix) {
+    start(3, null);
+    fill("c" + "x".repeat(commonPrefix), 500, 300);
+    startSplitters(regions().get(1).getApproximateBytes() * 3 / 4, 0);
+    cluster.pass(Duration.ofSeconds(5));
+    assertEquals(4, regions().size());
+    long left = regions().get(1).getApproximateBytes();
+    long right = regions().get(2).getApproximateBytes();
     assertTrue(left > (left + right) / 4 && right > (left + right) / 4, left + " and " + right + " bytes");
-    for (SimulatedStore store : cluster.stores) assertEquals(List.of(), look(cluster, store));
     for (SimulatedStore store : cluster.stores) store.crash();
-    cluster.start();
     cluster.healAndAwaitEqualReplicas();
-    assertEquals(left, size(leader, halves.get(0)), left / 4.0);
-    for (SimulatedStore store : cluster.stores) assertEquals(List.of(), look(cluster, store));
+    startSplitters((left + right) * 3 / 4, 0);
+    cluster.pass(Duration.ofSeconds(5));
+    assertEquals(4, regions().size());
+    Region added = regions().get(2).getRegion();
+    assertEquals(added.getId(), added.getAutomaticId(), "the origin of the bound survives a restart");
   }
 
   /** Both regions may be in one table, whose index shows a large value as small as a pointer. */
   @Test
   void theRegionWithTheLargeValuesIsSplitAndNotTheOneWithTheManySmallOnes() {
-    var cluster = new SimulatedCluster(8, 3, Map.of(), "b", "d");
-    cluster.start();
-    cluster.healAndAwaitEqualReplicas();
-    for (int id : new int[] {1, 2}) {
-      SimulatedStore leader = cluster.leader(id);
-      Region region = leader.store.peers.regions().stream().filter(each -> each.getId() == id).findFirst()
-          .orElseThrow();
-      for (int i = 0; i < KEYS; i++) put(cluster, leader, region, (id == 1 ? "a" : "c") + "%06d".formatted(i), 20);
-      if (id == 2) for (int i = 0; i < 10; i++) put(cluster, leader, region, "c9%d".formatted(i), 20_000);
-    }
-    var halves = new HashMap<Region, Long>();
-    for (SimulatedStore store : cluster.stores) {
-      for (Region half : look(cluster, store)) halves.put(half, size(store, half));
-    }
-    assertEquals(2, halves.size(), halves.toString());
-    halves.forEach((half, bytes) -> assertTrue(bytes > 50_000, half + " has " + bytes + " bytes"));
+    start(3, null);
+    fill("a", 600, 20);
+    fill("c", 600, 20);
+    fill("c9", 7, 20_000);
+    startSplitters(128 << 10, 0);
+    cluster.pass(Duration.ofSeconds(3));
+    assertEquals(4, starts().size(), starts().toString());
+    assertTrue(starts().get(2).startsWith("c9"), starts().toString());
+  }
+
+  @Test
+  void splitsCatchUpWithinSecondsAlthoughTheLargestRegionCannotBeSplit() {
+    start(3, null);
+    // The elements of one Redis key, and other keys after it.
+    fill(ColumnFamily.REDIS, 1200, i -> "bighash\0\1" + "%06d".formatted(i), 1000);
+    fill("c", 800, 1000);
+    startSplitters(MAX_BYTES, 0);
+    cluster.pass(Duration.ofSeconds(3));
+    List<RegionStatus> large = regions().stream().filter(each -> each.getApproximateBytes() > MAX_BYTES).toList();
+    assertEquals(1, large.size(), starts().toString());
+    assertTrue(RegionState.range(large.getFirst().getRegion()).contains("bighash\0\1".getBytes(UTF_8)));
+    assertFalse(starts().stream().anyMatch(start -> start.startsWith("bighash\0\1")), "the key stays whole");
+    assertTrue(regions().size() > 10, starts().toString());
+  }
+
+  @Test
+  void aRangeIsDeletedInMoreRegionsThanOneTimeLimitAllows() {
+    start(3, null);
+    fill("c", 100, 10);
+    for (int i = 1; i < 100; i++) get(admin.split("c%06d".formatted(i).getBytes(UTF_8)));
+    cluster.network.delayMillis = 100;
+    get(client.writeAsync(new WriteBatch().deleteRange(ColumnFamily.DEFAULT,
+        new KeyRange("c000001".getBytes(UTF_8), "c000099".getBytes(UTF_8)))));
+    var keys = IntStream.range(0, 100).mapToObj(i -> "c%06d".formatted(i).getBytes(UTF_8)).toList();
+    List<byte[]> values = get(client.multiGetAsync(ColumnFamily.DEFAULT, keys));
+    assertEquals(List.of(0, 99), IntStream.range(0, 100).filter(i -> values.get(i) != null).boxed().toList());
+  }
+
+  /** With a fourth store, neighbours are on different stores. */
+  @ParameterizedTest
+  @ValueSource(ints = {3, 4})
+  void emptiedRegionsMergeButNotOverTheBoundsOfAConfigFileOrAnOperator(int stores) {
+    start(stores, PLACEMENT);
+    startSplitters(MAX_BYTES, 0);
+    fill("c", 800, 1000);
+    fill("a", 1, 10);
+    cluster.pass(Duration.ofSeconds(20));
+    get(admin.split("c000400x".getBytes(UTF_8)));
+    assertTrue(regions().size() > 10, starts().toString());
+    var kept = List.of("", "b", "c000400x", "d");
+    get(client.writeAsync(new WriteBatch().deleteRange(ColumnFamily.DEFAULT, KeyRange.from("b".getBytes(UTF_8)))));
+    cluster.await("the merges", Duration.ofMinutes(5), () -> {
+      // Requests to the regions succeed meanwhile.
+      get(client.writeAsync(new WriteBatch().put("c000700".getBytes(UTF_8), new byte[1])));
+      cluster.pass(Duration.ofSeconds(2));
+      return starts().equals(kept);
+    });
+    cluster.pass(Duration.ofSeconds(20));
+    assertEquals(kept, starts());
+    assertEquals(10, get(client.getAsync(ColumnFamily.DEFAULT, "a000000".getBytes(UTF_8))).length);
+    cluster.awaitEqualReplicas();
+  }
+
+  @Test
+  void regionsThatWereSplitForTheirLoadMergeOnlyAfterItHasEnded() {
+    start(3, PLACEMENT);
+    startSplitters(MAX_BYTES, 300);
+    read(35, true);
+    assertEquals(4, regions().size());
+    long split = regions().get(2).getRegion().getId();
+    read(25, true);
+    assertEquals(split, regions().get(2).getRegion().getId());
+    cluster.pass(Duration.ofSeconds(75));
+    assertEquals(List.of("", "b", "d"), starts());
   }
 }

@@ -6,8 +6,10 @@ import {bytes, count, duration} from './format.js';
 import {get} from './http.js';
 import {live, subscribe} from './live.js';
 
-/** Regions in the map; the table below it has the others, too. */
-const MAX_COLUMNS = 200;
+/** Regions that are shown at a time. */
+const MAX_REGIONS = 200;
+/** The stores list all their replicas for each refresh, so it waits this long for each region. */
+const PAUSE_MILLIS_PER_REGION = 1;
 /** Log entries; a replica on its way is always a few behind. */
 const LAG = 1000;
 
@@ -63,8 +65,7 @@ function cell(region, store, lags) {
 }
 
 /** The range of keys from left to right: load, size, and one row for each store. */
-function map(regions, stores, lags) {
-  const shown = regions.slice(0, MAX_COLUMNS);
+function map(shown, stores, lags) {
   const greatest = Math.max(1, ...shown.map(load));
   const bar = region => {
     const element = h('i', {class: 'bar', title: `region ${region.id}: ${count(load(region))} commands a second`});
@@ -133,17 +134,15 @@ function map(regions, stores, lags) {
       ['leader', 'follower', 'learner', 'behind', 'lost'].map(kind =>
         h('li', {class: kind}, {learner: 'receives data', lost: 'store is silent'}[kind] ?? kind)
       )
-    ),
-    regions.length > MAX_COLUMNS &&
-      h('p', {class: 'empty'}, `The first ${MAX_COLUMNS} of ${count(regions.length)} regions.`)
+    )
   );
 }
 
-function regionTable(regions, done) {
+function regionTable(regions, heading, done) {
   const changes = changesOf('region');
   const split = commandNamed('region split');
   return panel(
-    `Regions (${count(regions.length)})`,
+    heading,
     {class: 'wide'},
     table(
       [
@@ -272,42 +271,66 @@ function placement(scheduler) {
 /** Shows this section; returns the function that ends it. */
 export function clusterView(content) {
   let asking = false;
-  replace(content, h('p', {class: 'empty', role: 'status'}, 'Asking the stores …'));
+  let from = '';
+  let notBefore = 0;
+  const panels = h('div', {}, h('p', {class: 'empty', role: 'status'}, 'Asking the stores …'));
+  const key = h('input', {autocomplete: 'off', spellcheck: 'false', placeholder: 'text, hex:…'});
+  const onsubmit = event => {
+    event.preventDefault();
+    from = key.value;
+    show();
+  };
+  const search = h(
+    'form',
+    {class: 'controls', onsubmit},
+    h('label', {}, 'Regions from key ', key),
+    h('button', {}, 'Show')
+  );
+  replace(content, panels);
   async function show() {
+    notBefore = 0;
     if (asking) return;
     asking = true;
+    const asked = from;
     try {
-      const [scheduler, {processes}] = await Promise.all([get('commands/scheduler'), get('commands/processes')]);
+      const [scheduler, {processes}] = await Promise.all([
+        get('commands/scheduler', {key: asked, limit: MAX_REGIONS}),
+        get('commands/processes')
+      ]);
       await learnAddresses(scheduler.stores);
       const lags = new Map(
         processes.flatMap(each => each.lagging.map(({region, entries}) => [`${each.store}/${region}`, entries]))
       );
       const regions = inKeyOrder(scheduler.regions);
+      const total = regions.length + (scheduler.regions_not_shown ?? 0);
+      const part = total === regions.length ? '' : `${asked ? '' : 'the busiest '}${count(regions.length)} of `;
+      if (part && !search.isConnected) content.prepend(search);
+      if (asked === from) notBefore = Date.now() + total * PAUSE_MILLIS_PER_REGION;
       refresh(
-        content,
+        panels,
         h(
           'div',
           {class: 'panels'},
           map(regions, scheduler.stores, lags),
           processTable(scheduler, processes, show),
-          regionTable(regions, show),
+          regionTable(regions, `Regions (${part}${count(total)})`, show),
           placement(scheduler)
         )
       );
     } catch (error) {
-      replace(content, problem(error));
+      replace(panels, problem(error));
     }
     asking = false;
   }
   show();
-  return subscribe(show);
+  return subscribe(() => Date.now() >= notBefore && show());
 }
 
-/** Orders regions by their ranges: each begins where another one ends. */
+/** Orders regions by their ranges if they cover all keys: each begins where another one ends. */
 function inKeyOrder(regions) {
   const byStart = new Map(regions.map(region => [region.start, region]));
   const ordered = [];
   for (let next = byStart.get('-'); next && ordered.length < regions.length; next = byStart.get(next.end))
     ordered.push(next);
-  return ordered.concat(regions.filter(region => !ordered.includes(region)));
+  return ordered.length === regions.length ? ordered : regions;
 }

@@ -272,16 +272,7 @@ final class ClusterReader {
   private static CompletionStage<byte[]> scanStartKey(KeyRange range, Direction direction, Router router) {
     return direction == Direction.FORWARD
         ? CompletableFuture.completedFuture(range.start())
-        : lastRegionKey(range.start(), range.end(), router);
-  }
-
-  private static CompletionStage<byte[]> lastRegionKey(byte[] from, byte @Nullable [] end, Router router) {
-    return router.region(from).thenCompose(region -> {
-      byte[] next = RegionRange.end(region.getEndKey());
-      return next == null || isAtOrAbove(next, end)
-          ? CompletableFuture.completedFuture(from)
-          : lastRegionKey(next, end, router);
-    });
+        : router.lastRegion(range).thenApply(region -> RegionRange.clip(range, region).start());
   }
 
   static boolean isAtOrAbove(byte[] key, byte @Nullable [] end) {

@@ -60,6 +60,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup, BatchReader {
   private static final int BLIND_ATTEMPTS = 32;
+  /** Regions in which a range is deleted at a time. */
+  private static final int DELETED_REGIONS = 32;
   /** Stands for a version in reads of the newest committed state. */
   private static final long NEWEST = 0;
 
@@ -293,10 +295,26 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
 
   private CompletionStage<Long> deleteRanges(Operation operation, List<WriteBatch.DeleteRange> deletes, int from) {
     var delete = deletes.get(from);
-    return deleteRange(operation, delete.family().id(), delete.range())
+    return deleteRegions(operation, delete.family().id(), delete.range())
         .thenCompose(version -> from + 1 == deletes.size()
             ? CompletableFuture.completedFuture(version)
             : deleteRanges(operation, deletes, from + 1));
+  }
+
+  /**
+   * Deletes a range in several regions at a time. Each further group of regions has a time limit of its own, because
+   * there may be thousands. Completes with the greatest version.
+   */
+  private CompletionStage<Long> deleteRegions(Operation operation, int family, KeyRange range) {
+    return clusterReader.divide(range, DELETED_REGIONS).thenCompose(parts -> {
+      CompletionStage<Long> all = CompletableFuture.completedFuture(0L);
+      for (KeyRange part : parts) all = all.thenCombine(deleteRange(operation, family, part), Math::max);
+      byte[] end = parts.getLast().end();
+      return end == null || ClusterReader.isAtOrAbove(end, range.end())
+          ? all
+          : all.thenCompose(version -> deleteRegions(operationParts.begin(), family, new KeyRange(end, range.end()))
+              .thenApply(later -> Math.max(version, later)));
+    });
   }
 
   private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range) {
@@ -318,7 +336,7 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
       byte[] end = RegionRange.clip(range, answers.getFirst().region()).end();
       return end == null || ClusterReader.isAtOrAbove(end, range.end())
           ? CompletableFuture.completedFuture(result.getCommitVersion())
-          : deleteRange(operation, family, new KeyRange(end, range.end()));
+          : deleteRegions(operation, family, new KeyRange(end, range.end()));
     });
   }
 
