@@ -196,7 +196,7 @@ final class ExamplesIT {
     }
     for (List<String> command : List.of(
         List.of("backup", "--workdir", work.resolve("data").toString(), "--to", work.resolve("backup").toString()),
-        List.of("restore", "--workdir", work.resolve("new").toString(), "--from", work.resolve("backup").toString()))) {
+        List.of("restore", "--workdir", work.resolve("new").toString(), work.resolve("backup").toString()))) {
       var result = ServerProcess.run(ServerProcess.DISTRIBUTION, command);
       assertEquals(0, result.code(), result.errors());
     }
