@@ -91,10 +91,6 @@ final class ElectionQueue {
     for (Lane lane : lanes.values()) lane.turns.remove(peer);
   }
 
-  boolean contains(RegionPeer peer) {
-    return lanes.values().stream().anyMatch(lane -> lane.waiting.contains(peer));
-  }
-
   /** Called once per tick. */
   void tick() {
     long now = loop.ticksRun();

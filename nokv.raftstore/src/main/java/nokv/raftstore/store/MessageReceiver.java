@@ -124,7 +124,7 @@ final class MessageReceiver {
   }
 
   /** Returns true if a store has sent nothing for two election timeouts. */
-  boolean isSilent(long other, long now) {
+  boolean isSilent(long other) {
     return liveness.quietTicks(other) > 2L * options.electionTicks();
   }
 

@@ -70,11 +70,6 @@ final class PeerTicker {
     return asleep;
   }
 
-  /** Returns true if the peer waits for its turn to wake. */
-  boolean isWaiting() {
-    return unsettled && queue.contains(peer);
-  }
-
   // Waking
 
   /** Wakes the peer for a request or a command, and keeps it awake. An election may have to wait for its turn. */

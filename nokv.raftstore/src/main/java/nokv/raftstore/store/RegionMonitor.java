@@ -114,7 +114,7 @@ final class RegionMonitor {
   void check(long now) {
     checkProcessor(now);
     sleepingPeers = peers.asleepCount();
-    Set<Long> silent = otherStores.stream().filter(store -> receiver.isSilent(store, now)).collect(Collectors.toSet());
+    Set<Long> silent = otherStores.stream().filter(receiver::isSilent).collect(Collectors.toSet());
     if (!silent.equals(silentStores) || replicas != stores.replicas()) changed.addAll(health.keySet());
     silentStores = silent;
     replicas = stores.replicas();

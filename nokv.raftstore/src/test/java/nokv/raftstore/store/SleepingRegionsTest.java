@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -15,6 +17,9 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
+import nokv.api.Direction;
+import nokv.api.Entry;
+import nokv.api.KeyRange;
 import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.placement.PlacementOptions;
@@ -28,6 +33,7 @@ import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
 import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.spi.Options;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -136,6 +142,41 @@ final class SleepingRegionsTest {
     assertEquals(regions, peers(1, 2, 3).filter(RegionPeer::leads).count());
   }
 
+  /** Returns the tasks and messages of two minutes in which one region is written, so that the safe point moves. */
+  private long idleEvents(int count) {
+    start(count, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of())));
+    cluster.pass(Duration.ofSeconds(30));
+    long safePoint = store(1).store.safePoint().get();
+    long events = -cluster.network.sent;
+    for (int second = 0; second < 120; second++) {
+      client.writeAsync(new WriteBatch().put(FAMILY, key(0), key(second)));
+      for (long end = cluster.world.nanos() + 1_000_000_000; cluster.world.nanos() < end;) {
+        if (cluster.world.runTask()) events++;
+        else cluster.world.advanceToNextTimer(Duration.ofMillis(10));
+      }
+    }
+    assertTrue(store(1).store.safePoint().get() > safePoint);
+    cluster.stop();
+    return events + cluster.network.sent;
+  }
+
+  private void compareIdleEvents(int count) {
+    long few = idleEvents(10);
+    long many = idleEvents(count);
+    assertTrue(many < few * 1.2, few + " events with 10 regions, " + many + " with " + count);
+  }
+
+  @Test
+  void idleEventsDoNotGrowWithTheRegions() {
+    compareIdleEvents(600);
+  }
+
+  @Test
+  @Tag("long")
+  void idleEventsDoNotGrowWithTenThousandRegions() {
+    compareIdleEvents(10_000);
+  }
+
   @Test
   void aRegionSleepsSoonAfterItsWork() {
     start(FEW, null);
@@ -225,8 +266,18 @@ final class SleepingRegionsTest {
 
   /** Store 2 hears nothing from store 1, so its peers look for a leader again and again. */
   @Test
-  void aLinkThatIsBrokenInOneDirectionDeposesNoLeaderAndWakesNotAllRegions() {
-    start(MANY, null);
+  void aLinkThatIsBrokenInOneDirectionDeposesNoLeader() {
+    breakLinkInOneDirection(FEW);
+  }
+
+  @Test
+  @Tag("long")
+  void aLinkThatIsBrokenInOneDirectionWakesNotAllRegions() {
+    breakLinkInOneDirection(MANY);
+  }
+
+  private void breakLinkInOneDirection(int count) {
+    start(count, null);
     mostAwake = 0;
     cluster.network.brokenLinks.add(new NetworkLink(1, 2));
     long end = cluster.world.nanos() + Duration.ofSeconds(7).toNanos();
@@ -337,5 +388,20 @@ final class SleepingRegionsTest {
     cluster.network.filter = (from, to, said) -> said instanceof Request request && request.hasFindChanges();
     get(ALL_REGIONS, sweep());
     assertCommitted(regions - 1);
+  }
+
+  @Test
+  void aScanFindsEveryKeyAndLockAndLetsMostEmptyRegionsSleep() {
+    start(100, null);
+    var written = new ArrayList<>(List.of(2, 40, 41, 77, 99));
+    for (int index : written) write(index, SOON);
+    commitHalf(40, 60);
+    written.add(3, 60);
+    awaitLastingSleep();
+    var scan = client.scanAsync(FAMILY, KeyRange.ALL, Direction.FORWARD, Integer.MAX_VALUE);
+    Set<Long> woken = wokenBy(scan);
+    assertArrayEquals(written.stream().map(SleepingRegionsTest::key).toArray(),
+        get(SOON, scan).stream().map(Entry::key).toArray());
+    assertTrue(woken.size() <= 16, "woken: " + woken);
   }
 }

@@ -76,20 +76,21 @@ public abstract class AbstractAsyncReader implements Reader {
     return checked(() -> {
       Limits.checkRange(range);
       if (limit < 0) throw new InvalidArgumentException("a scan of " + limit + " entries; the limit must be 0 or more");
-      return atVersion(version -> readPages(family.id(), range, direction, limit, version, new ArrayList<>()));
+      return atVersion(version -> readPages(new RangeScan(clusterReader, family.id(), range, direction, version), range,
+          limit, new ArrayList<>()));
     });
   }
 
-  private CompletionStage<List<Entry>> readPages(
-      int family, KeyRange range, Direction direction, int limit, long version, List<Entry> entries) {
+  private static CompletionStage<List<Entry>> readPages(RangeScan scan, KeyRange range, int limit,
+      List<Entry> entries) {
     if (entries.size() >= limit) return CompletableFuture.completedFuture(entries);
-    return clusterReader.page(family, range, direction, limit - entries.size(), version)
+    return scan.page(range, limit - entries.size())
         .thenCompose(RequestDeadline.inherit(page -> {
           entries.addAll(page.entries());
           KeyRange rest = page.rest();
           return rest == null
               ? CompletableFuture.completedFuture(entries)
-              : readPages(family, rest, direction, limit, version, entries);
+              : readPages(scan, rest, limit, entries);
         }));
   }
 

@@ -20,6 +20,7 @@ import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.client.FollowerReads;
 import nokv.raftstore.client.Router;
+import nokv.raftstore.client.UnchangedRegions;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.BatchGet;
 import nokv.raftstore.proto.Get;
@@ -146,6 +147,11 @@ final class ClusterReader {
     var scan = Scan.newBuilder().setFamily(family).setReverse(direction == Direction.REVERSE).setLimit(limit)
         .setMaxBytes(PAGE_BYTES).setVersion(version);
     return page(scan.build(), range, ProtoConversions::entry, parts.begin());
+  }
+
+  /** Finds regions in which a scan of a range would read nothing, without waking them. Never fails. */
+  CompletionStage<UnchangedRegions> emptyRegions(int family, KeyRange range, long version) {
+    return parts.router().storeChanges().empty(parts.router().stores().ids(), family, range, version);
   }
 
   /**

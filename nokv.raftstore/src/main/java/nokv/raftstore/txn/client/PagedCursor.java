@@ -20,10 +20,9 @@ final class PagedCursor implements Cursor {
   private static final int LARGEST_PAGE_ENTRIES = 1024;
 
   private final AbstractAsyncReader reader;
-  private final int family;
+  private final RangeScan scan;
   private final KeyRange range;
   private final Direction direction;
-  private final long version;
   private final Runnable onClose;
   private int pageEntries = FIRST_PAGE_ENTRIES;
   private @Nullable CompletionStage<ClusterReader.Page<Entry>> nextPage;
@@ -34,16 +33,15 @@ final class PagedCursor implements Cursor {
   PagedCursor(AbstractAsyncReader reader, int family, KeyRange range, Direction direction, long version,
       Runnable onClose) {
     this.reader = reader;
-    this.family = family;
+    scan = new RangeScan(reader.clusterReader, family, range, direction, version);
     this.range = range;
     this.direction = direction;
-    this.version = version;
     this.onClose = onClose;
     nextPage = fetchPage(range);
   }
 
   private CompletionStage<ClusterReader.Page<Entry>> fetchPage(KeyRange rest) {
-    var requested = reader.clusterReader.page(family, rest, direction, pageEntries, version);
+    var requested = scan.page(rest, pageEntries);
     pageEntries = Math.min(LARGEST_PAGE_ENTRIES, pageEntries * 2);
     return requested;
   }

@@ -1,0 +1,61 @@
+package nokv.raftstore.txn.client;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.api.Direction;
+import nokv.api.Entry;
+import nokv.api.KeyRange;
+import nokv.raftstore.client.UnchangedRegions;
+import nokv.raftstore.txn.client.ClusterReader.Page;
+import nokv.spi.txn.RequestDeadline;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the pages of one scan. A forward scan that finds region after region empty asks each store once for the other
+ * empty ones, and passes them without waking them. Thread-safe; never blocks the caller.
+ */
+final class RangeScan {
+  /** Empty pages in a row after which the stores are asked. That costs each of them a pass over its regions. */
+  private static final int EMPTY_PAGES = 8;
+
+  private final ClusterReader reader;
+  private final int family;
+  private final KeyRange range;
+  private final Direction direction;
+  private final long version;
+  private final AtomicInteger emptyPages = new AtomicInteger();
+  private volatile @Nullable CompletionStage<UnchangedRegions> emptyRegions;
+
+  RangeScan(ClusterReader reader, int family, KeyRange range, Direction direction, long version) {
+    this.reader = reader;
+    this.family = family;
+    this.range = range;
+    this.direction = direction;
+    this.version = version;
+  }
+
+  /** Reads the next entries of a part of the range. The page may be empty. */
+  CompletionStage<Page<Entry>> page(KeyRange rest, int limit) {
+    var empty = emptyRegions;
+    if (empty == null) {
+      if (direction == Direction.REVERSE || emptyPages.get() < EMPTY_PAGES) return read(rest, limit);
+      empty = reader.emptyRegions(family, range, version);
+      emptyRegions = empty;
+    }
+    return empty.thenCompose(RequestDeadline.inherit(regions -> {
+      KeyRange unknown = regions.skip(rest);
+      return unknown == null
+          ? CompletableFuture.completedFuture(new Page<Entry>(List.of(), null, version))
+          : read(unknown, limit);
+    }));
+  }
+
+  private CompletionStage<Page<Entry>> read(KeyRange rest, int limit) {
+    return reader.page(family, rest, direction, limit, version).thenApply(page -> {
+      emptyPages.updateAndGet(count -> page.entries().isEmpty() ? count + 1 : 0);
+      return page;
+    });
+  }
+}
