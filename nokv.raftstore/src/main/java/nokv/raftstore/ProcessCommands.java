@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
@@ -22,11 +23,28 @@ final class ProcessCommands {
       Command.readOnly("processes", "Shows the process of each store that answers: version, data, free disk space, and "
           + "the regions whose replica lags behind, with the 20 greatest lags in log entries.",
           context -> RegionCommands.runOnCluster(context,
-              client -> Map.of("processes", describe(Stages.await(client.admin().stores()))))));
+              client -> list(() -> Stages.await(client.admin().stores()), client::storeIds))));
 
   private ProcessCommands() {}
 
-  static List<Map<String, Object>> describe(Map<Long, StoreStatus> stores) {
+  /**
+   * Asks a second time if a store is missing: the first request also has to connect, which a new process on a busy
+   * machine may not manage in time.
+   *
+   * @param ask returns the status of each store that answers
+   * @param ids returns the stores of the cluster, as far as the answers have named them
+   */
+  static Map<String, Object> list(Supplier<Map<Long, StoreStatus>> ask, Supplier<List<Long>> ids) {
+    var answers = new HashMap<>(ask.get());
+    if (!answers.keySet().containsAll(ids.get())) answers.putAll(ask.get());
+    var result = new LinkedHashMap<String, Object>();
+    result.put("processes", describe(answers));
+    List<Long> silent = ids.get().stream().filter(store -> !answers.containsKey(store)).toList();
+    if (!silent.isEmpty()) result.put("stores_that_do_not_answer", silent);
+    return result;
+  }
+
+  private static List<Map<String, Object>> describe(Map<Long, StoreStatus> stores) {
     var committed = new HashMap<Long, Long>();
     for (StoreStatus store : stores.values()) {
       for (RegionStatus region : store.getRegionsList()) {

@@ -205,6 +205,11 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
         Request.newBuilder().setChangeStore(ChangeStore.newBuilder().setStoreId(store).setState(state))));
   }
 
+  /** Returns the stores that this process knows. */
+  List<Long> storeIds() {
+    return router.stores().ids();
+  }
+
   /** Returns true if a store is known to have been removed from the cluster. */
   boolean isRemoved(long store) {
     Stages.await(router.refreshStores());
