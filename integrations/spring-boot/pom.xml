@@ -10,6 +10,12 @@
   <name>nokv-spring-boot-starter</name>
   <description>A store, a cache manager, health and metrics for Spring Boot</description>
 
+  <properties>
+    <!-- The versions of Spring that the two of Spring Boot bring. -->
+    <spring.version>7.1.0</spring.version>
+    <spring-6.version>6.2.19</spring-6.version>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv-micrometer</artifactId></dependency>
@@ -18,19 +24,27 @@
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>${micrometer.version}</version><scope>provided</scope></dependency>
+    <dependency><groupId>org.springframework</groupId><artifactId>spring-tx</artifactId><version>${spring.version}</version><scope>provided</scope></dependency>
+    <!-- Boot 4 brings Jackson 3, and Boot 3 Jackson 2. -->
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.8</version><scope>provided</scope></dependency>
+    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.21.4</version><scope>provided</scope></dependency>
     <!-- Health was here in Boot 3. -->
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>${spring-boot-3.version}</version><scope>provided</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
-    <!-- The compiler reads the annotations of Health. -->
-    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-annotations</artifactId><version>2.21</version><scope>provided</scope></dependency>
     <!-- For nokv.spring.test. -->
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>${spring-boot.version}</version><scope>provided</scope></dependency>
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
 
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-cache</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-micrometer-metrics</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-jdbc</artifactId><version>${spring-boot.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>2.5.252</version><scope>test</scope></dependency>
+    <dependency><groupId>com.github.ben-manes.caffeine</groupId><artifactId>caffeine</artifactId><version>3.3.1</version><scope>test</scope></dependency>
+    <dependency><groupId>io.projectreactor</groupId><artifactId>reactor-core</artifactId><version>3.8.5</version><scope>test</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.tso</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.7</version><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><scope>test</scope></dependency>
   </dependencies>
@@ -47,6 +61,28 @@
               <arguments>
                 <argument>-classpath</argument><classpath/><argument>nokv.spring.MetadataWriter</argument>
                 <argument>${project.build.outputDirectory}/META-INF/spring-configuration-metadata.json</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <execution>
+            <id>version-check-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>/bin/sh</executable>
+              <classpathScope>compile</classpathScope>
+              <arguments>
+                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
+                <argument>nokv.spring.JavaVersionCheck</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <execution>
+            <id>test-default-for-older-java</id><phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>/bin/sh</executable>
+              <classpathScope>compile</classpathScope>
+              <arguments>
+                <argument>${maven.multiModuleProjectDirectory}/.mvn/entry-point.sh</argument><argument>${java.home}</argument><classpath/>
+                <argument>nokv.spring.test.InMemoryByDefault</argument>
               </arguments>
             </configuration>
           </execution>
@@ -67,13 +103,16 @@
             <id>boot-3</id><goals><goal>test</goal></goals>
             <configuration>
               <reportNameSuffix>boot-3</reportNameSuffix>
+              <excludes><exclude>**/ClusterTest.java</exclude><exclude>**/*$*</exclude></excludes>
               <classpathDependencyExcludes>
                 <exclude>org.springframework:*</exclude><exclude>org.springframework.boot:*</exclude><exclude>io.micrometer:*</exclude>
-                <exclude>commons-logging:*</exclude>
+                <exclude>commons-logging:*</exclude><exclude>tools.jackson.core:*</exclude>
               </classpathDependencyExcludes>
               <additionalClasspathDependencies>
                 <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-actuator</artifactId><version>${spring-boot-3.version}</version></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>${spring-boot-3.version}</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework</groupId><artifactId>spring-jdbc</artifactId><version>${spring-6.version}</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework</groupId><artifactId>spring-context-support</artifactId><version>${spring-6.version}</version></additionalClasspathDependency>
               </additionalClasspathDependencies>
               <systemPropertyVariables><expected.boot>${spring-boot-3.version}</expected.boot></systemPropertyVariables>
             </configuration>

@@ -2,6 +2,7 @@ package nokv.spring;
 
 import static nokv.spi.Option.Type.BOOLEAN;
 import static nokv.spi.Option.Type.DURATION;
+import static nokv.spi.Option.Type.SIZE;
 import static nokv.spi.Option.Type.TEXT;
 
 import java.util.LinkedHashMap;
@@ -26,12 +27,14 @@ final class DeclaredProperties {
       Option.of("config", TEXT, "", "Topology file that describes the store, such as a cluster, instead of "
           + "nokv.directory and the options of the engine."),
       Option.of("in_memory", BOOLEAN, "false", "Keeps all data in memory and loses them on close, for tests. "
-          + "Overrides nokv.directory and nokv.config."));
+          + "Overrides nokv.directory and nokv.config. True in tests that set none of the three."),
+      Option.of("transactional", BOOLEAN, "true", "Whether the KvStore bean takes part in Spring's transactions."));
 
   static final List<Option> CACHE = List.of(
       Option.of("enabled", BOOLEAN, "true", "Whether the caches of @EnableCaching are in the store."),
-      Option.of("time_to_live", DURATION, "1d", "Time after which a cached value expires; 0s = never. "
-          + "Nothing else limits the size of a cache."),
+      Option.of("time_to_live", DURATION, "1d", "Time after which a cached value expires; 0s = never."),
+      Option.of("max_size", SIZE, "1GiB", "Bytes of the keys and values of each cache, beyond which the oldest are "
+          + "evicted; 0 = no limit."),
       Option.of("null_values", BOOLEAN, "true", "Whether null is cached. Otherwise a method that returns null runs "
           + "each time."),
       Option.of("version", TEXT, "", "Values that were cached under another version are not used. Change it when a "
@@ -40,6 +43,10 @@ final class DeclaredProperties {
   /** A map from the names of caches to durations. */
   static final Option TIMES_TO_LIVE = Option.of("times_to_live", DURATION, "",
       "Time to live by name of the cache, instead of nokv.cache.time-to-live; 0s = never.");
+  /** A map from the names of caches to sizes. */
+  static final Option MAX_SIZES = Option.of("max_sizes", SIZE, "",
+      "Maximum size by name of the cache, instead of nokv.cache.max-size; 0 = no limit.");
+  static final List<Option> BY_CACHE = List.of(TIMES_TO_LIVE, MAX_SIZES);
 
   private DeclaredProperties() {}
 
@@ -56,7 +63,7 @@ final class DeclaredProperties {
     return blocks;
   }
 
-  /** Returns the options by the prefix of their properties, without {@link #TIMES_TO_LIVE}. */
+  /** Returns the options by the prefix of their properties, without {@link #BY_CACHE}. */
   static Map<String, List<Option>> byPrefix() {
     var all = new LinkedHashMap<String, List<Option>>();
     all.put(PREFIX, STORE);

@@ -23,9 +23,10 @@ final class MetadataWriter {
         if (option.type() == Option.Type.ENUM) hints.add(hint(name, option));
       }
     });
-    Option times = DeclaredProperties.TIMES_TO_LIVE;
-    properties.add(property(DeclaredProperties.name(DeclaredProperties.CACHE_PREFIX, times),
-        "java.util.Map<java.lang.String," + javaType(times.type()) + ">", times));
+    for (Option map : DeclaredProperties.BY_CACHE) {
+      properties.add(property(DeclaredProperties.name(DeclaredProperties.CACHE_PREFIX, map),
+          "java.util.Map<java.lang.String," + javaType(map.type()) + ">", map));
+    }
     Files.writeString(Path.of(arguments[0]), "{\"properties\": [\n" + String.join(",\n", properties)
         + "\n], \"hints\": [\n" + String.join(",\n", hints) + "\n]}\n");
   }

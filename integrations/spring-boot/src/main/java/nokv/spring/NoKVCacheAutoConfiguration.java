@@ -1,20 +1,29 @@
 package nokv.spring;
 
+import java.util.List;
+import java.util.concurrent.Executor;
 import nokv.api.KvStore;
+import nokv.spring.cache.CacheSerializer;
 import nokv.spring.cache.NoKVCacheManager;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
 import org.springframework.core.env.Environment;
+import org.springframework.core.task.support.ContextPropagatingTaskDecorator;
+import org.springframework.util.ClassUtils;
 
 /**
  * Puts the caches of an application that enables caching into the store, unless the application declares a cache
- * manager, sets {@code spring.cache.type}, or sets {@code nokv.cache.enabled} to false.
+ * manager, configures another provider, or sets {@code nokv.cache.enabled} to false.
  */
 @AutoConfiguration(after = NoKVAutoConfiguration.class, beforeName = {
     "org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration",
@@ -23,13 +32,25 @@ import org.springframework.core.env.Environment;
 @ConditionalOnSingleCandidate(KvStore.class)
 @ConditionalOnMissingBean(value = CacheManager.class, name = "cacheResolver")
 // Any value but false: one that is no boolean is reported when the properties are read.
-@ConditionalOnExpression("'${nokv.cache.enabled:}' != 'false' and '${spring.cache.type:}' == ''")
+@ConditionalOnExpression("'${nokv.cache.enabled:}' != 'false'")
 public final class NoKVCacheAutoConfiguration {
   NoKVCacheAutoConfiguration() {}
 
   @Bean
-  NoKVCacheManager cacheManager(KvStore store, StoreOwner owner, Environment environment) {
-    return new NoKVCacheManager(store, new NoKVProperties(environment).cacheSettings(), owner.metrics(),
-        Thread::startVirtualThread);
+  @Conditional(CacheProviderCondition.class)
+  NoKVCacheManager cacheManager(KvStore store, StoreOwner owner, Environment environment,
+      ObjectProvider<CacheSerializer> serializer) {
+    var manager = new NoKVCacheManager(store, new NoKVProperties(environment).cacheSettings(), owner.metrics(),
+        executor(), serializer.getIfAvailable(), owner.isEmbedded());
+    Binder.get(environment).bind("spring.cache.cache-names", Bindable.listOf(String.class)).orElseGet(List::of)
+        .forEach(manager::getCache);
+    return manager;
+  }
+
+  /** A method that an event loop calls runs on this executor after a miss in a cluster. */
+  private static Executor executor() {
+    if (!ClassUtils.isPresent("io.micrometer.context.ContextSnapshotFactory", null)) return Thread::startVirtualThread;
+    var threadLocals = new ContextPropagatingTaskDecorator();
+    return task -> Thread.startVirtualThread(threadLocals.decorate(task));
   }
 }

@@ -17,8 +17,8 @@ final class NoKVFailureAnalyzer extends AbstractFailureAnalyzer<NoKVException> {
     if (!(cause instanceof ConfigException) && !happenedWhileOpening(failure)) return null;
     String action = switch (cause) {
       case ConfigException _ -> "Correct the properties nokv.*, or the file that they name.";
-      case LockedException _ -> "Stop the other application, or set another nokv.directory. In tests, use "
-          + "@AutoConfigureInMemoryNoKV: Spring keeps several contexts open at a time.";
+      case LockedException _ -> "Stop the other application, or set another nokv.directory. In tests, set none or "
+          + "use @AutoConfigureInMemoryNoKV: Spring keeps several contexts open at a time.";
       case CorruptException _ -> "Run `nokv-launcher check` on the directory, then restore a backup or repair it. "
           + "If it holds only caches, delete it.";
       case TooNewException _ -> "Use the release of NoKV that wrote the directory, or a later one.";

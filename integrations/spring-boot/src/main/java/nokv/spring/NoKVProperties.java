@@ -1,18 +1,19 @@
 package nokv.spring;
 
 import static nokv.spring.DeclaredProperties.CACHE_PREFIX;
+import static nokv.spring.DeclaredProperties.MAX_SIZES;
 import static nokv.spring.DeclaredProperties.PREFIX;
 import static nokv.spring.DeclaredProperties.TIMES_TO_LIVE;
 
 import com.codahale.metrics.MetricRegistry;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.function.BiFunction;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -20,6 +21,7 @@ import nokv.spi.Nearest;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spring.cache.CacheSettings;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
@@ -32,8 +34,6 @@ import org.springframework.core.env.Environment;
 
 /** Reads the properties {@code nokv.*} of an application. A mistake causes a {@link ConfigException}. */
 final class NoKVProperties {
-  private static final String TIMES_TO_LIVE_NAME = DeclaredProperties.name(CACHE_PREFIX, TIMES_TO_LIVE);
-
   private final Binder binder;
   private final Iterable<ConfigurationPropertySource> sources;
 
@@ -52,7 +52,11 @@ final class NoKVProperties {
 
     NoKV.OpenOptions embedded = NoKV.options().metrics(metrics);
     options.forEach(embedded::set);
-    if (store.bool("in_memory")) return embedded.vfs("mem").open();
+    if (store.bool("in_memory")) {
+      LoggerFactory.getLogger(NoKVProperties.class)
+          .info("the store is in memory, and loses its data when it is closed");
+      return embedded.vfs("mem").open();
+    }
     if (!store.has("config")) return embedded.directory(path(store, "directory")).open();
     if (given.containsKey("directory") || !options.isEmpty()) {
       String ignored = options.isEmpty() ? "directory" : options.firstEntry().getKey();
@@ -73,13 +77,19 @@ final class NoKVProperties {
 
   CacheSettings cacheSettings() {
     Options cache = Options.parse(CACHE_PREFIX, DeclaredProperties.CACHE, read(CACHE_PREFIX, DeclaredProperties.CACHE));
-    var timesToLive = new HashMap<String, Duration>();
-    binder.bind(TIMES_TO_LIVE_NAME, Bindable.mapOf(String.class, String.class)).orElseGet(Map::of)
-        .forEach((name, text) -> timesToLive.put(name, Options.parse(TIMES_TO_LIVE_NAME,
-            List.of(Option.of(name, TIMES_TO_LIVE.type(), "", TIMES_TO_LIVE.doc())), Map.of(name, text))
-            .duration(name)));
-    return new CacheSettings(cache.duration("time_to_live"), timesToLive, cache.bool("null_values"),
-        cache.has("version") ? cache.text("version") : "");
+    return new CacheSettings(cache.duration("time_to_live"), byCache(TIMES_TO_LIVE, Options::duration),
+        cache.bool("null_values"), cache.has("version") ? cache.text("version") : "", cache.size("max_size"),
+        byCache(MAX_SIZES, Options::size));
+  }
+
+  private <T> Map<String, T> byCache(Option map, BiFunction<Options, String, T> getter) {
+    String prefix = DeclaredProperties.name(CACHE_PREFIX, map);
+    var values = new HashMap<String, T>();
+    binder.bind(prefix, Bindable.mapOf(String.class, String.class)).orElseGet(Map::of).forEach((name, text) -> {
+      Options parsed = Options.parse(prefix, List.of(Option.of(name, map.type(), "", map.doc())), Map.of(name, text));
+      values.put(name, getter.apply(parsed, name));
+    });
+    return values;
   }
 
   /** Returns the values that are set, by name of their option. */
@@ -103,7 +113,8 @@ final class NoKVProperties {
 
   /** Like Spring Boot, this skips system properties and the process's environment, which others fill, too. */
   private void rejectUnknownNames() {
-    var names = new TreeSet<>(List.of(TIMES_TO_LIVE_NAME));
+    var names = new TreeSet<String>();
+    DeclaredProperties.BY_CACHE.forEach(map -> names.add(DeclaredProperties.name(CACHE_PREFIX, map)));
     var containers = new TreeSet<>(names);
     DeclaredProperties.byPrefix().forEach((prefix, options) -> options.forEach(option -> {
       names.add(DeclaredProperties.name(prefix, option));

@@ -2,6 +2,8 @@ package nokv.spring;
 
 import com.codahale.metrics.MetricRegistry;
 import nokv.api.KvStore;
+import nokv.spi.PluginRegistry;
+import nokv.spi.ReplicatorProvider;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
@@ -22,6 +24,12 @@ final class StoreOwner implements BeanFactoryPostProcessor, DisposableBean {
     KvStore opened = new NoKVProperties(environment).open(metrics);
     store = opened;
     return opened;
+  }
+
+  /** Returns false if the application's store may be a cluster. */
+  boolean isEmbedded() {
+    return metrics.getMetrics().containsKey("lsm.read_only")
+        || !PluginRegistry.installed().names(ReplicatorProvider.class).contains("raft");
   }
 
   /** Returns the metrics of the caches, and those of the store unless the application has opened it. */

@@ -32,6 +32,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.spi.OwnMetrics;
 import nokv.spring.cache.NoKVCacheManager;
+import nokv.testkit.Await;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -61,7 +62,8 @@ final class NoKVAutoConfigurationTest {
   @TempDir
   Path work;
 
-  @EnableAutoConfiguration
+  @EnableAutoConfiguration(excludeName = {"org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration",
+      "org.springframework.boot.autoconfigure.jdbc.DataSourceAutoConfiguration"})
   static class Application {}
 
   @EnableCaching
@@ -157,6 +159,12 @@ final class NoKVAutoConfigurationTest {
       assertEquals(0, prices.calls());
       assertEquals(3, context.getBean(MeterRegistry.class).get("nokv.spring_cache.hits").tag("cache", "prices")
           .functionCounter().count());
+      assertEquals(3, context.getBean(MeterRegistry.class).get("cache.gets")
+          .tags("cache", "prices", "name", "prices", "cache.manager", "cacheManager", "result", "hit")
+          .functionCounter().count());
+      context.getBean(CacheManager.class).getCache("created later").put(1, 1);
+      assertEquals(1, context.getBean(MeterRegistry.class).get("cache.puts").tag("cache", "created later")
+          .functionCounter().count());
       prices.forget();
       useAll.accept(prices);
       assertEquals(3, prices.calls());
@@ -200,6 +208,7 @@ final class NoKVAutoConfigurationTest {
       nokv.engine.sync-interval=soon     | nokv.engine.sync-interval is "soon", expected a duration such as 30s (set in
       nokv.cache.enabled=maybe           | nokv.cache.enabled is "maybe", expected true or false
       nokv.cache.times-to-live.prices=-1 | nokv.cache.times-to-live.prices is "-1", expected a duration
+      nokv.cache.max-sizes.prices=much   | nokv.cache.max-sizes.prices is "much", expected a size
       nokv.config=nokv.conf              | nokv.directory does not apply together with nokv.config
       nokv.directory=                    | nokv.directory is empty
       """)
@@ -262,6 +271,7 @@ final class NoKVAutoConfigurationTest {
           assertTrue(health(context).startsWith("UP"));
           context.getBean(Prices.class).findOnce("tea");
           context.getBean(Prices.class).findLaterOnce("tea").join();
+          Await.until("both are stored", () -> own.count(ColumnFamily.CACHE, KeyRange.ALL) == 2);
           assertEquals(List.of(true, false),
               own.stream(ColumnFamily.CACHE, KeyRange.ALL).map(entry -> entry.expiryMillis() > 0).toList());
           context.getBean(Prices.class).forget();
@@ -276,17 +286,17 @@ final class NoKVAutoConfigurationTest {
     var caching = inMemory().withUserConfiguration(Caching.class);
     caching.run(context -> assertInstanceOf(NoKVCacheManager.class, context.getBean(CacheManager.class)));
     for (var other : List.of(caching.withPropertyValues("spring.cache.type=simple"),
-        caching.withPropertyValues("nokv.cache.enabled=false"),
+        caching.withPropertyValues("nokv.cache.enabled=false").withClassLoader(new FilteredClassLoader("com.github")),
         caching.withBean(CacheManager.class, ConcurrentMapCacheManager::new))) {
       other.run(context -> assertInstanceOf(ConcurrentMapCacheManager.class, context.getBean(CacheManager.class)));
     }
   }
 
   @Test
-  void anApplicationWithoutActuatorAndMicrometerHasTheStore() {
+  void anApplicationWithoutActuatorMicrometerAndTransactionsHasTheStore() {
     new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(NoKVAutoConfiguration.class))
         .withPropertyValues("nokv.in-memory=true").withClassLoader(new FilteredClassLoader("io.micrometer",
-            "org.springframework.boot.actuate", "org.springframework.boot.health"))
+            "org.springframework.boot.actuate", "org.springframework.boot.health", "org.springframework.transaction"))
         .run(context -> {
           assertNull(context.getBean(KvStore.class).get(KEY));
           assertFalse(context.containsBean("nokvMetrics") || context.containsBean("nokvHealthIndicator"));

@@ -2,46 +2,56 @@ package nokv.spring.cache;
 
 import com.codahale.metrics.Counter;
 import java.io.IOException;
-import java.time.Duration;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
-import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.spi.OwnMetrics;
-import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache.ValueWrapper;
 
-/** Reads, writes and counts the stored entries of one cache. All methods block. Thread-safe. */
+/**
+ * Reads, writes and counts the stored entries of one cache. All methods block, unless their parameter {@code wait} is
+ * false. Thread-safe.
+ */
 final class CacheEntries {
   private static final Logger LOG = LoggerFactory.getLogger(CacheEntries.class);
 
+  final Counter hits;
+  final Counter misses;
+  final Counter puts;
+  final Counter evictions;
+  private final Counter unreadable;
   private final String name;
   private final KvStore store;
   private final CacheValues values;
-  private final Duration timeToLive;
   private final boolean nullValues;
-  private final KeyRange range;
-  private final Counter hits;
-  private final Counter misses;
-  private final Counter puts;
-  private final Counter unreadable;
+  private final CacheRange range;
+  private final SizeLimit limit;
+  private final WriteQueue writes;
   private final AtomicBoolean warned = new AtomicBoolean();
 
-  CacheEntries(String name, KvStore store, CacheSettings settings, CacheValues values, OwnMetrics metrics) {
+  CacheEntries(String name, KvStore store, CacheSettings settings, CacheValues values, OwnMetrics metrics,
+      Executor executor) {
     this.name = name;
     this.store = store;
     this.values = values;
-    timeToLive = settings.timesToLive().getOrDefault(name, settings.timeToLive());
     nullValues = settings.nullValues();
-    range = KeyRange.prefix(CacheKeys.prefix(name));
     hits = metrics.counter("spring_cache.hits", "cache", name);
     misses = metrics.counter("spring_cache.misses", "cache", name);
     puts = metrics.counter("spring_cache.puts", "cache", name);
+    evictions = metrics.counter("spring_cache.evictions", "cache", name);
     unreadable = metrics.counter("spring_cache.unreadable", "cache", name);
+    range = new CacheRange(name, store, settings.timesToLive().getOrDefault(name, settings.timeToLive()));
+    limit = new SizeLimit(range, settings.maxSizes().getOrDefault(name, settings.maxSize()), evictions, executor);
+    writes = new WriteQueue(range, limit, evictions, executor);
+  }
+
+  String name() {
+    return name;
   }
 
   KvStore store() {
@@ -58,63 +68,103 @@ final class CacheEntries {
   /** Like {@link #get}, but counts neither a hit nor a miss. */
   @Nullable
   ValueWrapper peek(byte[] key) {
-    return decode(store.get(ColumnFamily.CACHE, key));
+    return decode(writes.read(key));
   }
 
-  void put(byte[] key, @Nullable Object value) {
+  boolean contains(byte[] key) {
+    return writes.read(key) != null;
+  }
+
+  void put(byte[] key, @Nullable Object value, boolean wait) {
     if (value == null && !nullValues) {
-      delete(key);
+      delete(key, wait);
       return;
     }
-    store.put(ColumnFamily.CACHE, key, encode(value), expiry());
+    byte[] encoded;
+    try {
+      encoded = encode(value);
+    } catch (RuntimeException e) {
+      // The application may only log this, and must not get the value that it has replaced.
+      delete(key, false);
+      throw e;
+    }
+    writes.write(key, encoded, wait);
     puts.inc();
   }
 
   @Nullable
   ValueWrapper putIfAbsent(byte[] key, @Nullable Object value) {
-    if (value == null && !nullValues) return peek(key);
+    ValueWrapper present = peek(key);
+    if (present != null || (value == null && !nullValues)) return present;
     byte[] encoded = encode(value);
-    ValueWrapper existing = store.<@Nullable ValueWrapper>compute(transaction -> {
-      ValueWrapper found = decode(transaction.get(ColumnFamily.CACHE, key));
-      if (found == null) transaction.put(ColumnFamily.CACHE, key, encoded, expiry());
-      return found;
-    });
-    if (existing == null) puts.inc();
-    return existing;
-  }
-
-  void delete(byte[] key) {
-    store.delete(ColumnFamily.CACHE, key);
-  }
-
-  boolean deleteIfPresent(byte[] key) {
-    return store.compute(transaction -> {
-      boolean present = transaction.contains(ColumnFamily.CACHE, key);
-      if (present) transaction.delete(ColumnFamily.CACHE, key);
-      return present;
-    });
-  }
-
-  boolean isEmpty() {
-    try (var cursor = store.scan(ColumnFamily.CACHE, range, Direction.FORWARD)) {
-      return !cursor.next();
+    long bytes = (long) key.length + encoded.length;
+    writes.flush(key);
+    if (!limit.reserve(bytes)) {
+      evictions.inc();
+      return null;
+    }
+    try {
+      ValueWrapper existing = store.<@Nullable ValueWrapper>compute(transaction -> {
+        ValueWrapper found = decode(transaction.get(ColumnFamily.CACHE, key));
+        if (found == null) transaction.put(ColumnFamily.CACHE, key, encoded, range.expiry());
+        return found;
+      });
+      if (existing == null) puts.inc();
+      return existing;
+    } finally {
+      limit.written(bytes);
     }
   }
 
-  void clear() {
-    store.deleteRange(ColumnFamily.CACHE, range);
+  void delete(byte[] key, boolean wait) {
+    writes.write(key, null, wait);
   }
 
-  private long expiry() {
-    return timeToLive.isZero() ? 0 : Limits.expiry(store.now(), timeToLive);
+  /** Of several callers, one gets true. */
+  boolean deleteIfPresent(byte[] key) {
+    try {
+      writes.flush(key);
+      return store.compute(transaction -> {
+        boolean present = transaction.contains(ColumnFamily.CACHE, key);
+        if (present) transaction.delete(ColumnFamily.CACHE, key);
+        return present;
+      });
+    } catch (RuntimeException e) {
+      delete(key, false);
+      throw e;
+    }
+  }
+
+  /** Returns true if the cache had entries. */
+  boolean clearIfPresent() {
+    boolean present;
+    try {
+      writes.flush();
+      try (var cursor = store.scan(ColumnFamily.CACHE, range.keys(), Direction.FORWARD)) {
+        present = cursor.next();
+      }
+    } catch (RuntimeException e) {
+      clear(false);
+      throw e;
+    }
+    clear(true);
+    return present;
+  }
+
+  void clear(boolean wait) {
+    writes.write(null, null, wait);
+  }
+
+  void close() {
+    writes.close();
+    limit.close();
   }
 
   private byte[] encode(@Nullable Object value) {
     try {
       return values.encode(value);
     } catch (IOException e) {
-      throw new IllegalArgumentException("cache \"" + name + "\" cannot store a value: " + e
-          + "; make that class a record or Serializable", e);
+      throw new IllegalArgumentException("cache \"" + name + "\" cannot store a value: " + e + values.advice(), e);
     }
   }
 

@@ -3,8 +3,10 @@ package nokv.spring.cache;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayOutputStream;
+import java.io.File;
 import java.lang.reflect.Array;
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.net.URI;
@@ -21,11 +23,18 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import nokv.api.KeyRange;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.interceptor.SimpleKey;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
@@ -34,16 +43,22 @@ import org.springframework.util.ReflectionUtils;
  */
 final class CacheKeys {
   private static final String FORMAT = "1";
+  /** The keys of all caches. */
+  static final KeyRange ALL = KeyRange.prefix(FORMAT.getBytes(UTF_8));
+  private static final Pattern NAME_LENGTH = Pattern.compile(FORMAT + "([0-9]{1,5}):");
+  private static final Pattern ESCAPE = Pattern.compile("\\\\([0-9a-f]{4})");
   /** Longer keys are replaced by their hash. */
   private static final int MAX_KEY_BYTES = 1024;
   private static final int MAX_DEPTH = 32;
   /** Classes whose text identifies a value, like those of {@code java.time}. */
   private static final Set<Class<?>> PRINTED = Set.of(Boolean.class, Character.class, Byte.class, Short.class,
       Integer.class, Long.class, Float.class, Double.class, BigInteger.class, BigDecimal.class, UUID.class, URI.class,
-      Locale.class, Currency.class);
+      Locale.class, Currency.class, File.class, Method.class, OptionalInt.class, OptionalLong.class,
+      OptionalDouble.class);
   /** The same for Spring Data, which an application need not have. */
   private static final Set<String> PRINTED_NAMES = Set.of("org.springframework.data.domain.PageRequest",
       "org.springframework.data.domain.Sort");
+  private static final String UNPAGED = "org.springframework.data.domain.Unpaged";
   /** Spring offers no other way to the arguments of a method. */
   private static final Field ARGUMENTS = Objects.requireNonNull(ReflectionUtils.findField(SimpleKey.class, "params"));
 
@@ -56,6 +71,22 @@ final class CacheKeys {
   /** Returns the bytes with which the keys of this cache begin, and those of no other. */
   static byte[] prefix(String cache) {
     return (FORMAT + counted(cache)).getBytes(UTF_8);
+  }
+
+  /** Returns the name of the cache to which a stored key belongs; null if it is not a key of a cache. */
+  static @Nullable String cacheOf(byte[] stored) {
+    String text = new String(stored, UTF_8);
+    Matcher length = NAME_LENGTH.matcher(text);
+    if (!length.lookingAt()) return null;
+    String rest = ESCAPE.matcher(text.substring(length.end()))
+        .replaceAll(escape -> Matcher.quoteReplacement(String.valueOf((char) Integer.parseInt(escape.group(1), 16))));
+    String name = rest.substring(0, Math.min(rest.length(), Integer.parseInt(length.group(1))));
+    return KeyRange.prefix(prefix(name)).contains(stored) ? name : null;
+  }
+
+  /** Returns the stored key that stands for a key which {@link #encode} refuses. */
+  static byte[] encodeToken(String cache, UUID token) {
+    return (FORMAT + counted(cache) + "@" + token).getBytes(UTF_8);
   }
 
   /** @throws IllegalArgumentException if the key has a part of an unsupported class */
@@ -97,6 +128,7 @@ final class CacheKeys {
       default -> {
         Class<?> type = key.getClass();
         if (type.isArray()) yield group("Array", parts(cache, elements(key), depth));
+        if (type.getName().equals(UNPAGED)) yield group("Unpaged", List.of(text(cache, sortOf(key), depth + 1)));
         if (!PRINTED.contains(type) && !PRINTED_NAMES.contains(type.getName())
             && !type.getPackageName().equals("java.time")) {
           throw unsupported(cache, "contains a " + type.getName());
@@ -104,6 +136,12 @@ final class CacheKeys {
         yield type.getSimpleName() + "=" + counted(key.toString());
       }
     };
+  }
+
+  private static @Nullable Object sortOf(Object unpaged) {
+    Method getter = ClassUtils.getMethod(unpaged.getClass(), "getSort");
+    ReflectionUtils.makeAccessible(getter);
+    return ReflectionUtils.invokeMethod(getter, unpaged);
   }
 
   private static List<String> parts(String cache, Collection<?> elements, int depth) {
@@ -139,6 +177,6 @@ final class CacheKeys {
 
   private static IllegalArgumentException unsupported(String cache, String reason) {
     return new IllegalArgumentException("a key of cache \"" + cache + "\" " + reason + ", so it cannot be recognized "
-        + "after a restart; use text, numbers, enums, times or records, such as @Cacheable(key = \"#user.id\")");
+        + "after a restart or by another process; use text, numbers, enums, times or records, such as @Cacheable(key = \"#user.id\")");
   }
 }

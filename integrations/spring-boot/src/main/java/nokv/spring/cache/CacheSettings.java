@@ -6,22 +6,40 @@ import java.util.Map;
 /**
  * Settings of all caches of a {@link NoKVCacheManager}. Immutable.
  *
- * @param timeToLive time from the write of a value to its expiry; zero = never. Nothing else limits a cache's size
+ * @param timeToLive time from the write of a value to its expiry; zero = never
  * @param timesToLive exceptions from it, by name of the cache
  * @param nullValues true = null is cached; false = writing null removes the entry
  * @param version values that were written under another version count as absent
+ * @param maxSize bytes of the keys and values of each cache, beyond which the oldest are evicted; 0 = no limit
+ * @param maxSizes exceptions from it, by name of the cache
  */
 public record CacheSettings(Duration timeToLive, Map<String, Duration> timesToLive, boolean nullValues,
-    String version) {
+    String version, long maxSize, Map<String, Long> maxSizes) {
   /**
    * Creates settings.
    *
-   * @throws IllegalArgumentException if a time to live is negative
+   * @throws IllegalArgumentException if a time to live or a size is negative
    */
   public CacheSettings {
     timesToLive = Map.copyOf(timesToLive);
+    maxSizes = Map.copyOf(maxSizes);
     if (timeToLive.isNegative() || timesToLive.values().stream().anyMatch(Duration::isNegative)) {
       throw new IllegalArgumentException("a time to live is negative; use zero for values that never expire");
     }
+    if (maxSize < 0 || maxSizes.values().stream().anyMatch(size -> size < 0)) {
+      throw new IllegalArgumentException("a maximum size is negative; use 0 for a cache without a limit");
+    }
+  }
+
+  /**
+   * Creates settings for caches that only the time to live limits.
+   *
+   * @param timeToLive time from the write of a value to its expiry; zero = never
+   * @param timesToLive exceptions from it, by name of the cache
+   * @param nullValues true = null is cached; false = writing null removes the entry
+   * @param version values that were written under another version count as absent
+   */
+  public CacheSettings(Duration timeToLive, Map<String, Duration> timesToLive, boolean nullValues, String version) {
+    this(timeToLive, timesToLive, nullValues, version, 0, Map.of());
   }
 }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InvalidClassException;
 import java.io.InvalidObjectException;
+import java.io.NotSerializableException;
 import java.io.ObjectOutputStream;
 import java.io.ObjectStreamClass;
 import java.io.ObjectStreamException;
@@ -18,51 +19,89 @@ import java.util.AbstractMap;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Deque;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.LinkedList;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache.ValueWrapper;
 import org.springframework.cache.support.SimpleValueWrapper;
 import org.springframework.core.ConfigurableObjectInputStream;
+import org.springframework.util.ClassUtils;
 
 /**
- * Turns values into bytes and back, see {@code docs/reference/formats/spring-cache.md}. It differs from Java's
- * serialization in two ways. Records and optionals need not be serializable. A class whose fields have changed is
- * refused: serialization would leave new fields null, and a cache can compute the value again. Thread-safe.
+ * Turns values into bytes and back, see {@code docs/reference/formats/spring-cache.md}. Without a serializer of the
+ * application, it differs from Java's serialization in two ways. Records, optionals and what Jackson can copy need not
+ * be serializable. A class whose fields have changed is refused: serialization would leave new fields null, and a cache
+ * can compute the value again. Thread-safe.
  */
 final class CacheValues {
-  private static final int FORMAT = 1;
+  private static final int JAVA_FORMAT = 1;
+  private static final int SERIALIZER_FORMAT = 2;
 
   private final String version;
   private final @Nullable ClassLoader classes;
+  private final @Nullable CacheSerializer serializer;
+  private final int format;
 
   CacheValues(String version, @Nullable ClassLoader classes) {
+    this(version, classes, null);
+  }
+
+  CacheValues(String version, @Nullable ClassLoader classes, @Nullable CacheSerializer serializer) {
     this.version = version;
     this.classes = classes;
+    this.serializer = serializer;
+    format = serializer == null ? JAVA_FORMAT : SERIALIZER_FORMAT;
+  }
+
+  /** Returns the end of the message for a value that cannot be encoded. */
+  String advice() {
+    return serializer != null ? "" : "; make that class a record or Serializable, or declare a CacheSerializer";
   }
 
   byte[] encode(@Nullable Object value) throws IOException {
     var bytes = new ByteArrayOutputStream();
     var header = new DataOutputStream(bytes);
-    header.writeByte(FORMAT);
+    header.writeByte(format);
     header.writeUTF(version);
+    if (serializer != null) {
+      header.writeUTF(ClassUtils.getUserClass(serializer).getName());
+      header.writeBoolean(value != null);
+      if (value != null) header.write(serializer.serialize(value));
+      return bytes.toByteArray();
+    }
     try (var out = new ValueOutput(bytes)) {
       out.writeObject(value);
     }
     return bytes.toByteArray();
   }
 
-  /** Returns null if the value has another format or version. */
+  /** Returns null if the value has another format, version or serializer. */
   @Nullable
   ValueWrapper decode(byte[] stored) throws IOException, ClassNotFoundException {
     var bytes = new ByteArrayInputStream(stored);
     var header = new DataInputStream(bytes);
-    if (header.readByte() != FORMAT || !header.readUTF().equals(version)) return null;
+    if (header.readByte() != format || !header.readUTF().equals(version)) return null;
+    if (serializer != null) {
+      if (!header.readUTF().equals(ClassUtils.getUserClass(serializer).getName())) return null;
+      return new SimpleValueWrapper(header.readBoolean() ? serializer.deserialize(bytes.readAllBytes()) : null);
+    }
     try (var in = new ValueInput(bytes, classes)) {
       return new SimpleValueWrapper(in.readObject());
     }
+  }
+
+  /** Returns true if reflection reaches the fields of this class. */
+  static boolean isOpen(Class<?> type) {
+    return type.getModule().isOpen(type.getPackageName(), ConfigurableObjectInputStream.class.getModule());
   }
 
   private static final class ValueOutput extends ObjectOutputStream {
@@ -72,26 +111,26 @@ final class CacheValues {
     }
 
     @Override
-    protected Object replaceObject(Object object) {
+    protected Object replaceObject(Object object) throws NotSerializableException {
       return switch (object) {
         case Optional<?> optional -> new StoredOptional(optional.orElse(null));
         // The records of the JDK and of other closed modules can only serialize themselves.
         case Record record when isOpen(record.getClass()) -> new StoredRecord(record);
         case Serializable _ -> object;
         // The JDK's views, such as subList and keySet, are only known by their interfaces.
+        case SortedSet<?> view when isOfJdk(view) -> new TreeSet<>(view);
+        case SortedMap<?, ?> view when isOfJdk(view) -> new TreeMap<>(view);
+        case Map<?, ?> view when isOfJdk(view) -> new LinkedHashMap<>(view);
+        case Deque<?> view when isOfJdk(view) -> new LinkedList<>(view);
         case Set<?> view when isOfJdk(view) -> new LinkedHashSet<>(view);
         case Collection<?> view when isOfJdk(view) -> new ArrayList<>(view);
         case Map.Entry<?, ?> entry when isOfJdk(entry) -> new AbstractMap.SimpleImmutableEntry<>(entry);
-        default -> object;
+        default -> isOpen(object.getClass()) && StoredJson.isAvailable() ? new StoredJson(object) : object;
       };
     }
 
     private static boolean isOfJdk(Object object) {
       return object.getClass().getPackageName().startsWith("java.util");
-    }
-
-    private static boolean isOpen(Class<?> type) {
-      return type.getModule().isOpen(type.getPackageName(), ConfigurableObjectInputStream.class.getModule());
     }
   }
 

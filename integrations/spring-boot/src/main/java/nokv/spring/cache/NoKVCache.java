@@ -27,20 +27,29 @@ import org.springframework.cache.Cache;
 final class NoKVCache implements Cache {
   private final String name;
   private final CacheEntries entries;
+  private final KeyEncoder keys;
+  private final boolean embedded;
   private final Executor executor;
   /** Has at most one entry for each call in progress. */
   private final Map<ByteBuffer, Load> loads = new ConcurrentHashMap<>();
 
   private static final class Load {
-    final Thread thread = Thread.currentThread();
+    /** The thread that is in the loader; null when the loader has returned its future. */
+    volatile @Nullable Thread thread = Thread.currentThread();
     final CompletableFuture<@Nullable Object> result = new CompletableFuture<>();
     volatile boolean outdated;
   }
 
-  NoKVCache(String name, CacheEntries entries, Executor executor) {
-    this.name = name;
+  NoKVCache(CacheEntries entries, boolean embedded, Executor executor) {
     this.entries = entries;
+    this.embedded = embedded;
     this.executor = executor;
+    name = entries.name();
+    keys = new KeyEncoder(name, embedded);
+  }
+
+  CacheEntries entries() {
+    return entries;
   }
 
   @Override
@@ -55,7 +64,7 @@ final class NoKVCache implements Cache {
 
   @Override
   public @Nullable ValueWrapper get(Object key) {
-    return entries.get(CacheKeys.encode(name, key));
+    return entries.get(keys.forRead(key));
   }
 
   @Override
@@ -73,99 +82,129 @@ final class NoKVCache implements Cache {
   @Override
   @SuppressWarnings("unchecked")
   public <T> @Nullable T get(Object key, Callable<T> loader) {
-    return (T) getOrLoad(CacheKeys.encode(name, key), () -> {
+    Load load = getOrLoad(keys.forRead(key), () -> {
       try {
-        return loader.call();
+        return CompletableFuture.completedFuture(loader.call());
       } catch (Exception e) {
         throw new ValueRetrievalException(key, loader, e);
       }
-    });
-  }
-
-  /** Not the store's own stage: Spring runs the cached method and a write in its dependent actions, which block. */
-  @Override
-  public CompletableFuture<?> retrieve(Object key) {
-    byte[] stored = CacheKeys.encode(name, key);
-    return CompletableFuture.supplyAsync(() -> entries.get(stored), executor);
-  }
-
-  @Override
-  @SuppressWarnings("unchecked")
-  public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-    byte[] stored = CacheKeys.encode(name, key);
-    return CompletableFuture.supplyAsync(() -> (T) getOrLoad(stored, () -> loader.get().join()), executor);
-  }
-
-  private @Nullable Object getOrLoad(byte[] key, Supplier<@Nullable Object> loader) {
-    ValueWrapper found = entries.get(key);
-    if (found != null) return found.get();
-    var load = new Load();
-    Load running = loads.putIfAbsent(ByteBuffer.wrap(key), load);
-    if (running != null) return await(running);
+    }, !CallingThread.isEventLoop());
     try {
-      found = entries.peek(key);
-      Object value = found != null ? found.get() : loader.get();
-      if (found == null && !load.outdated) {
-        entries.put(key, value);
-        if (load.outdated) entries.delete(key);
-      }
-      load.result.complete(value);
-      return value;
-    } catch (Throwable e) {
-      load.result.completeExceptionally(e);
-      throw e;
-    } finally {
-      loads.remove(ByteBuffer.wrap(key), load);
-    }
-  }
-
-  private @Nullable Object await(Load running) {
-    if (running.thread.equals(Thread.currentThread())) {
-      throw new IllegalStateException("a loader of cache \"" + name + "\" asks for its own key and would wait forever");
-    }
-    try {
-      return running.result.join();
+      return (T) load.result.join();
     } catch (CompletionException e) {
+      if (e.getCause() instanceof Error error) throw error;
       throw e.getCause() instanceof RuntimeException cause ? cause : e;
     }
   }
 
+  /**
+   * Reads on the caller's thread, so that after a miss Spring runs the method there, with its thread-local state. Only
+   * an event loop does not wait for a cluster. It gets a future that no thread of the store completes, because Spring
+   * runs the method in its dependent actions.
+   */
   @Override
-  public void put(Object key, @Nullable Object value) {
-    entries.put(beforeChange(key), value);
+  public @Nullable CompletableFuture<?> retrieve(Object key) {
+    byte[] stored = keys.forRead(key);
+    if (!mayRead()) return CompletableFuture.supplyAsync(() -> entries.get(stored), executor);
+    return entries.get(stored) instanceof ValueWrapper found ? CompletableFuture.completedFuture(found) : null;
   }
 
   @Override
+  @SuppressWarnings({"unchecked", "FutureReturnValueIgnored"})
+  public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
+    byte[] stored = keys.forRead(key);
+    Supplier<CompletableFuture<@Nullable Object>> load = () -> getOrLoad(stored, loader, false).result.copy();
+    return (CompletableFuture<T>) (mayRead()
+        ? load.get()
+        : CompletableFuture.supplyAsync(load, executor).thenCompose(result -> result));
+  }
+
+  private boolean mayRead() {
+    return embedded || !CallingThread.isEventLoop();
+  }
+
+  /** @param wait true = the loader completes its future itself, and waits until the store has the value */
+  @SuppressWarnings("FutureReturnValueIgnored")
+  private Load getOrLoad(byte[] key, Supplier<? extends CompletableFuture<?>> loader, boolean wait) {
+    var load = new Load();
+    if (entries.get(key) instanceof ValueWrapper found) {
+      load.result.complete(found.get());
+      return load;
+    }
+    Load running = loads.putIfAbsent(ByteBuffer.wrap(key), load);
+    if (running != null) {
+      if (!Thread.currentThread().equals(running.thread)) return running;
+      throw new IllegalStateException("a loader of cache \"" + name + "\" asks for its own key and would wait forever");
+    }
+    CompletableFuture<?> loaded;
+    try {
+      loaded = entries.peek(key) instanceof ValueWrapper found
+          ? CompletableFuture.completedFuture(found.get())
+          : loader.get().thenApply(value -> store(key, load, value, wait));
+    } catch (Throwable e) {
+      loaded = CompletableFuture.failedFuture(e);
+    }
+    load.thread = null;
+    loaded.whenComplete((value, failure) -> {
+      loads.remove(ByteBuffer.wrap(key), load);
+      if (failure == null) load.result.complete(value);
+      else load.result.completeExceptionally(failure);
+    });
+    return load;
+  }
+
+  private @Nullable Object store(byte[] key, Load load, @Nullable Object value, boolean wait) {
+    if (load.outdated) return value;
+    entries.put(key, value, wait);
+    if (load.outdated) entries.delete(key, wait);
+    return value;
+  }
+
+  @Override
+  public void put(Object key, @Nullable Object value) {
+    if (beforeChange(key) instanceof byte[] stored) entries.put(stored, value, CallingThread.mayWait());
+  }
+
+  /** Blocks on any thread, because only the store can decide between several processes. */
+  @Override
   public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
-    return entries.putIfAbsent(beforeChange(key), value);
+    byte[] stored = keys.forRead(key);
+    outdate(ByteBuffer.wrap(stored));
+    return entries.putIfAbsent(stored, value);
   }
 
   @Override
   public void evict(Object key) {
-    entries.delete(beforeChange(key));
+    if (beforeChange(key) instanceof byte[] stored) entries.delete(stored, CallingThread.mayWait());
   }
 
   @Override
   public boolean evictIfPresent(Object key) {
-    return entries.deleteIfPresent(beforeChange(key));
+    if (!(beforeChange(key) instanceof byte[] stored)) return false;
+    if (!CallingThread.isEventLoop()) return entries.deleteIfPresent(stored);
+    // False also means that the presence is unknown.
+    boolean present = embedded && entries.contains(stored);
+    entries.delete(stored, false);
+    return present;
   }
 
   @Override
   public void clear() {
     loads.keySet().forEach(this::outdate);
-    entries.clear();
+    entries.clear(CallingThread.mayWait());
   }
 
   @Override
   public boolean invalidate() {
-    boolean hadEntries = !entries.isEmpty();
-    clear();
-    return hadEntries;
+    loads.keySet().forEach(this::outdate);
+    if (!CallingThread.isEventLoop()) return entries.clearIfPresent();
+    entries.clear(false);
+    return false;
   }
 
-  private byte[] beforeChange(Object key) {
-    byte[] stored = CacheKeys.encode(name, key);
-    outdate(ByteBuffer.wrap(stored));
+  private byte @Nullable [] beforeChange(Object key) {
+    byte[] stored = keys.forWrite(key);
+    if (stored != null) outdate(ByteBuffer.wrap(stored));
     return stored;
   }
 

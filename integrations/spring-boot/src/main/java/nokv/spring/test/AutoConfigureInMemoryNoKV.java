@@ -8,6 +8,7 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import nokv.spring.NoKVAutoConfiguration;
 import nokv.spring.NoKVCacheAutoConfiguration;
+import nokv.spring.transaction.NoKVTransactionAutoConfiguration;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.test.context.TestPropertySource;
 
@@ -19,6 +20,7 @@ import org.springframework.test.context.TestPropertySource;
 @Retention(RetentionPolicy.RUNTIME)
 @Documented
 @Inherited
-@ImportAutoConfiguration({NoKVAutoConfiguration.class, NoKVCacheAutoConfiguration.class})
+@ImportAutoConfiguration({NoKVAutoConfiguration.class, NoKVCacheAutoConfiguration.class,
+    NoKVTransactionAutoConfiguration.class})
 @TestPropertySource(properties = "nokv.in-memory=true")
 public @interface AutoConfigureInMemoryNoKV {}

@@ -1,12 +1,26 @@
 package nokv.spring.cache;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import java.io.NotSerializableException;
+import java.math.BigDecimal;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 final class CacheValuesTest {
@@ -24,5 +38,75 @@ final class CacheValuesTest {
       assertEquals(view, copy(view));
     }
     assertEquals(List.copyOf(map.values()), List.copyOf((Collection<?>) copy(map.values())));
+  }
+
+  @Test
+  void copiesOfViewsKeepTheirInterfacesAndOrder() throws Exception {
+    var sorted = new TreeMap<String, Integer>(Comparator.reverseOrder());
+    sorted.putAll(Map.of("a", 1, "b", 2));
+    assertEquals("a", ((NavigableSet<?>) copy(sorted.navigableKeySet())).last());
+    assertEquals("a", ((SequencedMap<?, ?>) copy(new LinkedHashMap<>(sorted).reversed())).firstEntry().getKey());
+    assertEquals("a", ((Deque<?>) copy(new ArrayDeque<>(sorted.keySet()).reversed())).getFirst());
+  }
+
+  private record Line(String article, BigDecimal price) {}
+
+  static class Basket {
+    private final List<Line> lines = new ArrayList<>();
+    private Set<String> tags = Set.of("a", "b", "c");
+    private Map<Long, Basket> saved = Map.of();
+  }
+
+  static class WithSecret {
+    @JsonIgnore
+    String secret;
+  }
+
+  static class Box<T> {
+    T content;
+  }
+
+  @Test
+  void jacksonCopiesObjectsThatAreNotSerializable() throws Exception {
+    var basket = new Basket();
+    basket.lines.add(new Line("чай", new BigDecimal("1.50")));
+    basket.saved = Map.of(7L, new Basket());
+    var copied = (Basket) ((Map<?, ?>) copy(Map.of(1L, basket))).get(1L);
+    assertEquals(List.of(basket.lines, basket.tags, Set.of(7L)),
+        List.of(copied.lines, copied.tags, copied.saved.keySet()));
+  }
+
+  @Test
+  void anObjectIsRefusedIfItsJsonLosesSomething() {
+    var secret = new WithSecret();
+    secret.secret = "set";
+    var number = new Box<Long>();
+    number.content = 1L;
+    var cycle = new Box<Object>();
+    cycle.content = cycle;
+    for (Object value : List.of(secret, number, cycle)) assertThrows(NotSerializableException.class, () -> copy(value));
+  }
+
+  static class TextSerializer implements CacheSerializer {
+    @Override
+    public byte[] serialize(Object value) {
+      return value.toString().getBytes(UTF_8);
+    }
+
+    @Override
+    public Object deserialize(byte[] bytes) {
+      return new String(bytes, UTF_8);
+    }
+  }
+
+  @Test
+  void aSerializerReadsOnlyItsOwnValues() throws Exception {
+    var own = new CacheValues("", null, new TextSerializer());
+    assertEquals("\2\0\0\0\60" + TextSerializer.class.getName() + "\1tea", new String(own.encode("tea"), UTF_8));
+    assertEquals("tea", own.decode(own.encode("tea")).get());
+    assertNull(own.decode(own.encode(null)).get());
+    assertNull(own.decode(values.encode("tea")));
+    assertNull(values.decode(own.encode("tea")));
+    assertNull(new CacheValues("", null, new TextSerializer() {}).decode(own.encode("tea")));
   }
 }

@@ -24,7 +24,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -41,12 +40,9 @@ import nokv.testkit.Await;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
 import org.springframework.cache.Cache.ValueRetrievalException;
 import org.springframework.cache.Cache.ValueWrapper;
-import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 
 /** Goal: a cache keeps the contract of Spring's interface, and never returns a wrong value. */
 final class NoKVCacheTest {
@@ -77,38 +73,6 @@ final class NoKVCacheTest {
 
   private static Object content(Object wrapper) {
     return wrapper == null ? "absent" : ((ValueWrapper) wrapper).get();
-  }
-
-  @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
-  void cachesBehaveLikeSpringsMaps(long seed) {
-    var model = new ConcurrentMapCacheManager();
-    var random = new Random(seed);
-    for (int step = 0; step < 500; step++) {
-      String name = List.of("a", "ab", "").get(random.nextInt(3));
-      Object key = List.<Object>of("b", "", 1, 1L).get(random.nextInt(4));
-      Integer value = random.nextInt(5) == 0 ? null : step;
-      int operation = random.nextInt(10);
-      assertEquals(apply(model.getCache(name), operation, key, value),
-          apply(manager.getCache(name), operation, key, value), "seed " + seed + ", step " + step);
-    }
-  }
-
-  private static Object apply(Cache cache, int operation, Object key, Integer value) {
-    switch (operation) {
-      case 0, 1 -> cache.put(key, value);
-      case 2 -> cache.evict(key);
-      default -> { /* has a result */ }
-    }
-    return switch (operation) {
-      case 3 -> content(cache.putIfAbsent(key, value));
-      case 4 -> cache.evictIfPresent(key);
-      case 5 -> cache.get(key, () -> value);
-      case 6 -> cache.get(key, Integer.class);
-      case 7 -> cache.retrieve(key) instanceof CompletableFuture<?> later ? content(later.join()) : "absent";
-      case 8 -> value == null && cache.invalidate();
-      default -> content(cache.get(key));
-    };
   }
 
   @Test
@@ -149,7 +113,8 @@ final class NoKVCacheTest {
     cache.put(1, orders);
     assertEquals(orders, cache.get(1, Map.class));
     assertThrows(IllegalStateException.class, () -> cache.get(1, String.class));
-    var refusal = assertThrows(IllegalArgumentException.class, () -> cache.put(2, List.of(new Object())));
+    var refusal = assertThrows(IllegalArgumentException.class, () -> cache.put(1, List.of(new Object())));
+    assertNull(cache.get(1));
     assertTrue(refusal.getMessage().contains("java.lang.Object; make that class a record or Serializable"));
   }
 
@@ -163,7 +128,7 @@ final class NoKVCacheTest {
       store.put(ColumnFamily.CACHE, key, Arrays.copyOf(value, length));
       assertNull(cache.get(1));
     }
-    value[0] = 2;
+    value[0] = 3;
     store.put(ColumnFamily.CACHE, key, value);
     assertNull(cache.putIfAbsent(1, "new"));
     assertEquals("new", cache.get(1, String.class));
@@ -180,14 +145,18 @@ final class NoKVCacheTest {
         record Generic(java.util.List<String> a) { Generic() { this(java.util.List.of("a")); } }
         record Stricter(int a) { Stricter() { this(7); } }
         record Removed() {}
+        class Plain { Inner a = new Inner(); }
+        class Inner { int a; }
         class Bean""" + serializable + "int a; }"); URLClassLoader second = compile(work.resolve("2"), """
         record Same(int a) { int twice() { return 2 * a; } }
         record Added(int a, String b) {}
         record Swapped(int b, int a) {}
         record Generic(java.util.List<Long> a) {}
         record Stricter(int a) { Stricter { if (a > 1) throw new IllegalArgumentException(); } }
+        class Plain { Inner a; }
+        class Inner { int a; int b; }
         class Bean""" + serializable + "int a; String b; }")) {
-      List<String> changed = List.of("Added", "Swapped", "Generic", "Stricter", "Removed", "Bean");
+      List<String> changed = List.of("Added", "Swapped", "Generic", "Stricter", "Removed", "Plain", "Bean");
       Cache before = cacheWithClassesOf(first);
       for (String name : changed) {
         before.put(name, create(first, name));

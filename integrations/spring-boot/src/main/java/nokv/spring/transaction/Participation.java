@@ -1,0 +1,168 @@
+package nokv.spring.transaction;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
+import nokv.api.Entry;
+import nokv.api.KvStore;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
+import nokv.spi.txn.FamilyKey;
+import org.jspecify.annotations.Nullable;
+import org.springframework.core.Ordered;
+import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.UnexpectedRollbackException;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/*
+ * How a store takes part in Spring's transactions
+ *
+ * The first call of the store within a transaction of any manager begins a transaction of the store and registers it as
+ * a synchronization. Spring then reports suspensions, savepoints and the outcome. CommitOrder commits it just before
+ * the manager's own commit, so a conflict rolls both back. Without that listener it commits just after.
+ *
+ * A store has no savepoints. So all writes are logged, and a savepoint is a position in the log. Rolling back to it
+ * writes each key's state at that position again.
+ */
+
+/** The transaction of one store within one of Spring's transactions. Only the thread of that transaction uses it. */
+final class Participation implements TransactionSynchronization {
+  private final KvStore store;
+  private final Transaction transaction;
+  private final List<Write> log = new ArrayList<>();
+  private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
+  private @Nullable RuntimeException failedRollback;
+  private boolean finished;
+
+  /** @param value null = a deletion */
+  private record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
+    FamilyKey target() {
+      return new FamilyKey(family.id(), key);
+    }
+  }
+
+  private Participation(KvStore store) {
+    this.store = store;
+    Integer isolation = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
+    // For other managers, read-only is a hint about their own resource.
+    transaction = store.begin(new TransactionOptions(StoreTransactionManager.isReadOnly(),
+        isolation != null && isolation == TransactionDefinition.ISOLATION_SERIALIZABLE, 0));
+  }
+
+  /** Returns the store's part in this thread's transaction, which it begins; null outside of one or after its commit. */
+  static @Nullable Participation of(KvStore store) {
+    if (!TransactionSynchronizationManager.isActualTransactionActive()
+        || !TransactionSynchronizationManager.isSynchronizationActive()) {
+      return null;
+    }
+    if (TransactionSynchronizationManager.getResource(store) instanceof Participation begun) {
+      return begun.finished ? null : begun;
+    }
+    var begun = new Participation(store);
+    TransactionSynchronizationManager.registerSynchronization(begun);
+    begun.resume();
+    return begun;
+  }
+
+  Transaction transaction() {
+    return transaction;
+  }
+
+  /** @param value null = delete the key */
+  void write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
+    var write = new Write(family, key.clone(), value == null ? null : value.clone(), expiryMillis);
+    apply(write);
+    log.add(write);
+  }
+
+  private void apply(Write write) {
+    if (write.value() == null) transaction.delete(write.family(), write.key());
+    else transaction.put(write.family(), write.key(), write.value(), write.expiryMillis());
+  }
+
+  /** Returns the number of writes so far. */
+  int position() {
+    return log.size();
+  }
+
+  /** Undoes the writes after a position. If that fails, the commit fails. */
+  void rollbackTo(int position) {
+    if (position >= log.size()) return;
+    List<Write> later = log.subList(position, log.size());
+    var undone = new HashMap<FamilyKey, Write>();
+    later.forEach(write -> undone.put(write.target(), write));
+    later.clear();
+    try {
+      for (Write earlier : log.reversed()) if (undone.remove(earlier.target()) != null) apply(earlier);
+      for (Write write : undone.values()) {
+        Entry stored = store.getAt(write.family(), write.key(), transaction.startTimestamp());
+        apply(stored == null
+            ? new Write(write.family(), write.key(), null, 0)
+            : new Write(write.family(), write.key(), stored.value(), stored.expiryMillis()));
+      }
+    } catch (RuntimeException e) {
+      failedRollback = e;
+    }
+  }
+
+  void commit() {
+    if (finished) return;
+    finished = true;
+    if (failedRollback != null) {
+      throw new UnexpectedRollbackException("NoKV could not undo a part of the transaction", failedRollback);
+    }
+    try {
+      // The transaction still has the writes that undid others.
+      if (!log.isEmpty()) transaction.commit();
+    } catch (ConflictException e) {
+      throw new OptimisticLockingFailureException(e.getMessage(), e);
+    }
+  }
+
+  /** First, so that the callbacks of other synchronizations find this one finished. */
+  @Override
+  public int getOrder() {
+    return Ordered.HIGHEST_PRECEDENCE;
+  }
+
+  @Override
+  public void suspend() {
+    TransactionSynchronizationManager.unbindResource(store);
+  }
+
+  @Override
+  public void resume() {
+    TransactionSynchronizationManager.bindResource(store, this);
+  }
+
+  @Override
+  public void savepoint(Object savepoint) {
+    savepoints.put(savepoint, position());
+  }
+
+  /** An unknown savepoint is older than this participation. */
+  @Override
+  public void savepointRollback(Object savepoint) {
+    rollbackTo(savepoints.getOrDefault(savepoint, 0));
+  }
+
+  @Override
+  public void afterCommit() {
+    commit();
+  }
+
+  /** A participation that a callback has begun after the commit gets only this call. */
+  @Override
+  public void afterCompletion(int status) {
+    suspend();
+    try (transaction) {
+      if (status == STATUS_COMMITTED) commit();
+    }
+  }
+}
