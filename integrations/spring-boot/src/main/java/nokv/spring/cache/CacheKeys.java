@@ -177,6 +177,7 @@ final class CacheKeys {
 
   private static IllegalArgumentException unsupported(String cache, String reason) {
     return new IllegalArgumentException("a key of cache \"" + cache + "\" " + reason + ", so it cannot be recognized "
-        + "after a restart or by another process; use text, numbers, enums, times or records, such as @Cacheable(key = \"#user.id\")");
+        + "after a restart or by another process; use text, numbers, enums, times or records, such "
+        + "as @Cacheable(key = \"#user.id\")");
   }
 }

@@ -8,9 +8,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns the keys of one cache into stored keys. A key that only its {@code equals} identifies gets a random token, which
- * this process remembers: like in Spring's own cache, its entry is found until the next restart. On a cluster such a key
- * is refused, because no other process could evict its entry. Thread-safe.
+ * Turns the keys of one cache into stored keys. A key that only its {@code equals} identifies gets a random token,
+ * which this process remembers: as in Spring's own cache, its entry is found until the next restart. On a cluster such
+ * a key is refused, because no other process could evict its entry. Thread-safe.
  */
 final class KeyEncoder {
   private static final Logger LOG = LoggerFactory.getLogger(KeyEncoder.class);

@@ -10,8 +10,8 @@ import nokv.spi.LabelledMetrics;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds the meters {@code cache.gets}, {@code cache.puts} and {@code cache.evictions} with the tags of Spring Boot, also
- * for caches that are created later.
+ * Binds the meters {@code cache.gets}, {@code cache.puts} and {@code cache.evictions} with the tags of Spring Boot,
+ * also for caches that are created later.
  *
  * <p>Preview: this class may change in a later release.
  */

@@ -10,8 +10,8 @@ import org.springframework.transaction.support.DefaultTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Commits the store just before each transaction manager commits its own resource. A commit of the store fails after any
- * conflict, while a database has checked its statements already. JPA holds its statements back, so they are flushed
+ * Commits the store just before each transaction manager commits its own resource. A commit of the store fails after
+ * any conflict, while a database has checked its statements already. JPA holds its statements back, so they are flushed
  * first. A synchronization could not do this: it cannot flush, and others may still write after its turn.
  */
 final class CommitOrder implements BeanPostProcessor, TransactionExecutionListener {

@@ -55,7 +55,7 @@ final class Participation implements TransactionSynchronization {
         isolation != null && isolation == TransactionDefinition.ISOLATION_SERIALIZABLE, 0));
   }
 
-  /** Returns the store's part in this thread's transaction, which it begins; null outside of one or after its commit. */
+  /** Returns or begins the store's part in this thread's transaction; null outside of one or after its commit. */
   static @Nullable Participation of(KvStore store) {
     if (!TransactionSynchronizationManager.isActualTransactionActive()
         || !TransactionSynchronizationManager.isSynchronizationActive()) {

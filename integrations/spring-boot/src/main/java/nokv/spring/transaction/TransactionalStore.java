@@ -8,6 +8,7 @@ import java.util.function.Function;
 import java.util.function.LongConsumer;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -16,6 +17,7 @@ import nokv.api.Feed;
 import nokv.api.FeedStatus;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.NamedMap;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.Transaction;
@@ -26,12 +28,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A store whose reads and writes, {@link #transact} included, take part in the Spring transaction of their thread. Such
- * writes return the version 0. Snapshots, feeds and the transactions of {@link #begin} stay independent. Outside of a
- * transaction, it is the store that it wraps. Needs {@code spring-tx}. Thread-safe.
+ * writes return the version 0. Snapshots, feeds, the transactions of {@link #begin}, and creating or dropping a map stay
+ * independent. Outside of a transaction, it is the store that it wraps. Needs {@code spring-tx}. Thread-safe.
  *
  * <p>Preview: this class may change in a later release.
  */
 public final class TransactionalStore implements KvStore {
+  /** Bound while a map is opened or dropped: its handle outlives a transaction that is rolled back. */
+  private static final ScopedValue<Boolean> IN_CATALOG = ScopedValue.newInstance();
+
   private final KvStore target;
 
   /**
@@ -53,56 +58,59 @@ public final class TransactionalStore implements KvStore {
   }
 
   private @Nullable Transaction join() {
+    if (IN_CATALOG.isBound()) return null;
     return Participation.of(target) instanceof Participation whole ? new JoinedTransaction(whole) : null;
   }
 
-  private Reader reader() {
+  /** The snapshot of a transaction lacks the maps that were created during it. */
+  private Reader reader(ColumnFamily family) {
+    if (family.id() == ColumnFamily.MAP_CATALOG.id()) return target;
     return join() instanceof Transaction joined ? joined : target;
   }
 
   @Override
   public byte @Nullable [] get(ColumnFamily family, byte[] key) {
-    return reader().get(family, key);
+    return reader(family).get(family, key);
   }
 
   @Override
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
-    return reader().getEntry(family, key);
+    return reader(family).getEntry(family, key);
   }
 
   @Override
   public void prefetch(ColumnFamily family, List<byte[]> keys) {
-    reader().prefetch(family, keys);
+    reader(family).prefetch(family, keys);
   }
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    return reader().multiGet(family, keys);
+    return reader(family).multiGet(family, keys);
   }
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    return reader().scan(family, range, direction);
+    return reader(family).scan(family, range, direction);
   }
 
   @Override
   public CompletionStage<byte @Nullable []> getAsync(ColumnFamily family, byte[] key) {
-    return reader().getAsync(family, key);
+    return reader(family).getAsync(family, key);
   }
 
   @Override
   public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
-    return reader().getEntryAsync(family, key);
+    return reader(family).getEntryAsync(family, key);
   }
 
   @Override
   public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
-    return reader().multiGetAsync(family, keys);
+    return reader(family).multiGetAsync(family, keys);
   }
 
   @Override
   public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction, int limit) {
-    return reader().scanAsync(family, range, direction, limit);
+    return reader(family).scanAsync(family, range, direction, limit);
   }
 
   @Override
@@ -153,6 +161,16 @@ public final class TransactionalStore implements KvStore {
       joined.commit();
       return result;
     }
+  }
+
+  @Override
+  public <K, V> NamedMap<K, V> map(String name, Codec<K> keys, Codec<V> values) {
+    return ScopedValue.where(IN_CATALOG, true).call(() -> KvStore.super.map(name, keys, values));
+  }
+
+  @Override
+  public boolean dropMap(String name) {
+    return ScopedValue.where(IN_CATALOG, true).call(() -> KvStore.super.dropMap(name));
   }
 
   @Override

@@ -23,6 +23,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.NamedMap;
 import nokv.api.NoKV;
 import nokv.api.TypedMap;
 import nokv.api.WriteBatch;
@@ -154,6 +155,23 @@ final class TransactionalStoreTest {
       status.setRollbackOnly();
     });
     assertEquals(Map.of(1L, 1L), entries());
+  }
+
+  @Test
+  void aMapThatATransactionCreatesOutlivesItsRollbackButItsEntriesDoNot() {
+    store.map("dropped", Codec.LONG, Codec.LONG);
+    store.target().dropMap("dropped");
+    NamedMap<Long, Long> map = new TransactionTemplate(manager(false)).execute(status -> {
+      MAP.put(store, 1L, 1L);
+      NamedMap<Long, Long> created = store.map("created", Codec.LONG, Codec.LONG);
+      created.put(1L, 1L);
+      assertEquals(1L, created.get(1L));
+      status.setRollbackOnly();
+      return created;
+    });
+    assertNull(map.get(1L));
+    map.put(2L, 2L);
+    assertEquals(2L, store.target().map("created", Codec.LONG, Codec.LONG).get(2L));
   }
 
   @Test
