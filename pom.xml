@@ -333,6 +333,27 @@
         <test.jit>-XX:TieredStopAtLevel=4</test.jit>
       </properties>
     </profile>
+    <!-- Builds only what serving needs, for ./nokv-launcher: no tests and no checks of the code. -->
+    <profile>
+      <id>unchecked</id>
+      <properties>
+        <skipTests>true</skipTests><maven.test.skip>true</maven.test.skip><formatter.skip>true</formatter.skip>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <proc>none</proc><showWarnings>false</showWarnings><failOnWarning>false</failOnWarning>
+                <compilerArgs combine.self="override"><arg>-XDstringConcat=inline</arg></compilerArgs>
+                <annotationProcessorPaths combine.self="override"/>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
     <!-- Formats the code: ./mvnw -q validate -Pformat,bench,clients -->
     <profile>
       <id>format</id>
