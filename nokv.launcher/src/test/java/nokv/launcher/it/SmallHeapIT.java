@@ -40,6 +40,8 @@ final class SmallHeapIT {
     assertEquals(":6000\r\n", client.call("LCS a a LEN"));
     assertRefused(client, "-OOM ", Stream.concat(Stream.of("MGET"), Stream.generate(() -> "b").limit(40_000)));
     assertRefused(client, "-OOM ", Stream.of("DEBUG", "POPULATE", "1", "key", "500000000"));
+    client.call("SETBIT bits 4294967295 1");
+    assertRefused(client, "-OOM ", Stream.of("DUMP", "bits"));
     int runs = 300_000; // of 264 bytes each, in LZF; the payload has no checksum
     var payload = ByteBuffer.allocate(24 + 3 * runs).putShort((short) 0xc3).put((byte) 0x80).putInt(2 + 3 * runs)
         .put((byte) 0x80).putInt(1 + 264 * runs).putShort((short) 'x');
@@ -51,9 +53,9 @@ final class SmallHeapIT {
   private static void keepsLittleForClients(RawClient client) throws Exception {
     String text = "x".repeat(60_000);
     client.call("HOTKEYS START METRICS 1 NET");
-    client.call("CONFIG SET acllog-max-len 1000000");
+    client.call("CONFIG SET acllog-max-len 1000000 notify-keyspace-events Ex");
     for (int i = 0; i < 1100; i++) {
-      call(client, "GET", i + text);
+      call(client, "SET", i + text, "1", "EX", "9999");
       call(client, "AUTH", i + text, "wrong");
     }
     String library = "#!lua name=l%1$d\nredis.register_function('f%1$d', function() end) --" + text.repeat(8);

@@ -48,6 +48,8 @@ public final class StringValue {
   private byte[] bufferedPiece = NOTHING;
   private boolean pieceStored;
   private boolean pieceChanged;
+  /** No piece that begins at or after this offset is stored, so none is read. */
+  private long storedEnd;
 
   /** Receives the content of a string in order. */
   public interface ByteConsumer {
@@ -74,6 +76,7 @@ public final class StringValue {
     if (entry != null && Metadata.hasElements(record)) {
       pieces = new StringPieces(keys, key, entry);
       length = pieces.size;
+      storedEnd = length;
     } else {
       wholeRecord = record;
       length = Metadata.stringLength(record);
@@ -126,8 +129,7 @@ public final class StringValue {
 
   /** Returns the bytes from one offset, inclusive, to another, exclusive. */
   public byte[] bytes(long from, long to) {
-    keys.heap.expect(to - from);
-    var bytes = new byte[(int) (to - from)];
+    byte[] bytes = keys.heap.newBytes((int) (to - from));
     read(from, to, (offset, source, start, count) -> {
       System.arraycopy(source, start, bytes, (int) (offset - from), count);
       return true;
@@ -235,6 +237,7 @@ public final class StringValue {
   private boolean putPiece(int which, byte[] bytes, int from, int to) {
     int end = endWithoutZeros(bytes, from, to);
     if (end > from) {
+      storedEnd = Math.max(storedEnd, (long) which * PIECE_BYTES + 1);
       Objects.requireNonNull(pieces).put(RedisCollection.STRING_PIECE, pieceKey(which),
           Arrays.copyOfRange(bytes, from, end));
     }
@@ -252,7 +255,9 @@ public final class StringValue {
   private void find(int which) {
     if (which == bufferedNumber) return;
     writePiece();
-    byte[] stored = Objects.requireNonNull(pieces).get(RedisCollection.STRING_PIECE, pieceKey(which));
+    byte[] stored = (long) which * PIECE_BYTES >= storedEnd
+        ? null
+        : Objects.requireNonNull(pieces).get(RedisCollection.STRING_PIECE, pieceKey(which));
     pieceStored = stored != null;
     bufferedPiece = stored == null ? new byte[PIECE_BYTES] : Arrays.copyOf(stored, PIECE_BYTES);
     bufferedNumber = which;

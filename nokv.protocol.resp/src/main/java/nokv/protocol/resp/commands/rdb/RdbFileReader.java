@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import nokv.api.CorruptException;
 import nokv.api.TooNewException;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.data.ValuePart;
@@ -20,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class RdbFileReader {
   /** The newest Valkey whose files this build reads. A primary chooses the format of a snapshot by it. */
   public static final String NEWEST_VALKEY = "9.2.0";
+
+  /** Longer strings are handed on in parts. */
+  private static final long MAX_WHOLE_STRING_BYTES = HeapGuard.share(16, 32 << 20);
 
   private static final byte[] REDIS = "REDIS".getBytes(StandardCharsets.ISO_8859_1);
   private static final byte[] VALKEY = "VALKEY".getBytes(StandardCharsets.ISO_8859_1);
@@ -39,6 +43,9 @@ public final class RdbFileReader {
 
     /** Receives the value of a string. */
     void string(byte[] value);
+
+    /** Receives a long string instead of {@link #string}, see {@link RdbReader.Parts}. */
+    void stringPart(long offset, byte[] bytes);
 
     /** Receives a part of a module's value. */
     void part(ValuePart part);
@@ -185,7 +192,8 @@ public final class RdbFileReader {
     key = name;
     if (code == ValueCode.STRING) {
       contents.beginKey(database, name, Type.STRING, expiry);
-      contents.string(in.readString());
+      byte[] whole = in.readString(MAX_WHOLE_STRING_BYTES, contents::stringPart);
+      if (whole != null) contents.string(whole);
     } else if (StreamDecoder.isStream(code)) {
       contents.beginKey(database, name, Type.STREAM, expiry);
       StreamDecoder.decode(in, code, contents);

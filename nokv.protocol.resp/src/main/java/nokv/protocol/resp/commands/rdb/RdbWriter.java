@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.rdb;
 
 import java.util.Arrays;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +56,7 @@ public final class RdbWriter {
   private int reserve(int count) {
     if (buffer.length - size >= count) return buffer.length - size;
     if (sink != null) flush(sink);
-    else buffer = Arrays.copyOf(buffer, Math.max(Math.addExact(size, count), (int) Math.min(2L * size, 1 << 30)));
+    else buffer = HeapGuard.copyOf(buffer, Math.max((long) size + count, Math.min(2L * size, HeapGuard.MAX_ARRAY_BYTES)));
     return buffer.length - size;
   }
 
@@ -134,7 +135,7 @@ public final class RdbWriter {
   public byte[] finish(int version) {
     writeLittleEndian(version, 2);
     writeLittleEndian(Crc64.of(buffer, size), Long.BYTES);
-    return Arrays.copyOf(buffer, size);
+    return HeapGuard.copyOf(buffer, size);
   }
 
   /**

@@ -17,6 +17,7 @@ import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.RedisStream;
 import nokv.protocol.resp.commands.data.StreamGroup;
 import nokv.protocol.resp.commands.data.StreamId;
+import nokv.protocol.resp.commands.data.StringValue;
 import nokv.protocol.resp.commands.data.ValuePart;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.commands.rdb.StreamDecoder;
@@ -45,6 +46,8 @@ final class KeyLoader implements RdbFileReader.Contents {
     final long expiryMillis;
     /** Set by the first change: the key exists and stays as it is. */
     boolean skipped;
+    /** True for a string that was written at once, with its expiry. */
+    boolean whole;
 
     Target(int database, byte[] key, @Nullable Type type, long expiryMillis) {
       this.database = database;
@@ -153,7 +156,7 @@ final class KeyLoader implements RdbFileReader.Contents {
     Target current = target;
     if (current == null) return;
     long expiry = current.expiryMillis;
-    if (expiry != 0 && current.type != Type.STRING) {
+    if (expiry != 0 && !current.whole) {
       add(0, (keys, key) -> {
         Entry entry = keys.entry(key);
         if (entry != null) keys.expire(key, entry, keys.view.toStoreTime(expiry));
@@ -167,8 +170,20 @@ final class KeyLoader implements RdbFileReader.Contents {
 
   @Override
   public void string(byte[] value) {
+    if (target != null) target.whole = true;
     long expiry = target == null ? 0 : target.expiryMillis;
     add(value.length, (keys, key) -> keys.put(key, Metadata.string(value), keys.view.toStoreTime(expiry)));
+  }
+
+  @Override
+  public void stringPart(long offset, byte[] bytes) {
+    // Each piece has a copy of the key.
+    long keyBytes = target == null ? 0 : (target.key.length + CHANGE_BYTES) * (bytes.length / 1024L);
+    add(bytes.length + keyBytes, (keys, key) -> {
+      var string = StringValue.findOrCreate(keys, key);
+      string.write(offset, bytes);
+      string.save();
+    });
   }
 
   @Override

@@ -17,6 +17,7 @@ import nokv.api.NoKVException;
 import nokv.api.SnapshotTooOldException;
 import nokv.protocol.resp.commands.data.ChangeListener;
 import nokv.protocol.resp.commands.data.ChangeSet;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
@@ -50,7 +51,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ExpiryNotifier implements ChangeListener {
   private static final Logger LOG = LoggerFactory.getLogger(ExpiryNotifier.class);
-  private static final long MAX_BYTES = 128 << 20;
+  private static final long MAX_BYTES = HeapGuard.share(8, 128 << 20);
   private static final long ENTRY_BYTES = 200;
   /** Commands wait while keys are reported. */
   private static final int MAX_REPORTED_TOGETHER = 1000;

@@ -51,6 +51,11 @@ final class RdbFileReaderTest {
     }
 
     @Override
+    public void stringPart(long offset, byte[] bytes) {
+      string(bytes);
+    }
+
+    @Override
     public void string(byte[] value) {
       text.append(' ').append(text(value));
     }

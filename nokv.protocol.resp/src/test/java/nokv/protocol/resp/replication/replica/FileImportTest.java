@@ -65,6 +65,21 @@ final class FileImportTest {
   }
 
   @Test
+  void aLongStringIsLoadedInPartsWithItsExpiry() throws IOException {
+    String expiry = "\u00fc\0\0\0\0\0\4\0\0"; // 2^42 ms
+    String value = "a" + "\0".repeat((33 << 20) - 3) + "z\0";
+    Path file = file("dump.rdb", "REDIS0010" + expiry + "\0\1k\u0080\2\20\0\0" + value + END);
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      client.call("SET k " + "old".repeat(100));
+      assertEquals(1, load(served, selection(Existing.REPLACE), file).keys());
+      assertEquals(":" + value.length() + "\r\n", client.call("STRLEN k"));
+      assertEquals("$2\r\na\0\r\n", client.call("GETRANGE k 0 1"));
+      assertEquals("$3\r\n\0z\0\r\n", client.call("GETRANGE k -3 -1"));
+      assertEquals(":" + (1L << 42) + "\r\n", client.call("PEXPIRETIME k"));
+    }
+  }
+
+  @Test
   void existingKeysAreRefusedSkippedOrReplaced() throws IOException {
     Path file = file("dump.rdb", "REDIS0010" + STRING.formatted("a") + STRING.formatted("b") + END);
     try (var served = TestServer.inMemory(); var client = served.client()) {
