@@ -39,6 +39,10 @@ final class SmallHeapIT {
     call(client, "MSET", "a", "x".repeat(6000), "b", "y".repeat(3000));
     assertEquals(":6000\r\n", client.call("LCS a a LEN"));
     assertRefused(client, "-OOM ", Stream.concat(Stream.of("MGET"), Stream.generate(() -> "b").limit(40_000)));
+    call(client, "HSET", "h", "f", "y".repeat(3000));
+    assertRefused(client, "-OOM ", Stream.concat(Stream.of("HMGET", "h"), Stream.generate(() -> "f").limit(40_000)));
+    client.call("RPUSH list" + " b".repeat(2000));
+    assertRefused(client, "-OOM ", Stream.of(("SORT list BY nosort" + " GET *".repeat(20)).split(" ")));
     assertRefused(client, "-OOM ", Stream.of("DEBUG", "POPULATE", "1", "key", "500000000"));
     client.call("SETBIT bits 4294967295 1");
     assertRefused(client, "-OOM ", Stream.of("DUMP", "bits"));

@@ -40,13 +40,16 @@ final class HeapLimitsTest {
   }
 
   @Test
-  void aLongMgetRepliesEveryValueInItsPlace() throws IOException {
+  void readsOfManyKeysOrFieldsReplyEveryValueInItsPlace() throws IOException {
     try (var served = TestServer.inMemory(); var client = served.client()) {
       client.call("SET a 1");
       client.call("SETRANGE pieces 5000 x");
       String three = "$1\r\n1\r\n$-1\r\n" + client.call("GET pieces");
       String expected = "*2100\r\n" + three.repeat(700);
       assertEquals(expected, client.call("MGET" + " a none pieces".repeat(700)));
+      client.call("HSET h a 1 long " + "x".repeat(3000));
+      String fields = "$1\r\n1\r\n$-1\r\n".repeat(1100);
+      assertEquals("*2200\r\n" + fields, client.call("HMGET h" + " a none".repeat(1100)));
     }
   }
 

@@ -163,12 +163,15 @@ final class SortCommand {
         .put(pattern, star + 1, end - star - 1).array();
     Entry entry = call.keys.entry(key);
     if (entry == null) return null;
+    call.keys.heap.count(entry.value().length);
     Type type = Metadata.type(entry.value());
     if (field) {
-      return type == Type.HASH
+      byte[] value = type == Type.HASH
           ? RedisCollection.of(call.keys, key, entry)
               .get(RedisCollection.HASH_FIELD, Arrays.copyOfRange(pattern, arrow + 2, pattern.length))
           : null;
+      if (value != null) call.keys.heap.count(value.length);
+      return value;
     }
     if (type != Type.STRING) return null;
     if (Metadata.hasElements(entry.value())) {

@@ -9,6 +9,7 @@ import nokv.api.Entry;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.StringSplitter;
@@ -25,9 +26,6 @@ import org.jspecify.annotations.Nullable;
 final class StringCommands {
   private static final byte[] EMPTY = {};
   private static final RedisError BAD_NUMKEYS = new RedisError("ERR invalid numkeys value");
-
-  /** Values count as memory of the client only in the reply, so MGET holds no more than these before it. */
-  private static final int MAX_KEYS_READ_TOGETHER = 1024;
 
   private StringCommands() {}
 
@@ -219,13 +217,13 @@ final class StringCommands {
 
   static void mget(Call call) {
     call.reply().array(call.count() - 1);
-    if (call.count() - 1 <= MAX_KEYS_READ_TOGETHER) {
+    if (call.count() - 1 <= HeapGuard.MAX_READ_TOGETHER) {
       replyValues(call, call.args(), 1);
       return;
     }
     call.view.pinSnapshot();
-    for (int from = 1; from < call.count(); from += MAX_KEYS_READ_TOGETHER) {
-      int to = Math.min(call.count(), from + MAX_KEYS_READ_TOGETHER);
+    for (int from = 1; from < call.count(); from += HeapGuard.MAX_READ_TOGETHER) {
+      int to = Math.min(call.count(), from + HeapGuard.MAX_READ_TOGETHER);
       replyValues(call, java.util.Arrays.copyOfRange(call.args(), from, to), 0);
     }
   }

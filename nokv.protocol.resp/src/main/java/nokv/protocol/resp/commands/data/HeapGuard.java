@@ -11,6 +11,8 @@ import nokv.api.NoKVException;
 public final class HeapGuard {
   /** What a record in a transaction or a collection takes besides its bytes. */
   static final int RECORD_BYTES = 128;
+  /** A command reads no more records at once, because their sizes are known only afterwards. */
+  public static final int MAX_READ_TOGETHER = 1024;
   public static final int MAX_ARRAY_BYTES = Integer.MAX_VALUE - 16;
   private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
   private static final long FIRST_CHECK_BYTES = HEAP_BYTES / 16;

@@ -235,7 +235,21 @@ public abstract class RedisCollection {
     if (elements.size() < 2) return;
     var encoded = new ArrayList<byte[]>(elements.size());
     for (byte[] element : elements) encoded.add(elementKey(kind, element));
-    setPrefetched(kind, elements, size == 0 ? List.of() : keys.view.reader.multiGet(Keyspace.REDIS, encoded));
+    setPrefetched(kind, elements, size == 0 ? List.of() : readAll(encoded));
+  }
+
+  /** Reads records in groups, between which the guard can look at the heap. */
+  private List<byte @Nullable []> readAll(List<byte[]> encoded) {
+    if (encoded.size() > HeapGuard.MAX_READ_TOGETHER) keys.view.pinSnapshot();
+    var values = new ArrayList<byte @Nullable []>(encoded.size());
+    for (int from = 0; from < encoded.size(); from += HeapGuard.MAX_READ_TOGETHER) {
+      int to = Math.min(encoded.size(), from + HeapGuard.MAX_READ_TOGETHER);
+      for (byte[] value : keys.view.reader.multiGet(Keyspace.REDIS, encoded.subList(from, to))) {
+        if (value != null) keys.heap.count(value.length);
+        values.add(value);
+      }
+    }
+    return values;
   }
 
   /** @param values of the elements; empty = none of them exists */

@@ -55,8 +55,9 @@ public final class RdbWriter {
   /** Makes room for at least one byte, and if possible for {@code count}. Returns the room. */
   private int reserve(int count) {
     if (buffer.length - size >= count) return buffer.length - size;
+    long doubled = Math.min(2L * size, HeapGuard.MAX_ARRAY_BYTES);
     if (sink != null) flush(sink);
-    else buffer = HeapGuard.copyOf(buffer, Math.max((long) size + count, Math.min(2L * size, HeapGuard.MAX_ARRAY_BYTES)));
+    else buffer = HeapGuard.copyOf(buffer, Math.max((long) size + count, doubled));
     return buffer.length - size;
   }
 
