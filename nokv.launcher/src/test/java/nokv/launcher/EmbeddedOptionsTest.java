@@ -44,7 +44,7 @@ final class EmbeddedOptionsTest {
       "metric.jmx | true | options: metric.jmx is not an option; did you mean \"metrics\"?",
       "engine.snyc | none | options: engine.snyc is not an option; did you mean \"sync\"?",
       "resp.listen_adr | h:1 | options: resp.listen_adr is not an option; did you mean \"listen_addr\"?",
-      "raft.tick | 7 | options: raft.tick is \"7\", expected a duration such as 30s, 1ms to 1m",
+      "raft.tick | 7 | options: raft.tick is \"7\", expected a duration such as 30s, 1ms or more",
       "engine.background_threads | 0 | options: engine.background_threads is \"0\", expected a whole number, 1 to "
           + "1000000"})
   void aMisspelledOrInvalidOptionIsRefusedAlsoWhereNothingReadsIt(String key, String value, String message) {
