@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -120,12 +121,18 @@ final class ConsistencyIT {
       SplittableRandom random) {
     return () -> {
       try (RawClient client = connect(machines, number)) {
-        for (int i = 0; i < 5; i++) workload.step(client::call, random);
+        for (int i = 0; i < 5; i++) workload.step(line -> requireReply(client.call(line)), random);
         return true;
       } catch (IOException e) {
         return false;
       }
     };
+  }
+
+  /** The client returns an empty reply if its gateway was killed. */
+  private static String requireReply(String reply) throws EOFException {
+    if (reply.isEmpty()) throw new EOFException("the gateway has closed the connection");
+    return reply;
   }
 
   private static CompletableFuture<Void> shortDelay() {
