@@ -60,7 +60,7 @@ final class NoKvCluster implements Cluster {
 
   /** Starts the timestamp service and the three stores, and waits until they are ready. */
   void startAll() throws IOException, InterruptedException {
-    start("tso", "-Xmx128m", firstPort + STORES + 1, file, "tso");
+    start("tso", "-Xmx512m", firstPort + STORES + 1, file, "tso");
     for (int id = 1; id <= STORES; id++) startStore(id, file);
     for (int id = 1; id <= STORES; id++) servers.await("store-" + id, "nokv: ready");
     servers.await("tso", "nokv: ready");

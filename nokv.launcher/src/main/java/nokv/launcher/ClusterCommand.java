@@ -29,7 +29,7 @@ final class ClusterCommand implements Callable<Integer> {
    * precedence. The heap of a store contains its caches.
    */
   private static final String STORE_JVM = "-Xmx1g";
-  private static final String TSO_JVM = "-Xmx128m";
+  private static final String TSO_JVM = "-Xmx512m";
   private static final String GATEWAY_JVM = "-Xmx1g";
 
   private final PluginRegistry plugins;
