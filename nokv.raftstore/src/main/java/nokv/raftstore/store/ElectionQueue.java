@@ -27,6 +27,11 @@ final class ElectionQueue {
   static final int MAX_TURNS = 256;
   /** Turns that begin in one tick, apart from urgent ones. */
   private static final int TURNS_PER_TICK = 32;
+  /**
+   * Turns of one lane that still lack a leader, apart from urgent ones. More would only queue their messages before
+   * those of requests on a store that is cold or busy.
+   */
+  private static final int MAX_ELECTIONS = 32;
   /** Election timeouts after which a turn ends although the peer is awake: it has requests by then. */
   private static final int TURN_ELECTIONS = PeerTicker.ATTEMPT_ELECTIONS + 2;
   /** The register of the timestamp service, which every transaction needs. */
@@ -51,6 +56,10 @@ final class ElectionQueue {
     final SequencedSet<RegionPeer> waiting = new LinkedHashSet<>();
     /** By peer: the tick in which its turn has begun. */
     final Map<RegionPeer, Long> turns = new LinkedHashMap<>();
+
+    int elections() {
+      return (int) turns.keySet().stream().filter(peer -> peer.leader() == null).count();
+    }
   }
 
   private final StoreLoop loop;
@@ -102,7 +111,7 @@ final class ElectionQueue {
       lane.turns.entrySet()
           .removeIf(turn -> now - turn.getValue() > turnTicks || (urgent && turn.getKey().leader() != null));
       if (urgent) beginTurns(lane, MAX_TURNS);
-      else left -= beginTurns(lane, left);
+      else left -= beginTurns(lane, Math.min(left, MAX_ELECTIONS - lane.elections()));
     }
   }
 
