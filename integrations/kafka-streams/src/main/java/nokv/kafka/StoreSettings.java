@@ -22,7 +22,7 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
   private static final String ENGINE_PREFIX = PREFIX + "engine.";
   private static final String VALUES_PREFIX = PREFIX + "vlog.";
 
-  /** @throws ConfigException if a setting is unknown or has an invalid value, or Kafka or the system is not supported */
+  /** @throws ConfigException if a setting is unknown or invalid, or Kafka or the system is not supported */
   static StoreSettings of(Map<String, ?> configs) {
     KafkaVersion.check(KafkaVersion.INSTALLED);
     var all = new HashMap<String, Object>(configs);

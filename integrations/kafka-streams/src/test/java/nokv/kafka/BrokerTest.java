@@ -152,8 +152,8 @@ class BrokerTest {
   }
 
   /**
-   * Goal: a change of the kind of store loses no key and revives none. Method: a table and a global table go from RocksDB
-   * to NoKV and back with the same state directory.
+   * Goal: a change of the kind of store loses no key and revives none. Method: a table and a global table go from
+   * RocksDB to NoKV and back with the same state directory.
    */
   @ParameterizedTest
   @ValueSource(strings = {"at_least_once", "exactly_once_v2"})

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A store whose reads and writes, {@link #transact} included, take part in the Spring transaction of their thread. Such
- * writes return the version 0. Snapshots, feeds, the transactions of {@link #begin}, and creating or dropping a map stay
- * independent. Outside of a transaction, it is the store that it wraps. Needs {@code spring-tx}. Thread-safe.
+ * writes return the version 0. Snapshots, feeds, the transactions of {@link #begin}, and creating or dropping a map
+ * stay independent. Outside of a transaction, it is the store that it wraps. Needs {@code spring-tx}. Thread-safe.
  *
  * <p>Preview: this class may change in a later release.
  */

@@ -263,8 +263,8 @@ public final class KeyChanges implements AutoCloseable {
     long oldest = history.oldest(present);
     history.keep(oldest); // so that the client can use it
     return new RedisError("ERR changes after " + after + " may be missing: they are kept for clients that come back "
-        + "within " + PAUSE.toMinutes()
-        + " minutes, and for consumer groups, within the limits of feeds, but not over a restore, a promotion, or a return to a checkpoint. "
+        + "within " + PAUSE.toMinutes() + " minutes, and for consumer groups, within the limits of feeds, "
+        + "but not over a restore, a promotion, or a return to a checkpoint. "
         + "A group can continue after XGROUP SETID. The oldest possible ID is " + ChangeIds.last(oldest));
   }
 
