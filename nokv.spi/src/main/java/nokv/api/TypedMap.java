@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  * Each method throws like the one of the store, snapshot or transaction that it is given, and
  * {@link InvalidArgumentException} if a stored value was not written by the codec. Two of one family share their keys;
- * for maps that are told apart by name, use {@link KvStore#map}.
+ * for maps that their names identify, use {@link KvStore#map}.
  *
  * @param family the column family
  * @param keys converts the keys; ranges need one that keeps the order, as the built-in ones do

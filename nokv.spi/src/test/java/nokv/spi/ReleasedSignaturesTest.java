@@ -104,7 +104,7 @@ final class ReleasedSignaturesTest {
         || type.getEnclosingClass() != null && isPreview(type.getEnclosingClass());
   }
 
-  /** Overloads are told apart by the number of their parameters. */
+  /** The number of parameters distinguishes overloads. */
   private static boolean isPreview(Member member) throws IOException {
     Class<?> owner = member.getDeclaringClass();
     if (!(member instanceof Executable method)) {
