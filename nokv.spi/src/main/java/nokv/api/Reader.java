@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.concurrent.CompletionStage;
@@ -201,4 +202,16 @@ public interface Reader {
    * @return completes with the entries in scan order
    */
   CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction, int limit);
+
+  /**
+   * Finds an object of a type among this one and those that it wraps, from the outside in. Calls of the result bypass
+   * the wrappers around it. Preview: this method may change in any release.
+   *
+   * @param <T> the type
+   * @param type a class or interface
+   * @return the outermost such object
+   */
+  default <T> Optional<T> unwrap(Class<T> type) {
+    return type.isInstance(this) ? Optional.of(type.cast(this)) : Optional.empty();
+  }
 }

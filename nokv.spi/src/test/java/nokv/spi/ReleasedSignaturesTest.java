@@ -42,6 +42,7 @@ final class ReleasedSignaturesTest {
   @Test
   void everyReleasedSignatureStillExists() throws Exception {
     Set<String> current = signatures(true);
+    current.addAll(inheritedSignatures());
     String release = System.getProperty("nokv.record");
     if (release != null) Files.write(RELEASED.resolve(release + ".txt"), signatures(false));
     for (Path file : releases()) {
@@ -188,6 +189,21 @@ final class ReleasedSignaturesTest {
           .flatMap(Stream::of).toList()) {
         if (!isAccessible(member.getModifiers()) || member.isSynthetic()) continue;
         if (withPreviews || !isPreview(member)) signatures.add(signature(member));
+      }
+    }
+    return signatures;
+  }
+
+  /** A method or an interface that has moved up into a superclass still links. */
+  private static Set<String> inheritedSignatures() throws Exception {
+    var signatures = new TreeSet<String>();
+    for (Class<?> type : exportedTypes()) {
+      for (Class<?> parent = type.getSuperclass(); parent != null; parent = parent.getSuperclass()) {
+        for (Type each : parent.getGenericInterfaces()) signatures.add(type.getName() + " extends " + each.getTypeName());
+        for (Method method : parent.getDeclaredMethods()) {
+          if (!isAccessible(method.getModifiers()) || method.isSynthetic()) continue;
+          signatures.add(type.getName() + signature(method).substring(parent.getName().length()));
+        }
       }
     }
     return signatures;
