@@ -18,4 +18,7 @@ public interface DumpInput {
 
   /** Reads a string. */
   byte[] readBytes();
+
+  /** Announces a large allocation. Ends the restore with an exception if the heap has no room for it. */
+  void reserve(long bytes);
 }

@@ -17,4 +17,7 @@ public interface DumpOutput {
 
   /** Writes a string. */
   void writeBytes(byte[] bytes);
+
+  /** Announces a large allocation. Ends the dump with an exception if the heap has no room for it. */
+  void reserve(long bytes);
 }

@@ -40,6 +40,13 @@ public interface RedisCall {
   /** Returns a numeric parameter of CONFIG GET, such as {@code set-max-intset-entries}. */
   long setting(String name);
 
+  /**
+   * Announces that the handler is about to allocate or compute on so many bytes. Call it if that amount depends on more
+   * than the number of arguments. The server then moves a long command with the flag {@code short} off the event loop,
+   * and ends one that would fill the heap.
+   */
+  void reserve(long bytes);
+
   /** Returns the type of a key as TYPE replies it, or null if the key does not exist. */
   @Nullable
   String type(int key);

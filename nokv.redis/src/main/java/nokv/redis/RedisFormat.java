@@ -18,11 +18,31 @@ public interface RedisFormat {
   String name();
 
   /**
-   * Returns the encoding version that {@link #dump} writes. The server reports values of a later one as unreadable.
+   * Returns the encoding version that {@link #dump} writes.
    *
    * @return 0 to 1023
    */
   int version();
+
+  /**
+   * Returns the latest encoding version that {@link #restore} reads. The server reports later ones as unreadable.
+   *
+   * @return by default {@link #version}
+   */
+  default int latestVersion() {
+    return version();
+  }
+
+  /**
+   * Returns false for a value of which an import has stored only a part so far. Replicas get it when it is complete,
+   * and {@link #dump} is not called for it.
+   *
+   * @param header what {@link #restore} had set when that part was stored
+   * @return by default true
+   */
+  default boolean isComplete(byte[] header) {
+    return true;
+  }
 
   /**
    * Writes a value, like {@code rdb_save} of a Redis module.
@@ -36,7 +56,7 @@ public interface RedisFormat {
    * Reads a value to its end, like {@code rdb_load} of a Redis module.
    *
    * @param in the encoding, from a client or a file
-   * @param version the encoding version, at most {@link #version}
+   * @param version the encoding version, at most {@link #latestVersion}
    * @param value receives the value in the current version of its type
    * @throws IllegalArgumentException if the encoding is invalid
    */
@@ -44,7 +64,7 @@ public interface RedisFormat {
 
   /**
    * Returns the commands that apply a change of a value at a replica. The change may be that of several commands. The
-   * server sends new values, deletions and expiries itself.
+   * server sends new values, deletions, expiries and the commands of {@link RedisValue#replicateAs} itself.
    *
    * @param key the key
    * @param value the value after the change; read-only

@@ -63,6 +63,15 @@ public interface RedisValue {
   /** Returns a cursor over the records with names in a range. It does not show later changes. */
   RecordCursor scan(KeyRange names, Direction direction);
 
+  /**
+   * Names the command that has the same effect at a replica as the handler's changes of this value. Call it after them,
+   * for a type with a {@link RedisFormat}. The server sends it if the value existed, and all changes of a commit have
+   * such a command; otherwise, and in a cluster, it asks {@link RedisFormat#replicate}.
+   *
+   * @param command with its arguments; it must use no other key
+   */
+  void replicateAs(List<byte[]> command);
+
   /** Returns when the key expires, in milliseconds of {@link RedisCall#now}; 0 = never. */
   long expiryMillis();
 

@@ -20,7 +20,9 @@ import nokv.protocol.resp.commands.data.RedisStream;
 import nokv.protocol.resp.commands.data.SortedSet;
 import nokv.protocol.resp.commands.data.StreamId;
 import nokv.protocol.resp.commands.data.StringValue;
+import nokv.protocol.resp.commands.rdb.ValueWriter;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.redis.ValueType;
 
 /**
  * DEBUG DIGEST: a hash over all keys and values, the same as Redis computes for the same data. SHA-1 hashes of
@@ -83,9 +85,13 @@ public final class DatasetDigest {
               .mix(bytes(RedisNumbers.formatDouble(SortedSet.score(iterator.value())))).digest));
       case MODULE -> {
         var value = new ModuleCollection(keys, key, entry);
-        mix(bytes(value.typeName)).mix(value.typeVersion).mix(value.header);
-        elements(keys, key, entry, RedisCollection.MODULE_RECORD,
-            iterator -> mix(iterator.element()).mix(iterator.value()));
+        if (value.loadedType() instanceof ValueType loaded && loaded.format() != null) {
+          mix(ValueWriter.payload(keys, key, entry)); // a replica may divide the same value into other records
+        } else {
+          mix(bytes(value.typeName)).mix(value.typeVersion).mix(value.header);
+          elements(keys, key, entry, RedisCollection.MODULE_RECORD,
+              iterator -> mix(iterator.element()).mix(iterator.value()));
+        }
       }
       case STREAM -> {
         for (RedisStream.StreamEntry each : java.util.Objects.requireNonNull(RedisStream.find(keys, key))

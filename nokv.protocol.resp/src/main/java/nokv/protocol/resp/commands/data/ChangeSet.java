@@ -193,6 +193,11 @@ public final class ChangeSet {
     else events.onWritten(view, database, key);
   }
 
+  /** @param command makes the last change of a module's value at a replica; null = none is known */
+  void addReplicaCommand(Keyspace keys, byte[] key, @Nullable List<byte[]> command) {
+    if (records != null) records.addCommand(keys.metadataKey(key), command);
+  }
+
   /** Records the write of a record outside the keyspace; null = deleted. */
   void addSystemRecord(StoreView view, byte[] key, byte @Nullable [] record) {
     if (records != null) records.addSystemRecord(key, view.reader.get(ColumnFamily.REDIS_SYSTEM, key) != null, record);

@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.data;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import nokv.api.Entry;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.wire.RedisError;
@@ -28,6 +29,8 @@ public final class ModuleCollection extends RedisCollection {
   public final String typeName;
   public int typeVersion;
   public byte[] header = NOTHING;
+  /** Makes the unsaved changes at a replica; null = none is known. */
+  public @Nullable List<byte[]> command;
 
   ModuleCollection(Keyspace keys, byte[] key, String typeName, int typeVersion) {
     super(keys, key, Type.MODULE);
@@ -83,6 +86,13 @@ public final class ModuleCollection extends RedisCollection {
   @Override
   public boolean isEmpty() {
     return size == 0 && header.length == 0;
+  }
+
+  @Override
+  public void save() {
+    super.save();
+    keys.changes.addReplicaCommand(keys, key, command);
+    command = null;
   }
 
   @Override

@@ -6,6 +6,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import nokv.api.Entry;
@@ -27,9 +28,16 @@ public final class WrittenRecords {
     /** Null = deleted. */
     public byte @Nullable [] value;
     public long expiryMillis;
+    private @Nullable List<List<byte[]>> commands;
+    private boolean lacksCommand;
 
     private Write(@Nullable Entry before) {
       this.before = before;
+    }
+
+    /** For the metadata record of a module's value: returns the commands of all its changes, or null if one lacks. */
+    public @Nullable List<List<byte[]>> commands() {
+      return lacksCommand ? null : commands;
     }
   }
 
@@ -104,6 +112,19 @@ public final class WrittenRecords {
     }
     write.value = value;
     write.expiryMillis = PrimaryExpiry.of(expiryMillis);
+  }
+
+  /**
+   * Records the command for the last change of a module's value.
+   *
+   * @param encoded the key of its metadata record, which was written
+   * @param command null = none is known
+   */
+  void addCommand(byte[] encoded, @Nullable List<byte[]> command) {
+    Write write = Objects.requireNonNull(writes.get(encoded));
+    if (write.commands == null) write.commands = new ArrayList<>();
+    if (command == null) write.lacksCommand = true;
+    else write.commands.add(command);
   }
 
   private static @Nullable Entry before(Reader reader, byte[] encoded) {

@@ -39,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * uses, so that a key named twice is one value, and saves those that were changed. Lives for one run of the handler.
  */
 final class ModuleCall implements RedisCall {
+  /** Bytes of {@link #reserve} that take about as long as reading one record. */
+  private static final int BYTES_PER_ELEMENT = 1024;
+
   private final Call call;
   private final RedisCommand command;
   private final Keyspace keys;
@@ -54,6 +57,7 @@ final class ModuleCall implements RedisCall {
   /** The last string that was read, with its metadata record; 0 = none. */
   private int stringPosition;
   private @Nullable Entry stringEntry;
+  private long reservedBytes;
   private boolean changed;
   private boolean closed;
 
@@ -149,6 +153,15 @@ final class ModuleCall implements RedisCall {
   @Override
   public long setting(String name) {
     return call.context.settings().number(name);
+  }
+
+  @Override
+  public void reserve(long bytes) {
+    checkOpen();
+    long counted = reservedBytes / BYTES_PER_ELEMENT;
+    reservedBytes += bytes;
+    keys.limit.count(reservedBytes / BYTES_PER_ELEMENT - counted);
+    keys.heap.expect(bytes);
   }
 
   // ---- declared keys

@@ -126,6 +126,13 @@ public final class OpenValue extends OpenKey implements RedisValue {
   }
 
   @Override
+  public void replicateAs(List<byte[]> command) {
+    if (stored == null || type.format() == null) throw new IllegalStateException("the type has no RedisFormat");
+    beginChange();
+    stored.command = command;
+  }
+
+  @Override
   public long expiryMillis() {
     return collection.expiryMillis;
   }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import nokv.protocol.resp.commands.data.ElementIterator;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.ModuleCollection;
 import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.commands.data.RedisCollection;
@@ -65,7 +66,7 @@ public final class ModuleDump {
   static void write(RdbWriter out, ModuleCollection value) {
     var items = new ItemWriter(out);
     ValueType type = value.loadedType();
-    if (type != null && type.format() instanceof RedisFormat format) {
+    if (type != null && type.format() instanceof RedisFormat format && format.isComplete(value.header)) {
       out.writeLength(id(format.name(), format.version()));
       format.dump(OpenValue.readOnly(value, type), items);
     } else {
@@ -114,6 +115,11 @@ public final class ModuleDump {
       out.writeLength(STRING);
       out.writeString(bytes);
     }
+
+    @Override
+    public void reserve(long bytes) {
+      HeapGuard.requireRoom(bytes);
+    }
   }
 
   // ---- reading
@@ -123,7 +129,7 @@ public final class ModuleDump {
     String name = formatName(id);
     ValueType type = modules.typeOfFormat(name);
     if (type == null && !name.equals(Modules.RECORDS_FORMAT)) return "values of module " + name;
-    int newest = type == null ? RECORDS_VERSION : Objects.requireNonNull(type.format()).version();
+    int newest = type == null ? RECORDS_VERSION : Objects.requireNonNull(type.format()).latestVersion();
     return version(id) <= newest ? null : "values of module " + name + " in encoding version " + version(id);
   }
 
@@ -192,6 +198,11 @@ public final class ModuleDump {
     @Override
     public byte[] readBytes() {
       return expect(STRING).readString();
+    }
+
+    @Override
+    public void reserve(long bytes) {
+      HeapGuard.requireRoom(bytes);
     }
   }
 

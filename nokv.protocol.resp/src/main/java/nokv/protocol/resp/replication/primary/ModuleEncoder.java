@@ -16,8 +16,8 @@ import nokv.redis.RedisFormat;
 import nokv.redis.ValueType;
 
 /**
- * Encodes the change of a module's value. A type with a {@link RedisFormat} is sent as that format says, or whole by
- * RESTORE. Any other is sent as its changed records, by RESTORE-RECORDS, which needs no module on either side.
+ * Encodes the change of a module's value. A type with a {@link RedisFormat} is sent as its handlers or that format say, or
+ * whole by RESTORE. Any other is sent as its changed records, by RESTORE-RECORDS, which needs no module on either side.
  */
 record ModuleEncoder(CommitEncoder encoder, CommitEncoder.KeyChange change, Keyspace keys) {
   /** Bytes of records in one command; more are divided. */
@@ -36,10 +36,18 @@ record ModuleEncoder(CommitEncoder encoder, CommitEncoder.KeyChange change, Keys
     }
     ValueType type = after.loadedType();
     if (type != null && type.format() instanceof RedisFormat format) {
-      List<List<byte[]>> commands = before == null || !kept
-          ? null
-          : format.replicate(change.key(), OpenValue.readOnly(after, type), before.header,
+      if (!format.isComplete(after.header)) {
+        encoder.out.command("DEL", 1).add(change.key());
+        return;
+      }
+      List<List<byte[]>> commands = null;
+      if (before != null && kept && format.isComplete(before.header)) {
+        commands = change.record().commands();
+        if (commands == null) {
+          commands = format.replicate(change.key(), OpenValue.readOnly(after, type), before.header,
               written.stream().map(ElementChange::element).toList());
+        }
+      }
       kept = commands != null;
       if (commands == null) restore();
       else commands.forEach(this::send);
