@@ -1,0 +1,8 @@
+/** The JSON type and commands of Redis, as a Redis module. */
+module nokv.redis.json {
+  requires nokv.redis;
+  requires re2j;
+  requires tools.jackson.core;
+
+  provides nokv.redis.RedisModule with nokv.redis.json.JsonModule;
+}

@@ -1,0 +1,198 @@
+package nokv.redis.json;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import nokv.redis.CommandException;
+import nokv.redis.RedisCall;
+import nokv.redis.RedisValue;
+import nokv.redis.Reply;
+import nokv.redis.json.Json.Kind;
+import org.jspecify.annotations.Nullable;
+
+/** One run of a JSON command: its arguments, its keys, and what the commands have in common. Not thread-safe. */
+final class JsonCall {
+  /** A changed value, and the command's result for it. */
+  record Edit(Json value, Json result) {}
+
+  final RedisCall redis;
+  final Reply reply;
+  final Budget budget;
+  /** What replicas execute; null = the command as it is. */
+  @Nullable
+  List<byte[]> replicated;
+  private @Nullable JsonKey key;
+
+  JsonCall(RedisCall redis) {
+    this.redis = redis;
+    this.reply = redis.reply();
+    this.budget = new Budget(redis::reserve);
+  }
+
+  // ---- errors, in Redis's words
+
+  static CommandException noSuchKey() {
+    return new CommandException("ERR could not perform this operation on a key that doesn't exist");
+  }
+
+  static CommandException noSuchPath() {
+    return new CommandException("ERR Path does not exist");
+  }
+
+  static CommandException noSuchPathOr(Kind expected) {
+    return new CommandException("ERR Path does not exist or " + switch (expected) {
+      case NUMBER -> "does not contains a number";
+      case BOOLEAN -> "not a bool";
+      case ARRAY, OBJECT -> "not an " + expected.text();
+      default -> "not a " + expected.text();
+    });
+  }
+
+  static CommandException wrongKind(Kind expected) {
+    return new CommandException("WRONGTYPE wrong type of path value - expected " + expected.text());
+  }
+
+  CommandException wrongArity() {
+    return new CommandException("ERR wrong number of arguments for '" + redis.name() + "' command");
+  }
+
+  private static CommandException translate(CommandException e) {
+    return e.text().startsWith("WRONGTYPE") ? new CommandException("Existing key has wrong Redis type") : e;
+  }
+
+  // ---- arguments
+
+  /** Returns the path at a position; the legacy root if the command is shorter. */
+  JsonPath path(int position) {
+    return new JsonPath(position < redis.count() ? redis.arg(position) : JsonPath.LEGACY_ROOT, budget);
+  }
+
+  /** Parses a value that is to be stored. */
+  Json value(int position) {
+    return value(position, "");
+  }
+
+  /** Parses a value that is compared, added or appended; Redis words its errors differently. */
+  Json operand(int position) {
+    return value(position, "ERR ");
+  }
+
+  private Json value(int position, String errorPrefix) {
+    if (redis.arg(position).length > Document.MAX_BYTES) throw Document.tooLarge();
+    return JsonReader.read(redis.arg(position), JsonReader.MAX_ARGUMENT_DEPTH, errorPrefix, budget);
+  }
+
+  long integer(int position) {
+    return redis.reader(position).nextIntegerOr(Long.MIN_VALUE, "Couldn't parse as integer");
+  }
+
+  /** Refuses a place at which an argument could exceed the depth of a document. */
+  static void checkDepth(Match place) {
+    if (place.depth() + 1 + JsonReader.MAX_ARGUMENT_DEPTH > Document.MAX_DEPTH) {
+      throw new CommandException("ERR recursion limit exceeded");
+    }
+  }
+
+  // ---- keys
+
+  /** Returns the document at a key, or null. A small one costs one read, without a snapshot. */
+  @Nullable
+  Document read(int position) {
+    try {
+      RedisValue value = redis.peek(position, JsonModule.TYPE);
+      if (value != null && value.size() > 0) value = redis.find(position, JsonModule.TYPE);
+      return value == null ? null : Document.of(value, budget);
+    } catch (CommandException e) {
+      throw translate(e);
+    }
+  }
+
+  JsonKey open(int position) {
+    try {
+      return new JsonKey(redis, position, budget);
+    } catch (CommandException e) {
+      throw translate(e);
+    }
+  }
+
+  /** Returns the first key, which {@link #finish} saves. */
+  JsonKey key() {
+    if (key == null) key = open(1);
+    return key;
+  }
+
+  void finish() {
+    if (key == null) return;
+    key.checkSize();
+    key.save(replicated != null ? replicated : redis.args(0));
+  }
+
+  // ---- matches
+
+  /**
+   * Changes each match of a kind.
+   *
+   * @param single true = only the result of the last change is wanted, and there must be one
+   * @param moves true if the change moves elements of arrays
+   * @param change returns null to leave a value as it is
+   * @return the result for each match; null for those that have not changed
+   */
+  List<@Nullable Json> edit(List<Match> matches, Kind kind, boolean single, boolean moves,
+      Function<Json, @Nullable Edit> change) {
+    List<@Nullable Json> results = new ArrayList<>(Collections.<@Nullable Json>nCopies(matches.size(), null));
+    int last = -1;
+    for (int i : moves ? Match.orderOfChanges(matches, budget) : IntStream.range(0, matches.size()).boxed().toList()) {
+      if (matches.get(i).value().kind() != kind) continue;
+      last = i;
+      key().document().update(matches.get(i), value -> {
+        Edit edit = value.kind() == kind ? change.apply(value) : null;
+        if (edit == null) return null;
+        results.set(i, edit.result);
+        return edit.value;
+      });
+    }
+    if (single && last < 0) throw noSuchPathOr(kind);
+    return single ? results.subList(last, last + 1) : results;
+  }
+
+  /** Replies the results of {@link #edit}: the only one for a legacy path, otherwise an array. */
+  void replyResults(JsonPath path, List<@Nullable Json> results, Consumer<Json> writer) {
+    if (!path.legacy) reply.array(results.size());
+    for (Json result : results) {
+      if (result == null) reply.nil();
+      else writer.accept(result);
+    }
+  }
+
+  void replyIntegers(JsonPath path, List<@Nullable Json> results) {
+    replyResults(path, results, result -> reply.integer(Numbers.toLong(result)));
+  }
+
+  /**
+   * Replies the first match of a legacy path. For any other, replies an array with null for matches of other kinds.
+   *
+   * @param otherKind the error if the match of a legacy path has another kind
+   */
+  void replyMatches(JsonPath path, Document document, Kind kind, CommandException otherKind, Consumer<Json> writer) {
+    List<Match> matches = path.select(document);
+    if (path.legacy) {
+      if (first(matches).kind() != kind) throw otherKind;
+      writer.accept(first(matches));
+      return;
+    }
+    reply.array(matches.size());
+    for (Match match : matches) {
+      if (match.value().kind() == kind) writer.accept(match.value());
+      else reply.nil();
+    }
+  }
+
+  /** Returns the first match of a legacy path, which must have one. */
+  static Json first(List<Match> matches) {
+    if (matches.isEmpty()) throw noSuchPath();
+    return matches.getFirst().value();
+  }
+}
