@@ -33,6 +33,7 @@
     <module>testing/nokv.history</module>
     <module>nokv.raftstore</module>
     <module>nokv.protocol.resp</module>
+    <module>nokv.redis.json</module>
     <module>nokv.config</module>
     <module>packaging/embedded</module>
     <module>integrations/kafka-streams</module>
@@ -57,6 +58,8 @@
     <release.unsigned>true</release.unsigned>
     <!-- True in the modules that are not published. -->
     <release.skip>false</release.skip>
+    <!-- Named by the modules that use it: the Spring Boot integration takes Spring's version. -->
+    <jackson.version>3.3.0</jackson.version>
     <kafka.version>4.4.0</kafka.version>
     <micrometer.version>1.18.0</micrometer.version>
     <spring-boot.version>4.2.0</spring-boot.version>
@@ -115,6 +118,7 @@
     <dependencies>
       <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.redis.json</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><version>${project.version}</version></dependency>
@@ -140,6 +144,7 @@
       <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId><version>${metrics.version}</version></dependency>
       <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-jmx</artifactId><version>${metrics.version}</version></dependency>
       <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId><version>3.7</version></dependency>
+      <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.8</version></dependency>
       <dependency><groupId>com.typesafe</groupId><artifactId>config</artifactId><version>1.4.10</version></dependency>
       <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>4.7.7</version></dependency>
       <dependency><groupId>org.jline</groupId><artifactId>jline-reader</artifactId><version>${jline.version}</version></dependency>
