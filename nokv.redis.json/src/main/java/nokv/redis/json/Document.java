@@ -38,7 +38,11 @@ final class Document {
     this.oldBytes = parts.bytes();
   }
 
-  /** Opens a stored document. Unless it is small, the value must be one that can be scanned. */
+  static boolean isInParts(RedisValue value) {
+    return value.header().length > 0 && Json.of(value.header()).isReference();
+  }
+
+  /** Opens a stored document. If it is in parts, the value must be one that can be scanned. */
   static Document of(RedisValue value, Budget budget) {
     Json header = Json.of(value.header());
     if (header.length() == 0) throw Parts.damaged();

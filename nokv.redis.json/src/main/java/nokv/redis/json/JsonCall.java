@@ -103,7 +103,7 @@ final class JsonCall {
   Document read(int position) {
     try {
       RedisValue value = redis.peek(position, JsonModule.TYPE);
-      if (value != null && value.size() > 0) value = redis.find(position, JsonModule.TYPE);
+      if (value != null && Document.isInParts(value)) value = redis.find(position, JsonModule.TYPE);
       return value == null ? null : Document.of(value, budget);
     } catch (CommandException e) {
       throw translate(e);
