@@ -49,8 +49,9 @@ final class ArrayCommands {
     Document document = call.read(1);
     if (document == null && !path.legacy) throw JsonCall.noSuchKey();
     if (document == null) call.reply.nil();
-    else call.replyMatches(path, document, Kind.ARRAY, JsonCall.noSuchPathOr(Kind.ARRAY),
-        array -> call.reply.integer(document.containers.size(array)));
+    else
+      call.replyMatches(path, document, Kind.ARRAY, JsonCall.noSuchPathOr(Kind.ARRAY),
+          array -> call.reply.integer(document.containers.size(array)));
   }
 
   /** An end of 0 stands for the end of the array. */

@@ -84,7 +84,8 @@ final class Numbers {
     if (point >= MIN_POINT && point <= MAX_POINT) {
       return Json.of(sign + decimal.toPlainString() + (decimal.scale() <= 0 ? ".0" : ""));
     }
-    return Json.of(sign + digits.charAt(0) + (digits.length() > 1 ? "." + digits.substring(1) : "") + "e" + (point - 1));
+    return Json
+        .of(sign + digits.charAt(0) + (digits.length() > 1 ? "." + digits.substring(1) : "") + "e" + (point - 1));
   }
 
   static int compare(Json a, Json b) {

@@ -140,7 +140,8 @@ final class PageTree {
     int count = Math.ceilDiv(children.size(), MAX_CHILDREN);
     var pages = new ArrayList<Child>(count);
     for (long i = 0; i < count; i++) {
-      List<Child> own = children.subList((int) (i * children.size() / count), (int) ((i + 1) * children.size() / count));
+      List<Child> own = children.subList((int) (i * children.size() / count),
+          (int) ((i + 1) * children.size() / count));
       var page = ByteBuffer.allocate(1 + own.size() * CHILD_BYTES).put(INNER);
       int items = 0;
       for (Child child : own) {

@@ -64,7 +64,7 @@ final class PathEvaluator {
           return true;
         });
       }
-      case Selector.Indexes _, Selector.Slice _ -> {} // an object has no indexes
+      case Selector.Indexes _,Selector.Slice _ -> {} // an object has no indexes
       case Selector.Wildcard _ ->
         containers.forEach(value, item -> select(path, index + 1, at.child(item), root, matches));
       case Selector.Descendants _ -> {

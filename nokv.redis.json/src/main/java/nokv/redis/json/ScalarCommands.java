@@ -66,7 +66,8 @@ final class ScalarCommands {
     Document document = call.read(1);
     if (document == null && !path.legacy) throw JsonCall.noSuchKey();
     if (document == null) call.reply.nil();
-    else call.replyMatches(path, document, Kind.STRING, JsonCall.wrongKind(Kind.STRING),
-        string -> call.reply.integer(document.containers.strings.length(string)));
+    else
+      call.replyMatches(path, document, Kind.STRING, JsonCall.wrongKind(Kind.STRING),
+          string -> call.reply.integer(document.containers.strings.length(string)));
   }
 }

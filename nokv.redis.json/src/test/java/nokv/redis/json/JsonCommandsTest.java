@@ -81,7 +81,8 @@ final class JsonCommandsTest extends Servers {
   void depthIsLimitedForArgumentsAndDocuments() throws IOException {
     RawClient client = start();
     String deepest = "[".repeat(127) + LARGE.substring(1, LARGE.length() - 1) + "]".repeat(127);
-    assertEquals("-recursion limit exceeded at line 1 column 128", send(client, "JSON.SET", "k", "$", "[".repeat(9999)));
+    assertEquals("-recursion limit exceeded at line 1 column 128",
+        send(client, "JSON.SET", "k", "$", "[".repeat(9999)));
     assertEquals("+OK", send(client, "JSON.SET", "k", "$", deepest));
     assertEquals("+OK", send(client, "JSON.SET", "k", "$" + "[0]".repeat(127), deepest));
     assertEquals("-ERR recursion limit exceeded", send(client, "JSON.SET", "k", "$" + "[0]".repeat(200), deepest));

@@ -86,7 +86,8 @@ final class JsonModelTest extends Servers {
     public String toString() {
       if (scalar instanceof String text) return '"' + text.replace("\"", "\\\"") + '"';
       if (children == null) return String.valueOf(scalar);
-      return IntStream.range(0, size()).mapToObj(i -> (names == null ? "" : '"' + names.get(i) + "\":") + children.get(i))
+      return IntStream.range(0, size())
+          .mapToObj(i -> (names == null ? "" : '"' + names.get(i) + "\":") + children.get(i))
           .collect(Collectors.joining(",", names == null ? "[" : "{", names == null ? "]" : "}"));
     }
   }
@@ -125,7 +126,9 @@ final class JsonModelTest extends Servers {
     int kind = bytes < 16 ? random.nextInt(5) : 4 + random.nextInt(5);
     if (kind < 5) {
       var node = new Node();
-      node.scalar = kind == 0 ? null : kind == 1 ? (Object) random.nextBoolean() : kind < 4 ? (Object) random.nextLong(20) : text(bytes);
+      node.scalar = kind == 0
+          ? null
+          : kind == 1 ? (Object) random.nextBoolean() : kind < 4 ? (Object) random.nextLong(20) : text(bytes);
       return node;
     }
     Node node = container(kind < 7);

@@ -98,7 +98,8 @@ final class JsonTransferTest extends Servers {
     follow(replica, primary);
     assertEquals(document, send(replica, "JSON.GET", "k"));
     primary.call("HELLO 3");
-    for (String change : List.of("JSON.DEL k $.m7", "JSON.MSET k $.a [1,2] other $ 1", "JSON.ARRPOP k FORMAT EXPAND $.a",
+    for (String change : List.of("JSON.DEL k $.m7", "JSON.MSET k $.a [1,2] other $ 1",
+        "JSON.ARRPOP k FORMAT EXPAND $.a",
         "MULTI", "JSON.SET k $.b 1", "PERSIST k", "COPY k copy", "JSON.SET copy $.c 1", "EXEC")) {
       primary.call(change);
     }
