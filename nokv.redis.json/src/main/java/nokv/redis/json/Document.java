@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class Document {
   static final int MAX_BYTES = 256 << 20;
   /** The levels of arrays and objects; it bounds all recursion. */
-  static final int MAX_DEPTH = 256;
+  static final int MAX_DEPTH = 384;
 
   final Containers containers;
   private final Parts parts;

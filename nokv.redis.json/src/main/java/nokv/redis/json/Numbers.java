@@ -1,6 +1,7 @@
 package nokv.redis.json;
 
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import nokv.redis.CommandException;
 
 /** The numbers of Redis's JSON: integers from -2^63 to 2^64 - 1, and finite doubles in their shortest form. */
@@ -97,22 +98,23 @@ final class Numbers {
   enum Operation {
     ADD, MULTIPLY, POWER;
 
+    private static final BigInteger TWO_TO_THE_64 = BigInteger.ONE.shiftLeft(Long.SIZE);
+
     /** Returns an integer if both operands are, otherwise a double. */
     Json apply(Json a, Json b) {
       try {
         return isLong(a) && isLong(b) ? of(apply(toLong(a), toLong(b))) : of(apply(toDouble(a), toDouble(b)));
-      } catch (ArithmeticException e) {
-        throw new CommandException("ERR numeric overflow");
       } catch (IllegalArgumentException e) {
         throw new CommandException("result is not a number");
       }
     }
 
+    /** Wraps around, as Redis does; a replica must get the same result. */
     private long apply(long a, long b) {
       return switch (this) {
-        case ADD -> Math.addExact(a, b);
-        case MULTIPLY -> Math.multiplyExact(a, b);
-        case POWER -> Math.powExact(a, Math.toIntExact(b));
+        case ADD -> a + b;
+        case MULTIPLY -> a * b;
+        case POWER -> BigInteger.valueOf(a).modPow(BigInteger.valueOf(b & 0xffffffffL), TWO_TO_THE_64).longValue();
       };
     }
 

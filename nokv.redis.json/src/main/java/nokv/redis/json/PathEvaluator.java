@@ -11,9 +11,12 @@ import nokv.redis.json.Selector.Term;
 final class PathEvaluator {
   /** About the memory of a match. */
   private static final int MATCH_BYTES = 128;
+  /** Bounds the stack. Only paths in filters go deeper than a document. */
+  private static final int MAX_LEVELS = Document.MAX_DEPTH + 128;
 
   private final Containers containers;
   private final Comparisons comparisons;
+  private int levels;
 
   private PathEvaluator(Containers containers) {
     this.containers = containers;
@@ -38,8 +41,14 @@ final class PathEvaluator {
       matches.add(at);
       return;
     }
+    if (!at.value().isContainer()) return;
+    if (++levels > MAX_LEVELS) throw Budget.exceeded();
+    selectItems(path, index, at, root, matches);
+    levels--;
+  }
+
+  private void selectItems(List<Selector> path, int index, Match at, Json root, List<Match> matches) {
     Json value = at.value();
-    if (!value.isContainer()) return;
     switch (path.get(index)) {
       case Selector.Names(List<Json> names) -> {
         for (Json name : names) {

@@ -85,9 +85,14 @@ final class JsonCommandsTest extends Servers {
         send(client, "JSON.SET", "k", "$", "[".repeat(9999)));
     assertEquals("+OK", send(client, "JSON.SET", "k", "$", deepest));
     assertEquals("+OK", send(client, "JSON.SET", "k", "$" + "[0]".repeat(127), deepest));
-    assertEquals("-ERR recursion limit exceeded", send(client, "JSON.SET", "k", "$" + "[0]".repeat(200), deepest));
-    assertEquals("[1,1]", send(client, "JSON.GET", "k", "$..[?(@==1)]"));
-    assertEquals(":2", send(client, "JSON.DEL", "k", "$..[?(@==1)]"));
+    assertEquals("+OK", send(client, "JSON.SET", "k", "$" + "[0]".repeat(254), deepest));
+    assertEquals("-ERR recursion limit exceeded", send(client, "JSON.SET", "k", "$" + "[0]".repeat(257), deepest));
+    assertEquals("[1,1,1]", send(client, "JSON.GET", "k", "$..[?(@==1)]"));
+    String twice = "$" + "[0]".repeat(380) + "[?$" + "[*]".repeat(380) + "]";
+    assertStartsWith("-ERR the command needs too many steps", send(client, "JSON.GET", "k", twice));
+    RawClient replica = start();
+    follow(replica, client);
+    assertEquals(":3", send(client, "JSON.DEL", "k", "$..[?(@==1)]"));
     assertStartsWith("-ERR the path nests more", send(client, "JSON.GET", "k", "$" + "[?@".repeat(9999)));
   }
 
