@@ -41,6 +41,9 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--unpinned", description = "let rows with one thread use all processors")
   private boolean unpinned;
 
+  @Option(names = "--cold", description = "measure each round in a new process, without a warm-up")
+  private boolean cold;
+
   @Option(names = "--directory", description = "directory for the measured stores; default: a temporary directory")
   private @Nullable Path directory;
 
@@ -83,12 +86,12 @@ public final class Bench implements Callable<Integer> {
           Path store = store(engine, row, work, round);
           var runner = runners.get(engine);
           if (runner == null) {
-            runner = new RowProcess(engine, row, scale, row.pinned() && !unpinned);
+            runner = new RowProcess(engine, row, scale, row.pinned() && !unpinned, cold);
             runners.put(engine, runner);
           }
           report.add(row.label, engine, runner.measure(store));
-          // This row measures how a newly started process opens the store.
-          if (row == Row.REOPEN) {
+          // REOPEN measures how a newly started process opens the store.
+          if (cold || row == Row.REOPEN) {
             runner.close();
             runners.remove(engine);
           }
@@ -103,8 +106,10 @@ public final class Bench implements Callable<Integer> {
   /** Returns the directory of the store for a round, loaded with the keys that the row needs. */
   private Path store(String engine, Row row, Path work, int round) throws IOException, InterruptedException {
     Path own = work.resolve(engine);
-    Path store = own.resolve("store-" + (row.needsNewStore() ? round : 0));
-    if (round > 0 && !row.needsNewStore()) return store;
+    // Only the process that has overwritten a key knows which version to expect.
+    boolean renew = cold || row.needsNewStore();
+    Path store = own.resolve("store-" + (renew ? round : 0));
+    if (round > 0 && !renew) return store;
     // The previous store may still be open; the next round deletes it.
     if (round > 1) delete(own.resolve("store-" + (round - 2)));
     Files.createDirectories(own);

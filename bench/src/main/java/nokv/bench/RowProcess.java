@@ -21,10 +21,11 @@ final class RowProcess implements AutoCloseable {
    * Starts the process.
    *
    * @param pinned true = pin the process to one processor
+   * @param cold true = measure without a warm-up
    */
-  RowProcess(String engine, Row row, double scale, boolean pinned) throws IOException {
+  RowProcess(String engine, Row row, double scale, boolean pinned, boolean cold) throws IOException {
     name = row.label + ", " + engine;
-    process = start(pinned, "run", engine, row.label, Double.toString(scale));
+    process = start(pinned, cold ? "cold" : "run", engine, row.label, Double.toString(scale));
     requests = process.outputWriter();
     responses = process.inputReader();
   }

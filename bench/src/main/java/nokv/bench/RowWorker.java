@@ -21,10 +21,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Process that measures one row on one engine. {@code RowWorker load ENGINE ROW DIRECTORY SCALE} fills the directory.
- * {@code RowWorker run ENGINE ROW SCALE} warms up and waits for requests: each line on standard input is the directory
- * of a store to measure. The response has a line {@code figure NAME VALUE} for each metric ({@code NaN} = not
- * applicable) and a line {@code done}. The process exits at the end of its input. A wrong result of the engine ends it
- * with a stack trace and exit code 1.
+ * {@code RowWorker run ENGINE ROW SCALE} warms up, unless {@code cold} replaces {@code run}, and waits for requests:
+ * each line on standard input is the directory of a store to measure. The response has a line {@code figure NAME VALUE}
+ * for each metric ({@code NaN} = not applicable) and a line {@code done}. The process exits at the end of its input. A
+ * wrong result of the engine ends it with a stack trace and exit code 1.
  */
 final class RowWorker {
   static final String DONE = "done";
@@ -37,23 +37,25 @@ final class RowWorker {
   private final String name;
   private final Row row;
   private final double scale;
+  private final boolean cold;
   private @Nullable Path directory;
   private @Nullable Engine engine;
   private @Nullable Workload workload;
   private long openingNanos;
   private long openingCpuNanos;
 
-  private RowWorker(String name, Row row, double scale) {
+  private RowWorker(String name, Row row, double scale, boolean cold) {
     this.name = name;
     this.row = row;
     this.scale = scale;
+    this.cold = cold;
   }
 
   public static void main(String[] arguments) throws Exception {
     Row row = Row.of(arguments[2]);
     double scale = Double.parseDouble(arguments[arguments.length - 1]);
     if (arguments[0].equals("load")) load(arguments[1], row, Files.createDirectories(Path.of(arguments[3])), scale);
-    else new RowWorker(arguments[1], row, scale).serveRequests();
+    else new RowWorker(arguments[1], row, scale, arguments[0].equals("cold")).serveRequests();
   }
 
   private static void load(String name, Row row, Path directory, double scale) throws Exception {
@@ -85,8 +87,8 @@ final class RowWorker {
 
   private void open(Path next) throws Exception {
     int keys = row.keys(scale);
-    boolean first = directory == null;
-    if (first && !row.readsOnly() && row != Row.REOPEN)
+    boolean warmsUp = !cold && directory == null;
+    if (warmsUp && !row.readsOnly() && row != Row.REOPEN)
       new WarmUp(row, keys).runOnSeparateStore(name, next.resolveSibling(WARM_UP));
     directory = next;
     long cpu = ProcessMetrics.cpuNanos();
@@ -97,7 +99,7 @@ final class RowWorker {
     openingCpuNanos = ProcessMetrics.cpuNanos() - cpu;
     engine = opened;
     workload = new Workload(row, opened, keys);
-    if (first && row.readsOnly()) new WarmUp(row, keys).warmUp(workload);
+    if (warmsUp && row.readsOnly()) new WarmUp(row, keys).warmUp(workload);
   }
 
   private void close() {

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +43,15 @@ final class BenchTest {
     assertEquals(
         number(json, "\"rocksdb\": \\{[^}]*\"reopenMillis\": ") / number(json, "\"nokv\": \\{[^}]*\"reopenMillis\": "),
         number(json, "\"reopen\": \\{\"rocksdb\": "), 0.001, json);
+  }
+
+  @Test
+  @Tag("long")
+  void aColdRoundDoesNotMeetTheWritesOfThePreviousProcess() throws IOException {
+    Path file = directory.resolve("figures.json");
+    assertEquals(0, new CommandLine(new Bench()).execute("--cold", "--engines", "nokv", "--rows", "ycsbA", "--rounds",
+        "2", "--scale", "0.01", "--directory", directory.toString(), "--json", file.toString()));
+    assertTrue(number(Files.readString(file), "\"opsPerSecond\": ") > 0);
   }
 
   @Test
