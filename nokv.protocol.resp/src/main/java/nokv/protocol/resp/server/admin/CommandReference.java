@@ -91,61 +91,7 @@ final class CommandReference {
       A RESP3 client receives the messages and events that its own commands cause in their place among the replies.
       Those of a transaction follow the reply to EXEC, which Redis 7.0 interrupts for them.
 
-      ## Changes of keys
-
-      XREAD and XREADGROUP return the committed changes of keys as a stream: `__keychanges@0__:user:*` has those of
-      database 0 whose names match the pattern. Unlike a notification, a change waits for a client that was away:
-
-      ```
-      XREAD BLOCK 0 STREAMS __keychanges@0__:user:* $
-      1766355600000-1  op set  key user:7  type string  value Ada
-      XREAD BLOCK 0 STREAMS __keychanges@0__:user:* 1766355600000-1
-      ```
-
-      | field | value |
-      |---|---|
-      | `op` | `set`: the key was written, or its expiry changed. `del`: it was deleted |
-      | `key` | its name |
-      | `type` | as TYPE replies; not with `del` |
-      | `value` | of a string up to 64 KiB; after APPEND, SETRANGE or a command on bits up to 4 KiB. Read others with GET |
-      | `expires` | when the key expires, in milliseconds since 1970 of [the store's time](../guide/transactions.md#the-stores-time), if it does. No entry follows then |
-
-      - A command, script or transaction causes one entry for each key, with its last state. Commands that a server
-        commits together can share it.
-      - IDs grow with the time of the commit, so `1766355600000` also serves as a start. `$` means from now on, `0` the
-        oldest changes that are left.
-      - A client needs [permissions](../guide/security.md#redis-users), and gets only the changes of keys that it may GET.
-      - Without a group, a client has to come back within five minutes, and before the server is restarted. An ID whose
-        changes are gone gets an error that names the oldest possible one. Before the first reader, none are kept.
-        However often a client comes back, no more is kept for it than `feed_history_size`.
-
-      A consumer group has no such limit, and survives restarts:
-
-      ```
-      XGROUP CREATE __keychanges@0__:user:* search $
-      XREADGROUP GROUP search worker1 BLOCK 0 STREAMS __keychanges@0__:user:* >
-      XACK __keychanges@0__:user:* search 1766355600000-1
-      ```
-
-      - The store keeps what the group has not read yet, up to
-        [`txn.feed_history`](configuration.md#txn-read-by-local) and `txn.feed_history_size`. Beyond that its feed ends.
-        The group reads on if the changes are still there; otherwise it gets an error until XGROUP SETID. XGROUP DESTROY
-        releases the history.
-      - Groups are stored under the stream's name in the client's database: SWAPDB moves them, and DEL, FLUSHDB and
-        FLUSHALL delete them. Their readers then get NOGROUP, blocked ones UNBLOCKED, and the history is released within
-        a minute. In a cluster, all groups of one name write this key, so they are fastest at one gateway.
-      - Pending entries keep their content until XACK, which makes reading in a cluster several times slower than with
-        NOACK. XPENDING, XCLAIM, XAUTOCLAIM, XNACK, XINFO GROUPS and XINFO CONSUMERS work as for any stream; the lag is
-        unknown.
-      - To begin with the existing keys, create the group, SCAN them, then read the group.
-      - The user must be allowed to read all keys of the pattern, for example by `~user:*`, beside the stream's name.
-      - The store scans a long backlog before the first reply, and again now and then. For 5 million entries, that
-        takes about 8 s. A shorter BLOCK ends without entries meanwhile, a call without BLOCK with TRYAGAIN after
-        30 s; the scan goes on.
-      - A group without matching changes moves ahead once a minute, so the limit in bytes must exceed a minute of writes.
-      - SCAN, KEYS and DBSIZE show the name of a stream with groups. Replicas and RDB files do not contain the groups.
-
-      Other commands on such streams reply an error, and so does reading inside of a transaction or script.
+      `__keychanges@0__:user:*` is a [stream of the changes of keys](../guide/changes.md#from-a-redis-client).
       """;
 
   /** Commands by their difference from Redis. */
