@@ -9,27 +9,25 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** What the pages and comments refer to exists: files, headings and classes. */
+/** What the pages and comments refer to exists: files, headings, classes and their members. */
 final class DocumentationTest {
   private static final Path TOP = Path.of("..").toAbsolutePath().normalize();
   private static final Set<String> SKIPPED = Set.of(".git", "target", "node_modules", "nokv-data");
   private static final Pattern LINK = Pattern.compile("]\\(([^)\\s]+)\\)");
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ +(.+)$");
-  private static final Pattern COMMENT = Pattern.compile("/\\*.*?\\*/|//[^\n]*", Pattern.DOTALL);
-  private static final Pattern CLASS_NAME = Pattern.compile("(?:`|\\{@code )([A-Z][a-z0-9]+[A-Z]\\w*)");
-  private static final Pattern WORD = Pattern.compile("\\w+");
-  /** Classes of other products, and a pattern for names. */
-  private static final Set<String> OTHERS = Set.of("InternalKeyKind", "ValueType", "XxxProvider");
+  /** Names in other products, and names that stand for any. */
+  private static final String FOREIGN = """
+      InternalKeyKind kMinOverlappingRatio addBulk ReJSON XxxProvider
+      Cache Stores timestampedKeyValueStoreBuilder timestampedKeyValueStoreWithHeadersBuilder
+      """;
 
   private static List<Path> files(String suffix) throws IOException {
     var found = new ArrayList<Path>();
@@ -74,23 +72,38 @@ final class DocumentationTest {
   }
 
   @Test
-  void classesThatCommentsAndPagesForDevelopersNameExist() throws IOException {
-    var words = new HashSet<>(OTHERS);
-    var comments = new StringBuilder();
-    for (Path source : files(".java")) {
-      String text = Files.readString(source);
-      COMMENT.matcher(text).results().forEach(comment -> comments.append(comment.group()).append('\n'));
-      WORD.matcher(COMMENT.matcher(text).replaceAll(" ")).results().forEach(word -> words.add(word.group()));
-    }
-    for (Path messages : files(".proto")) {
-      WORD.matcher(Files.readString(messages)).results().forEach(word -> words.add(word.group()));
-    }
+  void namesInCommentsAndPagesExist() throws IOException {
+    var names = new SourceNames();
+    names.addForeign(FOREIGN);
+    for (Path messages : files(".proto")) names.addForeign(Files.readString(messages).replaceAll("//.*", ""));
+    for (Path source : files(".java")) names.addSource(source.getFileName().toString(), Files.readString(source));
+    Set<String> stale = names.staleInComments();
     for (Path page : files(".md")) {
-      if (page.startsWith(TOP.resolve("docs/internals")) || page.endsWith("CONTRIBUTING.md")) {
-        comments.append(Files.readString(page));
+      String name = TOP.relativize(page).toString();
+      String text = Files.readString(page);
+      stale.addAll(names.staleMembers(name, text));
+      // The guides also name the classes of clients and frameworks.
+      if (name.startsWith("docs/internals") || name.equals("CONTRIBUTING.md")) {
+        stale.addAll(names.staleNames(name, text));
       }
     }
-    assertEquals(Set.of(), CLASS_NAME.matcher(comments).results().map(name -> name.group(1))
-        .filter(name -> !words.contains(name)).collect(Collectors.toCollection(TreeSet::new)));
+    assertEquals(Set.of(), stale, "correct these names, or add those of other products to FOREIGN");
+  }
+
+  @Test
+  void aRenamedClassMethodOrFieldIsFound() {
+    var names = new SourceNames();
+    names.addSource("Base", "class Base { void close() {} record Slot(int index) {} }");
+    names.addSource("Queue", """
+        /* Current: `Base`, `appendLock`, `Queue.close`, {@link #appendLock}, {@link #close}, {@link Slot#index}.
+         * Stale: `Blocked`, `OldQueue`, `beginNow`, `Base.waitFor`, {@link Older}, {@link #appends}, {@link
+         * #mark}. */
+        class Queue extends Base {
+          private final Lock appendLock;
+          Queue(Lock appends) { appendLock = appends; log("// Blocked", '"', values.mark()); }
+        }
+        """);
+    assertEquals(Set.of("Queue: Blocked", "Queue: OldQueue", "Queue: beginNow", "Queue: Base.waitFor", "Queue: Older",
+        "Queue: #appends", "Queue: #mark"), names.staleInComments());
   }
 }

@@ -17,9 +17,9 @@ package nokv.api;
  * <p>After a crash, the last batches can arrive a second time. To process each change exactly once, acknowledge in the
  * transaction that writes the results, or keep {@link ChangeBatch#position} beside them and {@link #seek} it.
  *
- * <p>The store keeps all versions since the acknowledged position, up to the limits {@code feed_history} and, if the
- * store is embedded, {@code feed_history_size}. Beyond them the feed ends with {@link FeedEndedException}. Drop feeds
- * that are no longer read, with {@link KvStore#dropFeed}.
+ * <p>The store keeps all versions since the acknowledged position, up to the limits {@code feed_history} and
+ * {@code feed_history_size}. Beyond them the feed ends with {@link FeedEndedException}. Drop feeds that are no longer
+ * read, with {@link KvStore#dropFeed}.
  *
  * <p>After the store has gone back to a checkpoint, {@link #next} throws that exception too, because changes that have
  * arrived may be undone. A reader continues if it acknowledges in transactions, or seeks a position that the store has.

@@ -29,7 +29,7 @@ final class ScriptsIT {
       django_cache.py  | import django, django_redis | SINGLE
       sidekiq_jobs.rb  | gem 'sidekiq'               | SINGLE
       """, quoteCharacter = '"')
-  void frameworksOfEveryBuildWork(String script, String probe, TestNode node) throws Exception {
+  void frameworksThatCiInstallsWork(String script, String probe, TestNode node) throws Exception {
     boolean installed = isInstalled(script, probe);
     if (!installed && "required".equals(System.getenv("NOKV_CLIENTS"))) fail("not installed: " + probe);
     Assumptions.assumeTrue(installed, "not installed: " + probe);

@@ -29,7 +29,7 @@ final class BrokenPromiseReporter implements TestExecutionExceptionHandler {
         : failure.toString();
   }
 
-  /** Returns the words of a method name: {@code aReadIsShort} → {@code a read is short}. */
+  /** Returns the words of a method name: "aReadIsShort" → "a read is short". */
   private static String sentence(String methodName) {
     return methodName.replaceAll("([A-Z])", " $1").toLowerCase(Locale.ROOT);
   }

@@ -14,7 +14,8 @@ import nokv.spi.Kind;
  *   the floor is dropped, and so are locks and rollbacks at or below r.
  * - The floor itself is dropped if it makes the key absent and nothing older can reappear. It makes the key absent if
  *   it is a DELETE, has expired at r, or is covered by a range tombstone at or below r. In the last case that tombstone
- *   still hides older versions; in the others no older version may exist outside the compaction (see {@link Older}).
+ *   still hides older versions; in the others no older version may exist outside the compaction (see
+ *   {@link OlderVersionCheck}).
  *
  * If two entries have equal key and version, only physical pins can see the one with the lower sequence, and pins keep
  * their files. So it is dropped regardless of r. One batch may write a key twice at one version; its last write comes

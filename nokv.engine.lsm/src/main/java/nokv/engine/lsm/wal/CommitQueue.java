@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * flag stays set although no thread leads; a task resumes with the group later.
  *
  * A batch that its caller has logged already needs no log write, so it does not wait for commits that do.
- * {@link #memtable} protects the sequences and the memtable. The leader holds it for all of a group that contains
+ * {@link #memtableLock} protects the sequences and the memtable. The leader holds it for all of a group that contains
  * batches, but not for a group that consists of a replicator's records only: while those are synced, {@link #apply}
  * proceeds on its own thread. If it cannot (a group with batches is in progress, the memtable is full, or writers are
  * throttled), the batch is queued with the others.
@@ -96,7 +96,7 @@ public final class CommitQueue implements AutoCloseable {
   private volatile boolean syncScheduled;
   private volatile Timer.@Nullable Cancellable nextSync;
 
-  // Guarded by {@link #memtable}.
+  // Guarded by {@link #memtableLock}.
   private boolean stopped;
   private double delayDebtNanos;
   private long delayDebtUpdatedAt;

@@ -28,9 +28,9 @@ import org.jspecify.annotations.Nullable;
  *
  * Invariants:
  * - A record in the log points only to values that were written before it, and is synced only after they were.
- * - Until the log is written, a failed group can be undone: the value log is rewound to {@link #mark}, the log to its
- *   end, and the sequence to its old value. {@link #appends} is held while there is a mark, so a rewind removes only
- *   values of this group.
+ * - Until the log is written, a failed group can be undone: the value log is rewound to {@link #valueMark}, the log to
+ *   its end, and the sequence to its old value. {@link #valueLogLock} is held while there is a mark, so a rewind
+ *   removes only values of this group.
  * - A failure after that cannot be undone. It makes the log read-only, so that the log and the memtable never diverge
  *   further.
  */

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 /*
  * How blocking commands wait
  *
- * A command that may block (BLPOP) runs like any other. If it finds nothing, it calls `Call.waitFor` and writes
+ * A command that may block (BLPOP) runs like any other. If it finds nothing, it calls `Call.block` and writes
  * no reply. Its request becomes a `Waiter` in the list of each of its keys, in order of arrival, and its pipeline
  * stays here with the requests after it.
  *

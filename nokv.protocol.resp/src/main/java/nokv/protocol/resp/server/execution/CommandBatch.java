@@ -59,7 +59,7 @@ import org.jspecify.annotations.Nullable;
  * thread. Commands that take too long for an event loop are such a failure.
  *
  * Requests that wait for a key are served directly after the command that wrote it, in the same transaction: see
- * `Blocked`.
+ * `BlockedClients`.
  *
  * A defect, including an `Error`, becomes the reply of the command that caused it; a dead thread would block its
  * connections.
