@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.service;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -9,7 +9,12 @@ import nokv.spi.Environment;
 import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 
-/** Resources that stay open between the requests of a client, which names them by a number. Thread-safe. */
+/**
+ * Resources that stay open between the requests of a client, which names them by a number. At most 100 are kept, each
+ * for five minutes after its last use. Thread-safe.
+ *
+ * <p>Preview.
+ */
 public final class OpenResources<T> implements AutoCloseable {
   /** A resource is closed if no request has used it for this long. */
   private static final Duration IDLE = Duration.ofMinutes(5);

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.service;
 
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
@@ -8,6 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A request to the admin endpoint.
+ *
+ * <p>Preview.
  *
  * @param method {@code GET}, also for HEAD, or {@code POST}
  * @param path such as {@code /stats}
@@ -26,6 +28,16 @@ public record AdminRequest(String method, String path, @Nullable String query, b
           equals < 0 ? "" : decode(pair.substring(equals + 1)));
     }
     return parameters;
+  }
+
+  /**
+   * Returns the body as a JSON tree; an empty body is an empty object.
+   *
+   * @throws nokv.api.InvalidArgumentException if the body is not a JSON object
+   */
+  public Map<String, Object> json() {
+    String text = new String(body, StandardCharsets.UTF_8);
+    return text.isBlank() ? Map.of() : Json.readObject("the request", text);
   }
 
   private static String decode(String text) {

@@ -1,0 +1,10 @@
+/**
+ * Services: plugins that run above the store, in a server and in an application alike. Implement
+ * {@link nokv.service.ServiceProvider}; {@code docs/guide/services.md} has an example.
+ *
+ * <p>Preview: this package may change in any release.
+ */
+@NullMarked
+package nokv.service;
+
+import org.jspecify.annotations.NullMarked;
