@@ -24,6 +24,7 @@
     <module>nokv.spi</module>
     <module>nokv.redis</module>
     <module>testing/nokv.testkit</module>
+    <module>nokv.service</module>
     <module>testing/nokv.conformance</module>
     <module>nokv.vfs</module>
     <module>nokv.vfs.fault</module>
@@ -35,6 +36,8 @@
     <module>nokv.protocol.resp</module>
     <module>nokv.redis.json</module>
     <module>nokv.config</module>
+    <module>services/nokv.metrics</module>
+    <module>services/nokv.admin</module>
     <module>packaging/embedded</module>
     <module>integrations/kafka-streams</module>
     <module>integrations/micrometer</module>
@@ -129,6 +132,9 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><version>${project.version}</version></dependency>
@@ -143,6 +149,10 @@
       <dependency><groupId>party.iroiro.luajava</groupId><artifactId>lua51-platform</artifactId><version>${luajava.version}</version><classifier>natives-desktop</classifier></dependency>
       <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId><version>${metrics.version}</version></dependency>
       <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-jmx</artifactId><version>${metrics.version}</version></dependency>
+      <dependency>
+        <groupId>io.dropwizard.metrics</groupId><artifactId>metrics-graphite</artifactId><version>${metrics.version}</version>
+        <exclusions><exclusion><groupId>com.rabbitmq</groupId><artifactId>amqp-client</artifactId></exclusion></exclusions>
+      </dependency>
       <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId><version>3.7</version></dependency>
       <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.8</version></dependency>
       <dependency><groupId>com.typesafe</groupId><artifactId>config</artifactId><version>1.4.10</version></dependency>

@@ -10,10 +10,11 @@
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId></dependency>
-    <dependency><groupId>com.typesafe</groupId><artifactId>config</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>org.jline</groupId><artifactId>jline-reader</artifactId></dependency>
-    <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-jmx</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId></dependency>
     <dependency><groupId>org.jline</groupId><artifactId>jline-terminal-ffm</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>runtime</scope></dependency>
@@ -80,8 +81,6 @@
         <configuration>
           <!-- These tests mostly wait, and share the state of their process, such as its log. -->
           <forkCount>3</forkCount>
-          <!-- The admin endpoint closes stalled requests after 10 s; a test need not wait so long. -->
-          <systemPropertyVariables><sun.net.httpserver.maxReqTime>2</sun.net.httpserver.maxReqTime></systemPropertyVariables>
         </configuration>
       </plugin>
       <plugin>

@@ -17,14 +17,17 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv-kafka-streams</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv-micrometer</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv-spring-boot-starter</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis.json</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.tso</artifactId><version>${project.version}</version></dependency>

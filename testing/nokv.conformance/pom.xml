@@ -13,6 +13,7 @@
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId></dependency>
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>compile</scope></dependency>
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>

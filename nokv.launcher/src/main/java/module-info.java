@@ -1,15 +1,15 @@
 /** The launcher: reads the topology file, assembles a node and runs it. */
 module nokv.launcher {
+  requires nokv.admin;
   requires nokv.config;
+  requires nokv.metrics;
+  requires nokv.service;
   requires nokv.spi;
-  requires com.codahale.metrics.jmx;
   requires info.picocli;
   requires java.logging;
   requires java.management;
-  requires jdk.httpserver;
   requires org.jline.reader;
   requires org.slf4j;
-  requires typesafe.config;
 
   opens nokv.launcher to info.picocli;
   opens nokv.launcher.cli to info.picocli;
@@ -18,4 +18,6 @@ module nokv.launcher {
   opens nokv.launcher.standby to info.picocli;
 
   uses nokv.spi.TopologyReader;
+
+  provides nokv.service.ServiceProvider with nokv.launcher.BackupService, nokv.launcher.standby.StandbyService;
 }

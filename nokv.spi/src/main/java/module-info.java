@@ -7,11 +7,12 @@ module nokv.spi {
 
   exports nokv.api;
   exports nokv.spi;
+  exports nokv.spi.assembly to nokv.service;
   exports nokv.spi.feed;
-  exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.tso;
+  exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
-  exports nokv.spi.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.tso;
+  exports nokv.spi.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.txn;
 
   uses nokv.spi.VfsProvider;
@@ -22,4 +23,5 @@ module nokv.spi {
   uses nokv.spi.ProtocolFrontendProvider;
   uses nokv.spi.RegionHookProvider;
   uses nokv.spi.TopologyReader;
+  uses nokv.spi.assembly.ServiceStarter;
 }

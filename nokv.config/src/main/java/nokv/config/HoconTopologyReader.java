@@ -47,7 +47,7 @@ public final class HoconTopologyReader implements TopologyReader {
   /** Default data directory, relative to the working directory of the process. */
   public static final String DEFAULT_DIRECTORY = "nokv-data";
   private static final Set<String> PLUGIN_KEYS = new LinkedHashSet<>(
-      List.of("vfs", "value_store", "engine", "replicator", "oracle", "frontends"));
+      List.of("vfs", "value_store", "engine", "replicator", "oracle", "frontends", "services"));
   private static final Config DEFAULTS = ConfigFactory.parseMap(Map.of("workdir", DEFAULT_DIRECTORY),
       ConfigSettings.DEFAULT);
   /** Bounds the recursion of all code that reads the values. */
@@ -144,13 +144,12 @@ public final class HoconTopologyReader implements TopologyReader {
       this.errors = problems;
       this.plugins = plugins;
       blocks = plugins.options();
-      blocks.put(MetricsOptions.BLOCK, MetricsOptions.ALL);
       blocks.put(StandbyOptions.BLOCK, StandbyOptions.ALL);
       for (String key : List.of("max_retries", "workdir", "tso.listen_addr", "tso.advertise_url")) {
         keys.put(key, Option.of(key, Option.Type.TEXT, "", ""));
       }
       for (String key : PLUGIN_KEYS) keys.put("plugins." + key, Option.of(key, Option.Type.TEXT, "", ""));
-      for (String key : List.of("stores", "regions", "plugins.frontends")) {
+      for (String key : List.of("stores", "regions", "plugins.frontends", "plugins.services")) {
         keys.put(key, Option.of(key, Option.Type.LIST, "", ""));
       }
       blocks.forEach((block, options) -> options.forEach(option -> keys.put(block + "." + option.name(), option)));
@@ -166,8 +165,11 @@ public final class HoconTopologyReader implements TopologyReader {
       topLevel.addAll(plugins.blocks());
       var root = new ConfigSection(errors, "", merged, topLevel);
       Topology topology = TopologyParser.read(root, tsoKeys());
-      return new NodeConfig(errors.source(), directory(root), plugins(root, topology), topology, blocks(merged), null,
+      String directory = directory(root);
+      ConfigSection chosen = root.section("plugins", PLUGIN_KEYS);
+      var config = new NodeConfig(errors.source(), directory, plugins(chosen, topology), topology, blocks(merged), null,
           false);
+      return chosen.value("services") == null ? config : config.with("plugins", "services", names(chosen, "services"));
     }
 
     private String directory(ConfigSection root) {
@@ -232,6 +234,7 @@ public final class HoconTopologyReader implements TopologyReader {
             settings.addDefault("plugins.replicator", chosen.replicator());
             settings.addDefault("plugins.oracle", chosen.oracle());
             settings.addDefault("plugins.frontends", chosen.frontends().toString());
+            settings.addDefault("plugins.services", config.services().toString());
           }
           default -> {
             for (Option option : blocks.getOrDefault(key, List.of())) {
@@ -270,8 +273,7 @@ public final class HoconTopologyReader implements TopologyReader {
       return names;
     }
 
-    private NodeConfig.Plugins plugins(ConfigSection root, Topology topology) {
-      ConfigSection section = root.section("plugins", PLUGIN_KEYS);
+    private NodeConfig.Plugins plugins(ConfigSection section, Topology topology) {
       var embedded = NodeConfig.Plugins.EMBEDDED;
       return new NodeConfig.Plugins(
           plugin(section, "vfs", embedded.vfs()),
@@ -290,14 +292,16 @@ public final class HoconTopologyReader implements TopologyReader {
     }
 
     private List<String> frontends(ConfigSection section) {
-      ConfigValue value = section.value("frontends");
-      if (value == null) return DEFAULT_FRONTENDS;
-      List<String> names = value instanceof ConfigList list
-          ? list.stream().map(element -> String.valueOf(element.unwrapped())).toList()
-          : Arrays.stream(section.text("frontends", "").split(",")).map(String::trim).filter(name -> !name.isEmpty())
-              .toList();
+      if (section.value("frontends") == null) return DEFAULT_FRONTENDS;
+      List<String> names = names(section, "frontends");
       for (String name : names) checkPlugin(section, "frontends", name);
       return names;
+    }
+
+    private static List<String> names(ConfigSection section, String key) {
+      return section.value(key) instanceof ConfigList list
+          ? list.stream().map(element -> String.valueOf(element.unwrapped())).toList()
+          : Arrays.stream(section.text(key, "").split(",")).map(String::trim).filter(name -> !name.isEmpty()).toList();
     }
 
     /** The file may name NoKV's own plugins in any build; only assembling a node fails if one is missing. */

@@ -1,11 +1,9 @@
 package nokv.launcher;
 
-import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.regex.Pattern;
-import nokv.api.InvalidArgumentException;
+import nokv.admin.Checkpoints;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ResultPrinter;
@@ -13,8 +11,6 @@ import nokv.launcher.cli.StoreAccess;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
-import nokv.spi.VfsFiles;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -27,8 +23,6 @@ import picocli.CommandLine.Spec;
         + "directory, "
         + "which can be served, checked or moved.")
 final class CheckpointCommand implements Callable<Integer> {
-  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,99}");
-
   private final PluginRegistry plugins;
   @Mixin
   private final NodeOptions options = new NodeOptions();
@@ -45,10 +39,10 @@ final class CheckpointCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    String chosen = name != null ? name : NodeCommands.currentTime();
+    String chosen = name != null ? name : Checkpoints.defaultName();
     var access = new StoreAccess(options, plugins);
     // check the name before the store is opened, which could create one
-    directory(access.config().directory(), chosen);
+    Checkpoints.directory(access.config().directory(), chosen);
     var used = access.run(true, config -> result(make(config, chosen)), node -> result(node.checkpoint(chosen)));
     return ResultPrinter.print(spec.commandLine(), used, false);
   }
@@ -64,30 +58,7 @@ final class CheckpointCommand implements Callable<Integer> {
     try (var threads = ProcessEnvironment.ofCommand(config, plugins);
         var node = Node.assemble(config, threads.environment(), plugins)) {
       NodeOptions.requireDirectory(node);
-      return make(node, chosen);
+      return Checkpoints.make(node, chosen);
     }
-  }
-
-  /**
-   * Makes a checkpoint in {@code checkpoints/NAME} of the node's directory. Returns its absolute path, because the
-   * command that reads it may run in another folder.
-   */
-  static String make(Node node, String name) {
-    String directory = directory(node.config().directory(), name);
-    Stages.await(node.engine().checkpoint(directory));
-    return Path.of(directory).toAbsolutePath().normalize().toString();
-  }
-
-  /** Deletes a checkpoint of the node. */
-  static void delete(Node node, String name) {
-    VfsFiles.deleteTree(node.vfs(), directory(node.config().directory(), name));
-  }
-
-  private static String directory(String workdir, String name) {
-    if (!NAME.matcher(name).matches()) {
-      throw new InvalidArgumentException("invalid checkpoint name \"" + name
-          + "\"; use up to 100 letters, digits, dots, dashes and underscores");
-    }
-    return workdir + "/checkpoints/" + name;
   }
 }

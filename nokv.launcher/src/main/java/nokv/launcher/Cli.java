@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.NodeOptions;
@@ -39,7 +40,7 @@ public final class Cli {
       line.addSubcommand(arguments[0], chosen.get());
     } else if (!List.of("--version").equals(List.of(arguments))) {
       commands.forEach((name, command) -> line.addSubcommand(name, command.get()));
-      addPluginCommands(line, plugins);
+      addPluginCommands(line, plugins, commands.keySet());
       line.addSubcommand(new HelpCommand());
       line.addSubcommand(new CompletionCommand());
       line.addSubcommand(new ManCommand());
@@ -72,11 +73,13 @@ public final class Cli {
     return root;
   }
 
-  private static void addPluginCommands(CommandLine line, PluginRegistry plugins) {
+  /** @param own the launcher's commands; it has its own front for a plugin's command that begins with one of them */
+  private static void addPluginCommands(CommandLine line, PluginRegistry plugins, Set<String> own) {
     var commands = new LinkedHashMap<String, List<Provider>>();
     var roles = new LinkedHashMap<String, Role>();
     for (Provider provider : plugins.all()) {
       for (Command command : provider.commands()) {
+        if (own.contains(command.name().split(" ", 2)[0])) continue;
         commands.computeIfAbsent(command.name(), name -> new ArrayList<>()).add(provider);
       }
       for (Role role : provider.roles()) roles.putIfAbsent(role.name(), role);

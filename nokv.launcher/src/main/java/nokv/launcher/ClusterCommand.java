@@ -8,10 +8,10 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
-import nokv.config.MetricsOptions;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessSupervisor;
 import nokv.launcher.cli.ProcessSupervisor.Kind;
+import nokv.metrics.MetricsOptions;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
@@ -84,7 +84,9 @@ final class ClusterCommand implements Callable<Integer> {
       children.add(new ProcessSupervisor.ProcessSpec("tso", TSO_JVM, arguments("tso", shiftPort(admin, 1)),
           Kind.TIMESTAMP_SERVICE));
     }
-    children.add(new ProcessSupervisor.ProcessSpec("gateway", GATEWAY_JVM, arguments("gateway", admin), Kind.GATEWAY));
+    // A gateway has no data, but its services may have files.
+    children.add(new ProcessSupervisor.ProcessSpec("gateway", GATEWAY_JVM,
+        arguments("gateway", admin, "--workdir", config.directory()), Kind.GATEWAY));
   }
 
   private List<String> arguments(String command, String admin, String... more) {

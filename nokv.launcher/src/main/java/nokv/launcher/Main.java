@@ -5,12 +5,12 @@ import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import nokv.launcher.cli.BuildVersion;
 import nokv.launcher.cli.CommandErrors;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessSupervisor;
+import nokv.service.host.BuildVersion;
 import nokv.spi.PluginRegistry;
 
 /** Entry point of the process. */

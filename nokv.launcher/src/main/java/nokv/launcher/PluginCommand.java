@@ -6,15 +6,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
+import nokv.admin.client.CheckpointReader;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.NoKVException;
+import nokv.api.ReadOnlyException;
+import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
-import nokv.launcher.admin.AdminClient;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
-import nokv.launcher.standby.Standby;
+import nokv.service.ServiceProvider;
 import nokv.spi.Command;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -23,6 +27,7 @@ import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.standby.StandbyRecord;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
@@ -85,7 +90,7 @@ final class PluginCommand {
           var progress = new ProgressPrinter(spec.commandLine().getErr(), name, 0)) {
         if (ENGINE_WRITERS.contains(name)) {
           try (var opened = Node.assemble(node.withReadOnly(true), threads.environment(), plugins)) {
-            Standby.checkWritable(opened);
+            requireNoStandby(opened);
           }
         }
         return command.action().run(new Command.Context(node.withReadOnly(command.readOnly()), threads.environment(),
@@ -97,19 +102,31 @@ final class PluginCommand {
         && !(provider instanceof StorageEngineProvider);
     var used = isCluster
         ? access.runOnCluster(action)
-        : access.run(!command.readOnly(), action, node -> command.readOnly()
-            ? CheckpointReader.read(config, node, (checkpoint, delete) -> action.apply(checkpoint))
-            : runOnNode(node, command, given));
+        : access.run(!command.readOnly(), action, node -> {
+          boolean asksNode = !command.readOnly() || provider instanceof ServiceProvider;
+          if (asksNode && node.runCommand(name, given) instanceof Map<String, Object> result) return result;
+          if (command.readOnly()) return CheckpointReader.read(config, node, (files, delete) -> action.apply(files));
+          throw new UnavailableException("the running node on " + node.address() + " does not offer " + name
+              + "; stop it, and give its directory with --workdir DIR");
+        });
     boolean json = Boolean.TRUE.equals(spec.findOption("--json").getValue());
     return ResultPrinter.print(spec.commandLine(), used, json);
   }
 
-  /** Lets the running node execute the command, if it can. */
-  private static Map<String, Object> runOnNode(AdminClient node, Command command, Map<String, Object> given) {
-    Map<String, Object> result = node.runCommand(command.name(), given);
-    if (result != null) return result;
-    throw new UnavailableException("the running node on " + node.address() + " does not offer " + command.name()
-        + "; stop it, and give its directory with --workdir DIR");
+  /** Protects the directory of a standby from a command that writes to its engine. */
+  private static void requireNoStandby(Node node) {
+    byte[] stored;
+    try {
+      stored = node.engine().get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
+    } catch (NoKVException e) {
+      return; // The command creates the store, or reports why it cannot be opened.
+    }
+    StandbyRecord record = stored == null ? null : StandbyRecord.decode(stored);
+    if (record == null || record.phase() == StandbyRecord.Phase.PROMOTED) return;
+    NodeConfig config = node.config();
+    throw new ReadOnlyException(
+        (config.topology().embedded() ? "the store in " + config.directory() : "the cluster in " + config.source())
+            + " is a standby of " + record.source() + "; first run nokv-launcher standby promote");
   }
 
   private static Provider chosen(CommandSpec spec, String name, List<Provider> providers, NodeConfig config) {
@@ -117,6 +134,7 @@ final class PluginCommand {
     var p = config.plugins();
     var names = new HashSet<>(p.frontends());
     names.addAll(List.of(p.vfs(), p.valueStore(), p.engine(), p.replicator(), p.oracle()));
+    names.addAll(config.services());
     List<Provider> configured = providers.stream().filter(provider -> names.contains(provider.name())).toList();
     if (configured.isEmpty()) {
       throw new ConfigException(

@@ -9,9 +9,11 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
-import nokv.config.MetricsOptions;
 import nokv.config.StandbyOptions;
 import nokv.launcher.cli.Logging;
+import nokv.metrics.MetricsOptions;
+import nokv.service.ServiceProvider;
+import nokv.service.host.ServiceHost;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
@@ -74,6 +76,9 @@ final class StartCheck {
     part(ReplicatorProvider.class, chosen.replicator(), memory);
     part(OracleProvider.class, chosen.oracle(), memory);
     for (String name : chosen.frontends()) part(ProtocolFrontendProvider.class, name, memory);
+    for (String name : ServiceHost.servicesOfServer(config, plugins)) {
+      attempt(() -> part(ServiceProvider.class, ServiceHost.provider(config, plugins, name).name(), memory));
+    }
     if (config.storeId() == null) return;
     for (String name : plugins.names(RegionHookProvider.class)) part(RegionHookProvider.class, name, memory);
   }
@@ -92,7 +97,8 @@ final class StartCheck {
   }
 
   private void listen(String key, String address) {
-    if (!address.endsWith(":0") && listeners.putIfAbsent(address, key) instanceof String other) {
+    if (!address.endsWith(":0") && listeners.putIfAbsent(address, key) instanceof String other
+        && !other.equals(key)) {
       throw new ConfigException(key + " is " + address + ", which " + other + " has already; expected another port");
     }
   }

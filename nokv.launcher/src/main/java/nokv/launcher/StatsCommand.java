@@ -2,7 +2,7 @@ package nokv.launcher;
 
 import java.util.Map;
 import java.util.concurrent.Callable;
-import nokv.launcher.admin.AdminClient;
+import nokv.admin.client.AdminClient;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ResultPrinter;

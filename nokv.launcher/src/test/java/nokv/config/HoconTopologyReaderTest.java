@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.KeyRange;
 import nokv.launcher.AwkwardText;
+import nokv.metrics.MetricsOptions;
 import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;

@@ -1,4 +1,4 @@
-package nokv.launcher.metrics;
+package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;

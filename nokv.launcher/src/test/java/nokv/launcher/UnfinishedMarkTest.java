@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import nokv.admin.RunningImports;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;

@@ -1,92 +1,173 @@
-package nokv.launcher.admin;
+package nokv.service;
 
-import java.util.Iterator;
+import java.io.StringWriter;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import nokv.api.InvalidArgumentException;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.PrettyPrinter;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.TokenStreamFactory;
+import tools.jackson.core.exc.StreamConstraintsException;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.json.JsonWriteFeature;
+import tools.jackson.core.util.DefaultIndenter;
+import tools.jackson.core.util.DefaultPrettyPrinter;
+import tools.jackson.core.util.Separators;
+import tools.jackson.core.util.Separators.Spacing;
 
 /**
- * Writes a tree of maps, lists, strings, numbers, booleans and null as JSON, indented by two spaces. Keys keep the
- * order of their map.
+ * Reads and writes JSON trees: maps, lists, texts, numbers, booleans and null. Names keep their order. Thread-safe.
+ *
+ * <p>Preview.
  */
-public final class JsonWriter {
-  private final StringBuilder out = new StringBuilder();
+public final class Json {
+  private static final JsonFactory FACTORY = JsonFactory.builder()
+      .streamReadConstraints(StreamReadConstraints.builder().maxNameLength(Integer.MAX_VALUE).build())
+      .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+      // Names come from clients, so none are kept.
+      .disable(TokenStreamFactory.Feature.CANONICALIZE_PROPERTY_NAMES)
+      .disable(JsonWriteFeature.WRITE_HEX_UPPER_CASE).disable(JsonWriteFeature.ESCAPE_FORWARD_SLASHES).build();
+  private static final Separators SEPARATORS = Separators.createDefaultInstance()
+      .withObjectNameValueSpacing(Spacing.AFTER).withObjectEmptySeparator("").withArrayEmptySeparator("");
+  private static final DefaultIndenter INDENT = new DefaultIndenter("  ", "\n");
+  private static final DefaultPrettyPrinter INDENTED = new DefaultPrettyPrinter(SEPARATORS)
+      .withObjectIndenter(INDENT).withArrayIndenter(INDENT);
+  private static final DefaultPrettyPrinter ONE_LINE = new DefaultPrettyPrinter(
+      SEPARATORS.withObjectEntrySpacing(Spacing.AFTER).withArrayElementSpacing(Spacing.AFTER))
+      .withObjectIndenter(null).withArrayIndenter(null);
 
-  private JsonWriter() {}
+  private Json() {}
 
+  /** Returns a tree indented by two spaces. A number that is not finite is null; any other object is its text. */
   public static String write(@Nullable Object tree) {
-    var json = new JsonWriter();
-    json.value(tree, 0);
-    return json.out.toString();
+    return write(tree, INDENTED);
   }
 
-  private void value(@Nullable Object value, int depth) {
+  /** Like {@link #write}, in one line. */
+  public static String line(@Nullable Object tree) {
+    return write(tree, ONE_LINE);
+  }
+
+  private static String write(@Nullable Object tree, DefaultPrettyPrinter layout) {
+    var context = new ObjectWriteContext.Base() {
+      @Override
+      public PrettyPrinter getPrettyPrinter() {
+        return layout.createInstance();
+      }
+    };
+    var text = new StringWriter();
+    try (JsonGenerator out = FACTORY.createGenerator(context, text)) {
+      write(out, tree);
+    }
+    return escapeLoneSurrogates(text.toString());
+  }
+
+  private static void write(JsonGenerator out, @Nullable Object value) {
     switch (value) {
-      case null -> out.append("null");
+      case null -> out.writeNull();
       case Map<?, ?> map -> {
-        out.append('{');
-        for (var entries = map.entrySet().iterator(); entries.hasNext();) {
-          var entry = entries.next();
-          line(depth + 1);
-          text(String.valueOf(entry.getKey()));
-          out.append(": ");
-          value(entry.getValue(), depth + 1);
-          comma(entries);
-        }
-        if (!map.isEmpty()) line(depth);
-        out.append('}');
+        out.writeStartObject();
+        map.forEach((name, member) -> write(out.writeName(String.valueOf(name)), member));
+        out.writeEndObject();
       }
       case List<?> list -> {
-        out.append('[');
-        for (var elements = list.iterator(); elements.hasNext();) {
-          line(depth + 1);
-          value(elements.next(), depth + 1);
-          comma(elements);
-        }
-        if (!list.isEmpty()) line(depth);
-        out.append(']');
+        out.writeStartArray();
+        for (Object element : list) write(out, element);
+        out.writeEndArray();
       }
-      case Boolean truth -> out.append(truth);
-      case Double number when !Double.isFinite(number) -> out.append("null");
-      case Float number when !Float.isFinite(number) -> out.append("null");
-      case Number number -> out.append(number);
-      default -> text(value.toString());
+      case Boolean truth -> out.writeBoolean(truth);
+      case Number number when !Double.isFinite(number.doubleValue()) -> out.writeNull();
+      case Number number -> out.writeNumber(number.toString());
+      default -> out.writeString(value.toString());
     }
   }
 
-  private void line(int depth) {
-    out.append('\n').append("  ".repeat(depth));
+  /** UTF-8 has no form for half of a surrogate pair. */
+  private static String escapeLoneSurrogates(String json) {
+    if (json.codePoints().noneMatch(Json::isSurrogate)) return json;
+    var escaped = new StringBuilder();
+    json.codePoints().forEach(each -> {
+      if (isSurrogate(each)) escaped.append("\\u").append(Integer.toHexString(each));
+      else escaped.appendCodePoint(each);
+    });
+    return escaped.toString();
   }
 
-  private void comma(Iterator<?> rest) {
-    if (rest.hasNext()) out.append(',');
+  private static boolean isSurrogate(int codePoint) {
+    return codePoint >= Character.MIN_SURROGATE && codePoint <= Character.MAX_SURROGATE;
   }
 
-  private void text(String text) {
-    out.append('"');
-    for (int i = 0; i < text.length(); i++) {
-      char c = text.charAt(i);
-      switch (c) {
-        case '"' -> out.append("\\\"");
-        case '\\' -> out.append("\\\\");
-        case '\n' -> out.append("\\n");
-        case '\r' -> out.append("\\r");
-        case '\t' -> out.append("\\t");
-        default -> {
-          if (c < ' ' || Character.isSurrogate(c) && !paired(text, i))
-            out.append(String.format(Locale.ROOT, "\\u%04x", (int) c));
-          else
-            out.append(c);
-        }
+  /**
+   * Reads an object. A number is an {@code Integer} or else a {@code Long} if it fits, and otherwise a {@code Double}.
+   *
+   * @param what names the text in messages, which never quote it: it may have a password
+   * @throws InvalidArgumentException if the text is not one JSON object
+   */
+  public static Map<String, Object> readObject(String what, String text) {
+    return read(what, text, false);
+  }
+
+  /** Like {@link #readObject}, but each number is the text with which it is written, so that no digit is lost. */
+  public static Map<String, Object> readObjectExactly(String what, String text) {
+    return read(what, text, true);
+  }
+
+  private static Map<String, Object> read(String what, String text, boolean exactly) {
+    String where = "";
+    try (JsonParser in = FACTORY.createParser(ObjectReadContext.empty(), text)) {
+      if (in.nextToken() == JsonToken.START_OBJECT) {
+        Map<String, Object> object = readMembers(in, exactly);
+        if (in.nextToken() == null) return object;
       }
+    } catch (StreamConstraintsException _) {
+      throw new InvalidArgumentException(
+          what + " has lists or objects that are nested too deeply, or a value that is too long");
+    } catch (JacksonException e) {
+      if (e.getLocation() != null) where = "; see its line " + e.getLocation().getLineNr();
     }
-    out.append('"');
+    throw new InvalidArgumentException(what + " is not a JSON object" + where);
   }
 
-  private static boolean paired(String text, int i) {
-    return Character.isHighSurrogate(text.charAt(i))
-        ? i + 1 < text.length() && Character.isLowSurrogate(text.charAt(i + 1))
-        : i > 0 && Character.isHighSurrogate(text.charAt(i - 1));
+  private static Map<String, Object> readMembers(JsonParser in, boolean exactly) {
+    var members = new LinkedHashMap<String, Object>();
+    for (String name; (name = in.nextName()) != null;) {
+      in.nextToken();
+      members.put(name, readValue(in, exactly));
+    }
+    return members;
+  }
+
+  private static @Nullable Object readValue(JsonParser in, boolean exactly) {
+    return switch (in.currentToken()) {
+      case START_OBJECT -> readMembers(in, exactly);
+      case START_ARRAY -> {
+        var elements = new ArrayList<@Nullable Object>();
+        while (in.nextToken() != JsonToken.END_ARRAY) elements.add(readValue(in, exactly));
+        yield elements;
+      }
+      case VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> exactly ? in.getString() : narrow(in.getNumberValue());
+      case VALUE_TRUE, VALUE_FALSE -> in.getBooleanValue();
+      case VALUE_NULL -> null;
+      default -> in.getString();
+    };
+  }
+
+  /** JSON does not tell 1.0 from 1. */
+  private static Number narrow(Number number) {
+    if (number instanceof Integer || number instanceof Long) return number;
+    double value = number.doubleValue();
+    if (value != Math.rint(value) || Math.abs(value) >= 0x1p63) return value;
+    if (value == (int) value) return (int) value;
+    return (long) value;
   }
 }

@@ -6,7 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.Consumer;
 import nokv.spi.Environment;
-import nokv.spi.Timer;
+import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +24,7 @@ public final class OpenResources<T> implements AutoCloseable {
   private final Environment environment;
   private final Consumer<T> closer;
   private final LinkedHashMap<Long, Used<T>> open = new LinkedHashMap<>(16, 0.75f, true);
-  private Timer.@Nullable Cancellable nextExpiry;
+  private final PeriodicTask expiry;
   private boolean closed;
 
   private static final class Used<T> {
@@ -41,6 +41,7 @@ public final class OpenResources<T> implements AutoCloseable {
   public OpenResources(Environment environment, Consumer<T> closer) {
     this.environment = environment;
     this.closer = closer;
+    expiry = PeriodicTask.onDemand(environment, "idle resources", IDLE.dividedBy(5), this::expire);
   }
 
   /** Keeps a resource open, instead of the one with the same number, and closes it when its time is over. */
@@ -53,7 +54,7 @@ public final class OpenResources<T> implements AutoCloseable {
         Used<T> same = open.put(number, new Used<>(resource, environment.clock().nanos()));
         if (same != null) dropped = same.resource;
         else if (open.size() > MAX_OPEN) dropped = open.pollFirstEntry().getValue().resource;
-        if (nextExpiry == null) nextExpiry = environment.timer().schedule(IDLE, this::expire);
+        expiry.wake();
       }
     }
     if (dropped != null) closer.accept(dropped);
@@ -76,14 +77,17 @@ public final class OpenResources<T> implements AutoCloseable {
     if (removed != null) closer.accept(removed.resource);
   }
 
-  private void expire() {
+  /** Returns true if resources are left. */
+  private boolean expire() {
     var idle = new ArrayList<T>();
+    boolean left;
     synchronized (this) {
       long now = environment.clock().nanos();
       open.values().removeIf(used -> now - used.usedNanos >= IDLE.toNanos() && idle.add(used.resource));
-      nextExpiry = open.isEmpty() || closed ? null : environment.timer().schedule(IDLE.dividedBy(5), this::expire);
+      left = !open.isEmpty();
     }
     idle.forEach(closer);
+    return left;
   }
 
   @Override
@@ -91,7 +95,7 @@ public final class OpenResources<T> implements AutoCloseable {
     List<T> left;
     synchronized (this) {
       closed = true;
-      if (nextExpiry != null) nextExpiry.cancel();
+      expiry.close();
       left = open.values().stream().map(used -> used.resource).toList();
       open.clear();
     }

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Service extends AutoCloseable {
   /**
-   * Returns the store that later services, the frontends and the application get. Called once, after the opening.
+   * Returns the store that later services, the frontends and the application get. Called once: after the opening, or
+   * for the stage {@code PROCESS} after the stage {@code STORE}.
    *
    * @param store the store so far
    * @return that store, or a {@code ForwardingKvStore} around it; the host does not close it
@@ -22,11 +23,12 @@ public interface Service extends AutoCloseable {
     return store;
   }
 
-  /** Called once, when the store, the other services and the frontends are open. */
+  /** Called once, when the store, the other services and the frontends are open. A failure ends the start. */
   default void started() {}
 
   /**
-   * Returns routes for the admin endpoint, if the process has one. Called once.
+   * Returns routes for the admin endpoint, if the process has one. Called for each request, after
+   * {@link #started}.
    *
    * @return routes whose paths begin with a slash and the name of the service
    */
@@ -36,7 +38,7 @@ public interface Service extends AutoCloseable {
 
   /**
    * Returns commands that work on this running service. The admin endpoint offers them, and the launcher runs them in
-   * place of those of {@link ServiceProvider#commands} with the same names while the node runs. Called once.
+   * place of those of {@link ServiceProvider#commands} with the same names while the node runs. Called like {@link #routes}.
    *
    * @return the commands
    */

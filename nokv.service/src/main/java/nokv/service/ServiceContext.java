@@ -49,6 +49,12 @@ public interface ServiceContext {
     /** Returns the node, with the configuration and the plugins. Its store is without the services' wrappers. */
     Node node();
 
+    /** Returns the version of NoKV. */
+    String version();
+
+    /** Returns true from the end of the start until the process begins to stop. */
+    boolean isReady();
+
     /** Returns the name of the role that the process runs in place of a store, such as {@code tso}, or null. */
     @Nullable
     String role();
@@ -60,7 +66,7 @@ public interface ServiceContext {
     /** Returns the open frontends by name. */
     Map<String, ProtocolFrontend> frontends();
 
-    /** Returns the services that this process runs now, by name. */
+    /** Returns the open services by name, in the order of their start. */
     Map<String, Service> services();
 
     /** Returns the statistics of all parts as a JSON tree. Blocks while the store opens. */

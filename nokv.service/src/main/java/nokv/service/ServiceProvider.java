@@ -5,7 +5,8 @@ import nokv.spi.Provider;
 
 /**
  * Opens a {@link Service}. A process runs the services that {@code plugins.services} names. They open by
- * {@link Stage}, within one in the order of that list, and before the frontends. They close in reverse order.
+ * {@link Stage} and before the frontends; within a stage NoKV's own first, then in the order of that list. They close in
+ * reverse order.
  *
  * <p>Preview.
  */
@@ -14,9 +15,9 @@ public interface ServiceProvider extends Provider {
   enum Stage {
     /** Before the store, and also in processes that have none, such as the timestamp service. */
     PROCESS,
-    /** Before any other part gets the store, for a service that changes what the store is. */
+    /** When the store is open, although a cluster may not answer yet. */
     STORE,
-    /** When the store can be used. */
+    /** When the store can be used: a gateway waits for its cluster. */
     CLIENT
   }
 

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.service;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -27,6 +27,6 @@ final class JsonWriterTest {
           ],
           "empty": {},
           "ok": true
-        }""", JsonWriter.write(tree));
+        }""", Json.write(tree));
   }
 }

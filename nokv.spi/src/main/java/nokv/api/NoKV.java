@@ -192,6 +192,18 @@ public final class NoKV {
     }
 
     /**
+     * Selects the services that run while the store is open, such as {@code admin} for the admin page. Each needs its
+     * artifact, see {@code docs/guide/services.md}. Default none. Preview.
+     *
+     * @param names names of installed services
+     * @return this
+     */
+    public OpenOptions services(String... names) {
+      assembler.setServices(List.of(names));
+      return this;
+    }
+
+    /**
      * Opens the store read-only: no file is changed, and writes throw {@link ReadOnlyException}.
      *
      * @return this

@@ -124,6 +124,17 @@ public record NodeConfig(String source, String directory, Plugins plugins, Topol
         source + ": " + provider.block(), provider.options(), blocks.getOrDefault(provider.block(), Map.of()));
   }
 
+  /**
+   * Returns the services that {@code plugins.services} names, which is kept in {@link #blocks}. Preview.
+   *
+   * @return the names, in the order of their start
+   */
+  public List<String> services() {
+    return blocks.getOrDefault("plugins", Map.of()).get("services") instanceof List<?> names
+        ? names.stream().map(String::valueOf).toList()
+        : List.of();
+  }
+
   /** Returns the configuration without the values of options, which may be secrets. */
   @Override
   public String toString() {

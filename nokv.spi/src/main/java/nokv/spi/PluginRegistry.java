@@ -10,11 +10,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import nokv.api.ConfigException;
+import nokv.spi.assembly.ServiceStarter;
 import org.jspecify.annotations.Nullable;
 
 /**
  * All installed providers, by kind and name. A kind is any public interface that extends {@link Provider}. The kinds of
- * this package are loaded at once, others when they are first asked for. Thread-safe.
+ * this package and services are loaded at once, others when they are first asked for. Thread-safe.
  */
 public final class PluginRegistry {
   /** NoKV's own plugins by kind, and the Maven artifact that contains each. */
@@ -47,7 +48,7 @@ public final class PluginRegistry {
     this.added = added;
     for (Class<? extends Provider> kind : List.of(VfsProvider.class, ValueStoreProvider.class,
         StorageEngineProvider.class, ReplicatorProvider.class, OracleProvider.class, ProtocolFrontendProvider.class,
-        RegionHookProvider.class)) {
+        RegionHookProvider.class, ServiceStarter.class)) {
       providers(kind);
     }
     for (Added each : added) providers(each.kind);

@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
+import nokv.service.host.BuildVersion;
 import nokv.spi.Nearest;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;

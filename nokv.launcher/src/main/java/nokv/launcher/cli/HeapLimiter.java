@@ -1,8 +1,8 @@
 package nokv.launcher.cli;
 
 import java.time.Duration;
-import nokv.spi.Timer;
-import org.jspecify.annotations.Nullable;
+import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 
 /**
  * Keeps the heap of a command small. The serial collector, with which the start script runs most commands, grows the
@@ -14,25 +14,20 @@ final class HeapLimiter implements AutoCloseable {
   private static final Duration INTERVAL = Duration.ofMillis(50);
   private static final long MIN_LIMIT_BYTES = 40L << 20;
 
-  private final Timer timer;
+  private final PeriodicTask checks;
   private long limitBytes = MIN_LIMIT_BYTES;
-  /** Null = closed. */
-  private Timer.@Nullable Cancellable next;
 
-  HeapLimiter(Timer timer) {
-    this.timer = timer;
-    synchronized (this) { // until the field is set, which the check reads
-      if (Runtime.getRuntime().totalMemory() <= MIN_LIMIT_BYTES) next = timer.schedule(INTERVAL, this::check);
-    }
+  HeapLimiter(Environment environment) {
+    checks = PeriodicTask.onDemand(environment, "heap limiter", INTERVAL, this::check);
+    if (Runtime.getRuntime().totalMemory() <= MIN_LIMIT_BYTES) checks.wake();
   }
 
-  private synchronized void check() {
-    if (next == null) return;
+  private boolean check() {
     if (usedBytes() > limitBytes) {
       System.gc();
       limitBytes = Math.max(MIN_LIMIT_BYTES, 2 * usedBytes());
     }
-    next = timer.schedule(INTERVAL, this::check);
+    return true;
   }
 
   private static long usedBytes() {
@@ -40,8 +35,7 @@ final class HeapLimiter implements AutoCloseable {
   }
 
   @Override
-  public synchronized void close() {
-    if (next != null) next.cancel();
-    next = null;
+  public void close() {
+    checks.close();
   }
 }

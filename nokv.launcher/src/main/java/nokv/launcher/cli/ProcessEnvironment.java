@@ -29,7 +29,7 @@ public final class ProcessEnvironment {
     Options engine = engine(config, plugins);
     boolean sized = SIZES.stream().anyMatch(config.blocks().getOrDefault("engine", Map.of())::containsKey);
     var threads = of(engine, sized ? MemoryBudget.bytes(engine) : COMMAND_BUDGET_BYTES, new MetricRegistry());
-    var heap = new HeapLimiter(threads.environment().timer());
+    var heap = new HeapLimiter(threads.environment());
     return new Environment.Owned(threads.environment(), () -> {
       heap.close();
       threads.close();

@@ -6,11 +6,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import nokv.admin.client.AdminClient;
 import nokv.api.ConfigException;
 import nokv.api.LockedException;
 import nokv.api.UnavailableException;
 import nokv.config.HoconTopologyReader;
-import nokv.launcher.admin.AdminClient;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 

@@ -2,9 +2,9 @@ package nokv.launcher.data;
 
 import java.util.Map;
 import java.util.function.Function;
+import nokv.admin.text.KeySpace;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Reader;
-import nokv.launcher.admin.KeySpace;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

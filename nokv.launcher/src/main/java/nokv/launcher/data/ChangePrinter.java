@@ -5,11 +5,12 @@ import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
+import nokv.admin.text.ChangeText;
+import nokv.admin.text.KeySpace;
 import nokv.api.Change;
-import nokv.launcher.admin.ChangeText;
-import nokv.launcher.admin.KeySpace;
 import nokv.launcher.cli.StandardOutput;
 import nokv.launcher.cli.StoreSource;
+import nokv.service.Json;
 
 /**
  * Prints changes, one a line. As JSON, it also prints the resolved version: after changes, because a program can then
@@ -41,7 +42,7 @@ final class ChangePrinter {
    */
   boolean print(List<Change> changes, long version) {
     for (Change change : changes) {
-      out.print((json ? EntryPrinter.line(ChangeText.describe(space, change)) : text(change)) + "\n");
+      out.print((json ? Json.line(ChangeText.describe(space, change)) : text(change)) + "\n");
       out.flush(); // One write for each line, so that a kill leaves no half one.
     }
     if (json) printResolved(!changes.isEmpty(), version);
@@ -57,7 +58,7 @@ final class ChangePrinter {
     var line = new LinkedHashMap<String, Object>();
     line.put("resolved", String.valueOf(version));
     line.put(StoreSource.FIELD, source.json());
-    out.print(EntryPrinter.line(line) + "\n");
+    out.print(Json.line(line) + "\n");
   }
 
   private String text(Change change) {

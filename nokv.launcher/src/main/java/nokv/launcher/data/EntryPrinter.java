@@ -6,12 +6,12 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import nokv.admin.text.KeySpace;
+import nokv.admin.text.KeyValueText;
 import nokv.api.Cursor;
 import nokv.api.Entry;
-import nokv.launcher.admin.JsonWriter;
-import nokv.launcher.admin.KeySpace;
-import nokv.launcher.admin.KeyValueText;
 import nokv.launcher.cli.StoreSource;
+import nokv.service.Json;
 
 /**
  * Prints entries as a table, or as one JSON object with an entry a line. It holds a small number of entries, whose keys
@@ -41,7 +41,7 @@ final class EntryPrinter implements AutoCloseable {
     this.json = json;
     this.keysOnly = keysOnly;
     if (json) {
-      this.out.print("{\"version\": \"" + version + "\", \"" + StoreSource.FIELD + "\": " + line(source.json())
+      this.out.print("{\"version\": \"" + version + "\", \"" + StoreSource.FIELD + "\": " + Json.line(source.json())
           + ", \"entries\": [");
     }
   }
@@ -54,7 +54,7 @@ final class EntryPrinter implements AutoCloseable {
   void print(Cursor cursor) {
     if (json) {
       out.print(printed++ == 0 ? "\n" : ",\n");
-      out.print(line(keysOnly
+      out.print(Json.line(keysOnly
           ? Map.of("key", space.formatKey(cursor.key()))
           : describe(space, cursor.entry())));
       if (printed % ROWS == 0) readerGone = out.checkError();
@@ -85,7 +85,7 @@ final class EntryPrinter implements AutoCloseable {
   static String json(KeySpace space, Entry entry, StoreSource source) {
     Map<String, Object> row = describe(space, entry);
     row.put(StoreSource.FIELD, source.json());
-    return line(row);
+    return Json.line(row);
   }
 
   private static Map<String, Object> describe(KeySpace space, Entry entry) {
@@ -96,11 +96,6 @@ final class EntryPrinter implements AutoCloseable {
     row.put("version", String.valueOf(entry.version()));
     row.put("expires", entry.expiryMillis() == 0 ? null : entry.expiryMillis());
     return row;
-  }
-
-  /** Formats JSON in one line. Line breaks within texts are escaped, so the others are those of the indentation. */
-  static String line(Map<String, Object> row) {
-    return JsonWriter.write(row).replaceAll(",\n *", ", ").replaceAll("\n *", "");
   }
 
   @Override

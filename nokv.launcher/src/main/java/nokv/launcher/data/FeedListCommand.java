@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToIntFunction;
+import nokv.admin.text.ChangeText;
 import nokv.api.FeedStatus;
-import nokv.launcher.admin.ChangeText;
 import nokv.launcher.cli.TableFormatter;
 import picocli.CommandLine.Command;
 

@@ -2,9 +2,9 @@ package nokv.launcher.data;
 
 import java.io.PrintStream;
 import java.util.function.ToIntFunction;
+import nokv.admin.text.KeySpace;
 import nokv.api.Entry;
 import nokv.api.Reader;
-import nokv.launcher.admin.KeySpace;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;

@@ -2,8 +2,8 @@ package nokv.launcher.data;
 
 import java.util.Map;
 import java.util.function.ToIntFunction;
+import nokv.admin.text.KeySpace;
 import nokv.api.MapInfo;
-import nokv.launcher.admin.KeySpace;
 import nokv.launcher.cli.TableFormatter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

@@ -1,7 +1,7 @@
 package nokv.launcher.data;
 
+import nokv.admin.text.KeySpace;
 import nokv.api.KeyRange;
-import nokv.launcher.admin.KeySpace;
 import picocli.CommandLine.Option;
 
 /** Options of the commands on a range of keys. */

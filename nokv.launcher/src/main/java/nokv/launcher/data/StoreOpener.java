@@ -1,9 +1,9 @@
 package nokv.launcher.data;
 
 import java.util.function.LongConsumer;
+import nokv.admin.client.AdminStore;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
-import nokv.launcher.admin.AdminStore;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.StoreAccess;

@@ -9,14 +9,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
+import nokv.admin.client.AdminClient;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.ConfigException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.UnavailableException;
-import nokv.launcher.admin.AdminClient;
-import nokv.launcher.admin.AdminResponse;
+import nokv.service.AdminResponse;
 import nokv.spi.standby.StandbyRecord;
 
 /** A node or gateway, reached through its {@link SourceRoutes}. */

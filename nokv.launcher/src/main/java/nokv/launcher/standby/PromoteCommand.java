@@ -5,28 +5,29 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import nokv.admin.client.AdminClient;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.config.StandbyOptions;
-import nokv.launcher.admin.AdminClient;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ResultPrinter;
-import nokv.launcher.cli.StoreAccess.Used;
 import nokv.launcher.cli.StoreAccess;
+import nokv.launcher.cli.StoreAccess.Used;
+import nokv.service.host.ClusterProbe;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine;
 
 /** Promotes a standby, whether it is running or stopped. */
 @Command(name = "promote", description = Standby.PROMOTE_DOC)

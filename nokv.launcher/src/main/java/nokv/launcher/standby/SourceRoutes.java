@@ -1,18 +1,18 @@
 package nokv.launcher.standby;
 
 import java.util.Base64;
+import java.util.List;
 import java.util.Map;
 import nokv.api.CorruptException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
-import nokv.launcher.admin.AdminEndpoint;
-import nokv.launcher.admin.AdminRequest;
-import nokv.launcher.admin.AdminResponse;
-import nokv.launcher.admin.AdminRoute.Access;
-import nokv.launcher.admin.JsonBody;
-import nokv.launcher.admin.JsonWriter;
-import nokv.launcher.admin.OpenResources;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Json;
+import nokv.service.OpenResources;
+import nokv.service.Route;
+import nokv.service.Route.Access;
 import nokv.spi.Environment;
 import nokv.spi.standby.StandbyRecord;
 
@@ -33,15 +33,13 @@ public final class SourceRoutes implements AutoCloseable {
     senders = new OpenResources<>(environment, Sender::close);
   }
 
-  /** Adds the routes to an endpoint. */
-  public SourceRoutes register(AdminEndpoint admin) {
-    admin.addRoute("POST", READ, Access.DATA, request -> read(parse(request)));
-    admin.addRoute("POST", DROP_FEED, Access.DATA, request -> {
-      StandbyRecord standby = parse(request).standby();
-      new SourceFeed(store, standby).drop();
-      return AdminResponse.json(200, Map.of("dropped", standby.feed()));
-    });
-    return this;
+  List<Route> routes() {
+    return List.of(new Route("POST", READ, Access.DATA, request -> read(parse(request))),
+        new Route("POST", DROP_FEED, Access.DATA, request -> {
+          StandbyRecord standby = parse(request).standby();
+          new SourceFeed(store, standby).drop();
+          return AdminResponse.json(200, Map.of("dropped", standby.feed()));
+        }));
   }
 
   private AdminResponse read(Source.Request request) {
@@ -62,13 +60,13 @@ public final class SourceRoutes implements AutoCloseable {
 
   /** Returns the body of a request. */
   static String format(Source.Request request) {
-    return JsonWriter.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
+    return Json.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
         "follower", request.follower(), "page", request.page(), "acknowledged", request.acknowledged(), "waits",
         request.waits()));
   }
 
   private static Source.Request parse(AdminRequest request) {
-    Map<String, Object> body = JsonBody.read(request);
+    Map<String, Object> body = request.json();
     if (!(body.get("standby") instanceof String standby && body.get("page") instanceof Integer page
         && body.get("follower") instanceof Number follower
         && body.get("acknowledged") instanceof Number acknowledged && body.get("waits") instanceof Boolean waits)) {

@@ -8,18 +8,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import nokv.admin.client.AdminClient;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
-import nokv.api.ReadOnlyException;
 import nokv.api.Timestamp;
 import nokv.config.HoconTopologyReader;
-import nokv.config.MetricsOptions;
 import nokv.config.StandbyOptions;
-import nokv.launcher.admin.AdminClient;
 import nokv.launcher.cli.Logging;
+import nokv.metrics.MetricsOptions;
 import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
@@ -81,23 +80,6 @@ public final class Standby implements AutoCloseable {
   static @Nullable StandbyRecord unpromoted(byte @Nullable [] stored) {
     StandbyRecord record = stored == null ? null : StandbyRecord.decode(stored);
     return record == null || record.phase() == Phase.PROMOTED ? null : record;
-  }
-
-  /**
-   * Protects the directory of a standby from a command that writes to its engine.
-   *
-   * @throws ReadOnlyException if the directory is that of a standby
-   */
-  public static void checkWritable(Node node) {
-    byte[] stored;
-    try {
-      stored = node.engine().get(ColumnFamily.STANDBY.id(), StandbyRecord.key(), Timestamp.MAX);
-    } catch (NoKVException e) {
-      return; // The command creates the store, or reports why it cannot be opened.
-    }
-    if (!(unpromoted(stored) instanceof StandbyRecord record)) return;
-    throw new ReadOnlyException(describe(node) + " is a standby of " + record.source()
-        + "; first run nokv-launcher standby promote");
   }
 
   static String describe(Node node) {

@@ -1,4 +1,4 @@
-package nokv.launcher.cli;
+package nokv.service.host;
 
 /** Version of this build, read from its module descriptor. */
 public final class BuildVersion {

@@ -1,4 +1,4 @@
-package nokv.launcher.metrics;
+package nokv.service.host;
 
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
@@ -13,7 +13,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
-import nokv.spi.Timer.Cancellable;
+import nokv.spi.PeriodicTask;
 import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Of several certificates in a {@code tls_cert} the first to expire counts, because all of them are needed; of those
  * in a {@code tls_ca} the last, because one is enough.
  */
-public final class CertificateMonitor implements AutoCloseable {
+final class CertificateMonitor implements AutoCloseable {
   /** A certificate expires soon if it is valid for no more than this time and a third of its lifetime. */
   private static final Duration SOON = Duration.ofDays(14);
   private static final Duration INTERVAL = Duration.ofMinutes(1);
@@ -70,10 +70,10 @@ public final class CertificateMonitor implements AutoCloseable {
   private final Environment environment;
   private final OwnMetrics metrics;
   private final List<Watched> watched = new ArrayList<>();
-  private Cancellable next = () -> {};
+  private final PeriodicTask checks;
   private boolean closed;
 
-  public CertificateMonitor(NodeConfig config, Environment environment) {
+  CertificateMonitor(NodeConfig config, Environment environment) {
     this.environment = environment;
     metrics = new OwnMetrics(environment.metrics());
     config.blocks().forEach((block, options) -> {
@@ -82,7 +82,8 @@ public final class CertificateMonitor implements AutoCloseable {
         if (path(options.get(name)) instanceof Path file) watch(block + "." + name, file, key);
       }
     });
-    if (!watched.isEmpty()) check();
+    checks = PeriodicTask.paced(environment, "certificates", watched.isEmpty() ? INTERVAL : check(), this::check);
+    if (!watched.isEmpty()) checks.wake();
   }
 
   private static @Nullable Path path(@Nullable Object value) {
@@ -112,8 +113,9 @@ public final class CertificateMonitor implements AutoCloseable {
     return Instant.ofEpochMilli(environment.clock().millis());
   }
 
-  private synchronized void check() {
-    if (closed) return;
+  /** Returns the time until the next check. */
+  private synchronized Duration check() {
+    if (closed) return INTERVAL;
     Instant now = now();
     Duration wait = INTERVAL;
     for (Watched each : watched) {
@@ -133,13 +135,13 @@ public final class CertificateMonitor implements AutoCloseable {
       Duration left = Duration.between(now, each.end());
       if (left.compareTo(wait) < 0) wait = left;
     }
-    next = environment.timer().schedule(wait.plusMillis(1), this::check);
+    return wait.plusMillis(1);
   }
 
   @Override
   public synchronized void close() {
     closed = true;
-    next.cancel();
+    checks.close();
     metrics.close();
   }
 }

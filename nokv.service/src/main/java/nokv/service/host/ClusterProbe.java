@@ -1,4 +1,4 @@
-package nokv.launcher.standby;
+package nokv.service.host;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -8,6 +8,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
@@ -20,13 +21,14 @@ public final class ClusterProbe {
 
   /** Throws if the cluster does not answer, or if the client would take writes that it must refuse. */
   public static void check(KvStore client) {
-    if (client instanceof StandbyStore standby) standby.refresh();
+    if (client.unwrap(StandbyStore.class).orElse(null) instanceof StandbyStore standby) standby.refresh();
     else if (unnoticed(client) instanceof NoKVException reason) throw reason;
   }
 
   private static @Nullable NoKVException unnoticed(KvStore client) {
-    StandbyRecord record = Standby.unpromoted(client.get(ColumnFamily.STANDBY, StandbyRecord.key()));
-    if (record == null) return null;
+    byte[] stored = client.get(ColumnFamily.STANDBY, StandbyRecord.key());
+    StandbyRecord record = stored == null ? null : StandbyRecord.decode(stored);
+    if (record == null || record.phase() == StandbyRecord.Phase.PROMOTED) return null;
     return new NoKVException("this cluster is a standby of " + record.source() + ", which this process did not know "
         + "at its start; start it again, and set standby.source in its config file");
   }
@@ -34,18 +36,15 @@ public final class ClusterProbe {
   /** Checks once a second, until the client is closed. The stage completes with the reason why it must end. */
   public static CompletionStage<NoKVException> watch(KvStore client, Environment environment) {
     var reason = new CompletableFuture<NoKVException>();
-    if (!(client instanceof StandbyStore)) checkLater(client, environment, reason);
-    return reason;
-  }
-
-  private static void checkLater(KvStore client, Environment environment, CompletableFuture<NoKVException> reason) {
-    environment.timer().schedule(INTERVAL, () -> {
+    if (client.unwrap(StandbyStore.class).isPresent()) return reason;
+    PeriodicTask.onDemand(environment, "standby probe", INTERVAL, () -> {
       try {
         if (unnoticed(client) instanceof NoKVException found) reason.complete(found);
-        else checkLater(client, environment, reason);
+        return !reason.isDone();
       } catch (NoKVException e) {
-        if (!(e instanceof ClosedException)) checkLater(client, environment, reason);
+        return !(e instanceof ClosedException);
       }
-    });
+    }).wake();
+    return reason;
   }
 }

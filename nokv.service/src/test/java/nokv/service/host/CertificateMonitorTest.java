@@ -1,4 +1,4 @@
-package nokv.launcher.metrics;
+package nokv.service.host;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

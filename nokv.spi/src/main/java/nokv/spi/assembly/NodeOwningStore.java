@@ -20,14 +20,15 @@ import org.jspecify.annotations.Nullable;
  * threads. Its writes pass the {@link WriteChecks}.
  */
 final class NodeOwningStore extends ForwardingKvStore {
-  private final Node node;
+  private final Runnable closeNode;
   private final Environment.Owned threads;
   private final WriteChecks checks;
   private boolean closed;
 
-  NodeOwningStore(KvStore store, Node node, Environment.Owned threads) {
+  /** @param closeNode closes the node with its services */
+  NodeOwningStore(KvStore store, Node node, Runnable closeNode, Environment.Owned threads) {
     super(store);
-    this.node = node;
+    this.closeNode = closeNode;
     this.threads = threads;
     checks = new WriteChecks(node.environment().clock(), node.oracle());
   }
@@ -81,8 +82,8 @@ final class NodeOwningStore extends ForwardingKvStore {
   public synchronized void close() {
     if (closed) return;
     closed = true;
-    try (threads; node) {
-      // try-with-resources closes in reverse order: the node first, then its threads.
+    try (threads) {
+      closeNode.run();
     }
   }
 }

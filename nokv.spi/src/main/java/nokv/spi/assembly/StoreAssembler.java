@@ -22,6 +22,7 @@ import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.TopologyReader;
@@ -95,6 +96,15 @@ public final class StoreAssembler {
         new NodeConfig.Plugins(p.vfs(), name, p.engine(), p.replicator(), p.oracle(), p.frontends()));
   }
 
+  /**
+   * Selects the services.
+   *
+   * @param names the providers' names
+   */
+  public void setServices(List<String> names) {
+    config = config.with("plugins", "services", names);
+  }
+
   /** Opens the store without changing its files. */
   public void setReadOnly() {
     config = config.withReadOnly(true);
@@ -140,7 +150,7 @@ public final class StoreAssembler {
     PluginRegistry plugins = PluginRegistry.installed();
     String block = plugins.get(ProtocolFrontendProvider.class, frontend).block();
     return open(buildConfig(plugins).with(block, "listen_addr", "127.0.0.1:" + port), plugins, metrics, memory,
-        (store, node) -> new Server(store, (InetSocketAddress) node.frontend(frontend).address()));
+        List.of(frontend), (store, opened) -> new Server(store, (InetSocketAddress) opened.getFirst().address()));
   }
 
   /**
@@ -202,19 +212,31 @@ public final class StoreAssembler {
 
   private static KvStore open(NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics,
       @Nullable MemoryBudget memory) {
-    return open(config, plugins, metrics, memory, (store, node) -> store);
+    return open(config, plugins, metrics, memory, List.of(), (store, frontends) -> store);
   }
 
   private static <T> T open(NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics,
-      @Nullable MemoryBudget memory, BiFunction<KvStore, Node, T> opened) {
+      @Nullable MemoryBudget memory, List<String> frontends, BiFunction<KvStore, List<ProtocolFrontend>, T> opened) {
     var threads = startThreads(config, plugins, metrics, memory);
     Node node = Node.assemble(config, threads.environment(), plugins);
     try {
-      return opened.apply(new NodeOwningStore(node.store(), node, threads), node);
+      if (config.services().isEmpty()) {
+        return opened.apply(new NodeOwningStore(node.store(), node, node::close, threads),
+            frontends.stream().map(node::frontend).toList());
+      }
+      ServiceStarter.Started started = starter(config, plugins).start(node, frontends);
+      return opened.apply(new NodeOwningStore(started.store(), node, started.stop(), threads),
+          List.copyOf(started.frontends().values()));
     } catch (Throwable e) {
       try (threads; node) {
         throw e;
       }
     }
+  }
+
+  private static ServiceStarter starter(NodeConfig config, PluginRegistry plugins) {
+    return plugins.all(ServiceStarter.class).stream().findFirst().orElseThrow(() -> new ConfigException(
+        config.source() + ": plugins.services names " + config.services() + ", but no service is installed; add the "
+            + "artifact of each, such as nokv:nokv.admin, to the module path or class path"));
   }
 }

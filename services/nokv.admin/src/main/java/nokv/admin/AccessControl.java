@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import com.sun.net.httpserver.Headers;
 import java.net.InetAddress;
@@ -10,7 +10,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import nokv.api.NoKVException;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminResponse;
+import nokv.service.Route.Access;
 import org.jspecify.annotations.Nullable;
 
 /*

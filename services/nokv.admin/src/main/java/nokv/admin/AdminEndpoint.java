@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import com.codahale.metrics.MetricRegistry;
 import com.sun.net.httpserver.HttpExchange;
@@ -11,42 +11,44 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeSet;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import nokv.admin.client.AdminClient;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
-import nokv.config.MetricsOptions;
-import nokv.launcher.admin.AdminRoute.Access;
-import nokv.launcher.metrics.PrometheusText;
+import nokv.metrics.MetricsOptions;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Route;
+import nokv.service.Route.Access;
+import nokv.service.ServiceContext;
 import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
-import nokv.spi.Oracle;
-import nokv.spi.PluginRegistry;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The admin endpoint, over HTTP: {@code /health}, {@code /metrics} (Prometheus text), {@code /stats} and
- * {@code /tso?batch=N} (JSON), {@code POST /checkpoint?name=N}, which creates a checkpoint inside the node's directory,
- * the admin page at {@code /}, and the routes that other parts add. {@link AccessControl} says who may use them. The
+ * The HTTP server for the routes of {@code docs/reference/http.md}. {@link AccessControl} says who may use them. The
  * endpoint listens before the node is open; {@code /health} then returns 503 and {@code starting}.
  */
-public final class AdminEndpoint implements AutoCloseable {
+final class AdminEndpoint implements AutoCloseable {
   /** The routes below these paths are added while the node opens. */
   private static final List<String> NODE_PATHS = List.of("/data", "/commands", "/standby", "/node");
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
   private static final int BACKLOG = 64;
-  static final int MAX_BODY_BYTES = 8 << 20;
+  private static final int MAX_BODY_BYTES = AdminClient.MAX_BODY_BYTES;
   /**
    * Limits of the JDK's server, which it reads from system properties once. Each request has a thread of its own, so
    * that a client that sends half a request, or TLS, or reads slowly, delays no other; these limits end it. A response
@@ -67,18 +69,22 @@ public final class AdminEndpoint implements AutoCloseable {
       "X-Content-Type-Options", "nosniff",
       "X-Frame-Options", "DENY");
 
-  private record Entry(AdminRoute route, Access access) {}
-
   private final HttpServer server;
   private final ExecutorService threads;
   private final AccessControl control;
   private final OperatorLogins logins;
-  private final NodeRoutes node = new NodeRoutes();
+  private final ServiceContext.Host host;
+  private final NodeRoutes node;
   /** By method and path, such as {@code GET /stats}. */
-  private final Map<String, Entry> routes = new ConcurrentHashMap<>();
+  private final Map<String, Route> routes = new ConcurrentHashMap<>();
+  private volatile Supplier<List<Route>> changing = List::of;
 
-  private AdminEndpoint(HttpServer server, MetricRegistry registry, AccessControl control, OperatorLogins logins) {
+  private AdminEndpoint(HttpServer server, ServiceContext.Host host, NodeRoutes node, AccessControl control,
+      OperatorLogins logins) {
     this.server = server;
+    this.host = host;
+    this.node = node;
+    MetricRegistry registry = host.node().environment().metrics();
     this.control = control;
     this.logins = logins;
     // Not virtual threads: they would share their carriers with the reads of the store.
@@ -91,7 +97,7 @@ public final class AdminEndpoint implements AutoCloseable {
         request -> AdminResponse.of(200, PrometheusText.CONTENT_TYPE, PrometheusText.write(registry)));
     // The page asks only for what this process has.
     addRoute("GET", "/routes", Access.OPERATOR,
-        request -> AdminResponse.json(200, Map.of("routes", List.copyOf(new TreeSet<>(routes.keySet())))));
+        request -> AdminResponse.json(200, Map.of("routes", List.copyOf(allRoutes().keySet()))));
     PageFiles.addTo(this);
   }
 
@@ -100,7 +106,9 @@ public final class AdminEndpoint implements AutoCloseable {
    *
    * @throws ConfigException if that fails, with the reason
    */
-  public static AdminEndpoint open(NodeConfig config, MetricRegistry registry, PluginRegistry plugins, Clock clock) {
+  static AdminEndpoint open(ServiceContext.Host host, NodeRoutes node) {
+    NodeConfig config = host.node().config();
+    Clock clock = host.node().environment().clock();
     Options options = MetricsOptions.of(config);
     String address = options.text("listen_addr");
     int colon = address.lastIndexOf(':');
@@ -109,84 +117,58 @@ public final class AdminEndpoint implements AutoCloseable {
       if (System.getProperty(name) == null) System.setProperty(name, value);
     });
     try {
-      InetAddress host = InetAddress.getByName(address.substring(0, colon));
-      server = HttpServer.create(new InetSocketAddress(host, Integer.parseInt(address.substring(colon + 1))),
+      InetAddress local = InetAddress.getByName(address.substring(0, colon));
+      server = HttpServer.create(new InetSocketAddress(local, Integer.parseInt(address.substring(colon + 1))),
           BACKLOG);
     } catch (IOException e) {
       throw new ConfigException(config.source() + ": metrics.listen_addr " + address + " is not available ("
           + e.getMessage()
           + "); choose another address, or stop the process that uses it, such as another node");
     }
-    var logins = new OperatorLogins(config, plugins, clock);
-    var endpoint = new AdminEndpoint(server, registry,
+    var logins = new OperatorLogins(config, host.node().plugins(), clock);
+    var endpoint = new AdminEndpoint(server, host, node,
         new AccessControl(address.substring(0, colon), MetricsOptions.password(config),
             MetricsOptions.operatorPassword(config), logins::required, clock::nanos),
         logins);
     server.createContext("/", endpoint::handle);
     server.setExecutor(endpoint.threads);
-    server.start();
+    // The server's thread is a daemon only if its creator is. It must not keep an application alive.
+    CompletableFuture.runAsync(server::start, endpoint.threads).join();
     return endpoint;
   }
 
-  /**
-   * Adds a route, or replaces the one of this method and path.
-   *
-   * @param method {@code GET} or {@code POST}
-   * @param path the exact path
-   */
-  public void addRoute(String method, String path, Access access, AdminRoute route) {
-    routes.put(method + " " + path, new Entry(route, access));
+  /** Adds a route, or replaces the one of this method and path. */
+  void addRoute(String method, String path, Access access, Function<AdminRequest, AdminResponse> handler) {
+    routes.put(method + " " + path, new Route(method, path, access, handler));
+  }
+
+  /** Sets the routes that may change with each request. Those with the path of a fixed route are left out. */
+  void addRoutes(Supplier<List<Route>> current) {
+    changing = current;
+  }
+
+  /** Returns all routes by method and path. */
+  private SortedMap<String, Route> allRoutes() {
+    var all = new TreeMap<>(routes);
+    for (Route route : changing.get()) {
+      boolean fixed = routes.containsKey("GET " + route.path()) || routes.containsKey("POST " + route.path());
+      if (!fixed) all.putIfAbsent(route.method() + " " + route.path(), route);
+    }
+    return all;
   }
 
   /** Makes the users in a store count, too. Call it before adding the routes that use the store. */
-  public void readUsersFrom(KvStore store) {
+  void readUsersFrom(KvStore store) {
     logins.readFrom(store);
   }
 
-  /** Enables {@code /tso}. */
-  public void enableTimestamps(Oracle source) {
-    node.oracle = source;
-  }
-
-  /**
-   * Enables {@code /checkpoint}.
-   *
-   * @param make creates a checkpoint of the given name and returns its directory
-   */
-  public void enableCheckpoints(UnaryOperator<String> make) {
-    node.checkpointMaker = make;
-  }
-
-  /**
-   * Marks the node as open.
-   *
-   * @param stats returns its statistics
-   * @param probe throws if the node does not work
-   */
-  public void markOpen(Supplier<Map<String, Object>> stats, Runnable probe) {
-    markOpenWithWarnings(stats, () -> {
-      probe.run();
-      return null;
-    });
-  }
-
-  /** Like {@link #markOpen}, with a probe that returns a warning about the node's data, or null. */
-  public void markOpenWithWarnings(Supplier<Map<String, Object>> stats, Supplier<@Nullable String> probe) {
-    node.openNode = new NodeRoutes.OpenNode(stats, probe);
-  }
-
-  /** Returns true if {@code /health} answers that the node can be used. Takes as long as the node's probe. */
-  public boolean isHealthy() {
-    return node.health(new AdminRequest("GET", "/health", null, new byte[0])).status() == 200;
-  }
-
   /** Returns the listen address as {@code host:port}, with the actual port. */
-  public String address() {
+  String address() {
     return formatAddress(server.getAddress());
   }
 
   /** Formats a socket address as {@code host:port}, IPv6 in brackets. */
-  public static String formatAddress(SocketAddress address) {
+  static String formatAddress(SocketAddress address) {
     if (!(address instanceof InetSocketAddress inet)) return address.toString();
     String host = inet.getAddress() == null ? inet.getHostString() : inet.getAddress().getHostAddress();
     return (host.contains(":") ? "[" + host + "]" : host) + ":" + inet.getPort();
@@ -209,14 +191,27 @@ public final class AdminEndpoint implements AutoCloseable {
   }
 
   private AdminResponse respond(HttpExchange exchange) throws IOException {
+    try {
+      return dispatch(exchange);
+    } catch (InvalidArgumentException | ConfigException e) {
+      return AdminResponse.text(400, e.getMessage() + "\n");
+    } catch (NoKVException e) {
+      return AdminResponse.text(503, e.getMessage() + "\n");
+    } catch (RuntimeException e) {
+      LOG.warn("{} failed", exchange.getRequestURI().getPath(), e);
+      return AdminResponse.text(500, e.getMessage() + "\n");
+    }
+  }
+
+  private AdminResponse dispatch(HttpExchange exchange) throws IOException {
     String method = exchange.getRequestMethod().equals("HEAD") ? "GET" : exchange.getRequestMethod();
     String path = exchange.getRequestURI().getPath();
-    Entry entry = routes.get(method + " " + path);
+    Route entry = routes.get(method + " " + path) instanceof Route fixed ? fixed : allRoutes().get(method + " " + path);
     InetAddress from = exchange.getRemoteAddress().getAddress();
     AdminResponse refusal = control.refusal(from, method, path, exchange.getRequestHeaders(),
-        entry == null ? Access.PUBLIC : entry.access);
+        entry == null ? Access.PUBLIC : entry.access());
     // Only operators may fill memory with a body.
-    boolean reads = refusal == null && entry != null && entry.access != Access.PUBLIC;
+    boolean reads = refusal == null && entry != null && entry.access() != Access.PUBLIC;
     byte[] body = exchange.getRequestBody().readNBytes(reads ? MAX_BODY_BYTES + 1 : 0);
     // the limit for requests applies until the body is read
     exchange.getRequestBody().transferTo(OutputStream.nullOutputStream());
@@ -225,29 +220,24 @@ public final class AdminEndpoint implements AutoCloseable {
     if (body.length > MAX_BODY_BYTES) {
       return AdminResponse.text(413, "the request has more than " + MAX_BODY_BYTES + " bytes\n");
     }
-    try {
-      boolean hidesKeys = path.equals("/stats") && control.hidesKeys(from, exchange.getRequestHeaders());
-      AdminRoute route = hidesKeys ? node::statsWithoutKeys : entry.route;
-      return route.respond(new AdminRequest(method, path, exchange.getRequestURI().getRawQuery(), body));
-    } catch (InvalidArgumentException | ConfigException e) {
-      return AdminResponse.text(400, e.getMessage() + "\n");
-    } catch (NoKVException e) {
-      return AdminResponse.text(503, e.getMessage() + "\n");
-    } catch (RuntimeException e) {
-      LOG.warn("{} failed", path, e);
-      return AdminResponse.text(500, e.getMessage() + "\n");
-    }
+    if (entry.access() == Access.DATA && !host.isReady()) return notReady();
+    var request = new AdminRequest(method, path, exchange.getRequestURI().getRawQuery(), body);
+    boolean hidesKeys = path.equals("/stats") && control.hidesKeys(from, exchange.getRequestHeaders());
+    return hidesKeys ? node.statsWithoutKeys(request) : entry.handler().apply(request);
+  }
+
+  private static AdminResponse notReady() {
+    return AdminResponse.text(503, "the node is starting or stopping; try again when /health answers ok\n");
   }
 
   private AdminResponse unknown(HttpExchange exchange, String method, String path) {
-    String allowed = Stream.of("GET", "POST").filter(other -> routes.containsKey(other + " " + path))
+    Set<String> known = allRoutes().keySet();
+    String allowed = Stream.of("GET", "POST").filter(other -> known.contains(other + " " + path))
         .collect(Collectors.joining(", "));
-    if (allowed.isEmpty() && node.openNode == null && NODE_PATHS.stream().anyMatch(path::startsWith)) {
-      return AdminResponse.text(503, "the node is starting or stopping; try again when /health answers ok\n");
-    }
     if (allowed.isEmpty()) {
-      return AdminResponse.text(404,
-          "unknown path; available are " + String.join(", ", new TreeSet<>(routes.keySet())) + "\n");
+      return !host.isReady() && NODE_PATHS.stream().anyMatch(path::startsWith)
+          ? notReady()
+          : AdminResponse.text(404, "unknown path; available are " + String.join(", ", known) + "\n");
     }
     exchange.getResponseHeaders().set("Allow", allowed);
     return AdminResponse.text(405, path + " does not support " + method + ", only " + allowed + "\n");
@@ -255,7 +245,6 @@ public final class AdminEndpoint implements AutoCloseable {
 
   @Override
   public void close() {
-    node.openNode = null;
     server.stop(0);
     threads.shutdownNow();
   }

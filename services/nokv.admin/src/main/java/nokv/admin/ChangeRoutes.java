@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
@@ -11,6 +11,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import nokv.admin.text.ChangeText;
+import nokv.admin.text.KeySpace;
+import nokv.admin.text.KeyValueText;
 import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
@@ -21,7 +24,10 @@ import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.SnapshotTooOldException;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.OpenResources;
+import nokv.service.Route.Access;
 import nokv.spi.Environment;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -45,7 +51,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The status is 410 if changes are no longer there, and 409 if the stream has ended, for example because another
  * reader has opened its feed.
  */
-public final class ChangeRoutes implements AutoCloseable {
+final class ChangeRoutes implements AutoCloseable {
   /** Limit for the values of a response; as text they take at most twice as much. */
   private static final int MAX_RESPONSE_BYTES = 4 << 20;
   private static final int MAX_WAIT_MILLIS = 1_000;
@@ -77,18 +83,18 @@ public final class ChangeRoutes implements AutoCloseable {
     }
 
     @Override
-    public String toString() {
+    String toString() {
       return Long.toHexString(stream) + "-" + batch;
     }
   }
 
-  public ChangeRoutes(KvStore store, Environment environment) {
+  ChangeRoutes(KvStore store, Environment environment) {
     this.store = store;
     this.streams = new OpenResources<>(environment, stream -> stream.changes.close());
   }
 
   /** Adds the routes to an endpoint. */
-  public ChangeRoutes register(AdminEndpoint admin) {
+  ChangeRoutes register(AdminEndpoint admin) {
     admin.addRoute("POST", "/data/changes", Access.DATA, request -> answer(() -> open(parameters(request))));
     admin.addRoute("GET", "/data/changes", Access.DATA, request -> answer(() -> next(parameters(request))));
     admin.addRoute("POST", "/data/changes/acknowledge", Access.DATA, this::acknowledge);
@@ -221,7 +227,7 @@ public final class ChangeRoutes implements AutoCloseable {
       if (!(stream(Next.of(parameters(request))).changes instanceof Feed feed)) {
         throw new InvalidArgumentException("only the changes of a feed are acknowledged; name one when you begin");
       }
-      if (!(JsonBody.read(request).get("position") instanceof String position)) {
+      if (!(request.json().get("position") instanceof String position)) {
         throw new InvalidArgumentException("expected {\"position\": P} with that of an earlier response");
       }
       feed.acknowledge(new ChangeBatch(List.of(), 0, decode(position)));

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import com.codahale.metrics.MetricRegistry;
 import java.util.ArrayList;
@@ -7,7 +7,11 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Route;
+import nokv.service.Route.Access;
+import nokv.service.ServiceProvider;
 import nokv.spi.Command;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
@@ -22,49 +26,51 @@ import org.slf4j.LoggerFactory;
  * Operator commands as routes. {@code region split} is {@code POST /commands/region/split} with its options as a JSON
  * object, a command that changes nothing is a GET with its options as parameters, and {@code GET /commands} lists all.
  */
-public final class CommandRoutes {
+final class CommandRoutes {
   /** Commands on the directory of a stopped node, which a running one has locked. */
   private static final Set<String> ON_STOPPED_NODES = Set.of("check", "export", "ingest", "manifest", "promote",
       "recover", "repair", "vlog");
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
 
   private final Command.Context context;
-  private final List<Command> commands = new ArrayList<>();
+  /** The commands of the plugins that the node uses. */
+  private final List<Command> ofPlugins = new ArrayList<>();
 
-  /**
-   * Adds the routes for a node.
-   *
-   * @param own commands of the launcher itself
-   */
-  public static void add(AdminEndpoint endpoint, NodeConfig config, Environment environment, PluginRegistry plugins,
-      List<Command> own) {
-    var routes = new CommandRoutes(config, environment, plugins, own);
-    endpoint.addRoute("GET", "/commands", Access.OPERATOR,
-        request -> AdminResponse.json(200, Map.of("commands",
-            routes.commands.stream().map(CommandRoutes::describe).toList())));
-    for (Command command : routes.commands) {
-      endpoint.addRoute(command.readOnly() ? "GET" : "POST", path(command), Access.OPERATOR,
-          request -> routes.run(command, request));
-    }
-  }
-
-  private CommandRoutes(NodeConfig config, Environment environment, PluginRegistry plugins, List<Command> own) {
+  CommandRoutes(NodeConfig config, Environment environment, PluginRegistry plugins) {
     // A command opens a client of the cluster, whose metrics must not replace those of this node.
     var separate = new Environment(environment.clock(), environment.io(), environment.background(), environment.timer(),
         environment.random(), environment.memory(), new MetricRegistry(), environment.syncs());
     context = new Command.Context(config.withStoreId(null), separate, plugins, Options.parse("", List.of(), Map.of()),
         (bytes, total) -> {});
-    commands.addAll(own);
     var used = config.plugins();
     var names = new ArrayList<>(used.frontends());
     names.addAll(List.of(used.vfs(), used.valueStore(), used.engine(), used.replicator(), used.oracle()));
     for (Provider provider : plugins.all()) {
-      if (!names.contains(provider.name())) continue;
+      // The commands of a service's provider are for stopped nodes; the running service has its own.
+      if (!names.contains(provider.name()) || provider instanceof ServiceProvider) continue;
       for (Command command : provider.commands()) {
-        boolean known = commands.stream().anyMatch(other -> other.name().equals(command.name()));
-        if (!known && !ON_STOPPED_NODES.contains(command.name())) commands.add(command);
+        if (!ON_STOPPED_NODES.contains(command.name())) ofPlugins.add(command);
       }
     }
+  }
+
+  /**
+   * Returns the routes.
+   *
+   * @param running commands of running parts, which replace those of the plugins with the same names
+   */
+  List<Route> routes(List<Command> running) {
+    var commands = new LinkedHashMap<String, Command>();
+    for (Command command : running) commands.putIfAbsent(command.name(), command);
+    for (Command command : ofPlugins) commands.putIfAbsent(command.name(), command);
+    var routes = new ArrayList<Route>();
+    routes.add(new Route("GET", "/commands", Access.OPERATOR, request -> AdminResponse.json(200,
+        Map.of("commands", commands.values().stream().map(CommandRoutes::describe).toList()))));
+    for (Command command : commands.values()) {
+      routes.add(new Route(command.readOnly() ? "GET" : "POST", path(command), Access.OPERATOR,
+          request -> run(command, request)));
+    }
+    return routes;
   }
 
   private static String path(Command command) {
@@ -74,7 +80,7 @@ public final class CommandRoutes {
   private AdminResponse run(Command command, AdminRequest request) {
     var arguments = new LinkedHashMap<String, Object>(command.readOnly()
         ? request.parameters()
-        : JsonBody.read(request));
+        : request.json());
     arguments.values().removeIf(""::equals);
     Options options = Options.parse(command.name(), command.options(), arguments);
     if (!command.readOnly()) {

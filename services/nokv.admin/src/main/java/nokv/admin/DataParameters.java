@@ -1,7 +1,9 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.util.List;
 import java.util.Map;
+import nokv.admin.text.KeySpace;
+import nokv.admin.text.KeyValueText;
 import nokv.api.Direction;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;

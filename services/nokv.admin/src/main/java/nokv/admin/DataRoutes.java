@@ -1,16 +1,14 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigParseOptions;
-import com.typesafe.config.ConfigSyntax;
 import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import nokv.admin.text.JsonFields;
+import nokv.admin.text.KeySpace;
+import nokv.admin.text.KeyValueText;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
@@ -24,7 +22,10 @@ import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.OpenResources;
+import nokv.service.Route.Access;
 import nokv.spi.Environment;
 import nokv.spi.txn.Limits;
 
@@ -48,7 +49,7 @@ import nokv.spi.txn.Limits;
  * <p>Each request can name a {@code map} instead of a {@code family}, see {@link KeySpace}. A version that is no longer
  * readable has status 410.
  */
-public final class DataRoutes implements AutoCloseable {
+final class DataRoutes implements AutoCloseable {
   private static final int DEFAULT_ENTRIES = 100;
   private static final int MAX_ENTRIES = 10_000;
   private static final int MAX_COUNT = 1_000_000;
@@ -60,13 +61,13 @@ public final class DataRoutes implements AutoCloseable {
   /** By version: without a snapshot, the store may drop it before the client asks for the next page, or commits. */
   private final OpenResources<Snapshot> pinned;
 
-  public DataRoutes(KvStore store, Environment environment) {
+  DataRoutes(KvStore store, Environment environment) {
     this.store = store;
     this.pinned = new OpenResources<>(environment, Snapshot::close);
   }
 
   /** Adds the routes to an endpoint. */
-  public DataRoutes register(AdminEndpoint admin) {
+  DataRoutes register(AdminEndpoint admin) {
     admin.addRoute("GET", "/data", Access.DATA, request -> answer(request, this::scan));
     admin.addRoute("GET", "/data/entry", Access.DATA, request -> answer(request, this::entry));
     admin.addRoute("GET", "/data/count", Access.DATA, request -> answer(request, this::count));
@@ -198,43 +199,42 @@ public final class DataRoutes implements AutoCloseable {
   }
 
   private AdminResponse write(AdminRequest request) {
+    var body = JsonFields.parse("the request", new String(request.body(), StandardCharsets.UTF_8));
+    if (!body.has("operations")) {
+      throw new InvalidArgumentException("expected {\"family\": 0, \"operations\": [{\"put\": KEY, \"value\": VALUE, "
+          + "\"ttl\": \"10s\"}, {\"delete\": KEY}]}");
+    }
     try {
-      Config body = ConfigFactory.parseString(new String(request.body(), StandardCharsets.UTF_8),
-          ConfigParseOptions.defaults().setSyntax(ConfigSyntax.JSON));
-      long readVersion = body.hasPath("read_version") ? KeyValueText.parseVersion(body.getString("read_version")) : 0;
+      long readVersion = KeyValueText.parseVersion(body.optionalText("read_version"));
       return AdminResponse.json(200, Map.of("version", String.valueOf(write(body, readVersion))));
     } catch (ConflictException e) {
       return AdminResponse.text(409, e.getMessage() + "\n");
-    } catch (ConfigException e) {
-      throw new InvalidArgumentException("expected {\"family\": 0, \"operations\": [{\"put\": KEY, \"value\": VALUE, "
-          + "\"ttl\": \"10s\"}, {\"delete\": KEY}]}: " + e.getMessage(), e);
     }
   }
 
-  private static KeySpace space(Reader reader, Config named) {
-    return KeySpace.of(reader, named.hasPath("family") ? named.getString("family") : "",
-        named.hasPath("map") ? named.getString("map") : "");
+  private static KeySpace space(Reader reader, JsonFields named) {
+    return KeySpace.of(reader, named.optionalText("family"), named.optionalText("map"));
   }
 
-  private long write(Config body, long readVersion) {
+  private long write(JsonFields body, long readVersion) {
     try (Transaction transaction = store.begin()) {
       long now = store.now();
       KeySpace common = space(transaction, body);
-      for (Config operation : body.getConfigList("operations")) {
-        KeySpace space = operation.hasPath("family") || operation.hasPath("map")
+      for (JsonFields operation : body.objects("operations")) {
+        KeySpace space = operation.has("family") || operation.has("map")
             ? space(transaction, operation)
             : common;
         ColumnFamily family = space.family();
         KeyValueText.requireWritableByRequest(family);
-        boolean put = operation.hasPath("put");
-        byte[] key = space.parseKey(operation.getString(put ? "put" : "delete"));
+        boolean put = operation.has("put");
+        byte[] key = space.parseKey(operation.text(put ? "put" : "delete"));
         if (readVersion != 0) requireUnchanged(transaction, space, key, readVersion);
         if (put) {
-          long expiry = operation.hasPath("expires") ? operation.getLong("expires") : 0;
-          if (operation.hasPath("ttl")) {
-            expiry = Limits.expiry(now, KeyValueText.parseTtl(operation.getString("ttl")));
+          long expiry = operation.optionalNumber("expires");
+          if (operation.has("ttl")) {
+            expiry = Limits.expiry(now, KeyValueText.parseTtl(operation.text("ttl")));
           }
-          byte[] value = space.parseValue(operation.getString("value"));
+          byte[] value = space.parseValue(operation.text("value"));
           space.checkEntry(key, value);
           transaction.put(family, key, value, expiry);
         } else {

@@ -1,21 +1,22 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 import nokv.api.InvalidArgumentException;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
 import nokv.spi.EventLog;
 
 /** Answers {@code /events?after=ID} with the events after this one, the newest first; without a query, with all. */
-public final class EventsRoute implements AdminRoute {
+final class EventsRoute {
   private final EventLog events;
 
-  public EventsRoute(EventLog events) {
+  EventsRoute(EventLog events) {
     this.events = events;
   }
 
-  @Override
-  public AdminResponse respond(AdminRequest request) {
+  AdminResponse respond(AdminRequest request) {
     String after = request.parameters().getOrDefault("after", "0");
     if (!after.matches("\\d{1,18}")) {
       throw new InvalidArgumentException("after is \"" + after + "\", expected the id of an event");

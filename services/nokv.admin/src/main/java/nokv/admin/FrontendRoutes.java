@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -6,7 +6,9 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Route.Access;
 import nokv.spi.Keys;
 import nokv.spi.ProtocolFrontend;
 
@@ -15,17 +17,17 @@ import nokv.spi.ProtocolFrontend;
  * {@code {"database": 0, "commands": [["SCAN", "0"], ["TYPE", "k"]]}}, in which a word is text, {@code hex:…} or
  * {@code base64:…}, and returns {@code {"replies": [{"value": …}, {"error": "…"}]}}.
  */
-public final class FrontendRoutes {
+final class FrontendRoutes {
   private static final int MAX_COMMANDS = 1000;
 
   private FrontendRoutes() {}
 
-  public static void add(AdminEndpoint endpoint, String name, ProtocolFrontend frontend) {
+  static void add(AdminEndpoint endpoint, String name, ProtocolFrontend frontend) {
     endpoint.addRoute("POST", "/query/" + name, Access.DATA, request -> query(frontend, request));
   }
 
   private static AdminResponse query(ProtocolFrontend frontend, AdminRequest request) {
-    Map<String, Object> body = JsonBody.read(request);
+    Map<String, Object> body = request.json();
     boolean valid = body.get("commands") instanceof List<?> given && given.size() <= MAX_COMMANDS
         && given.stream().allMatch(List.class::isInstance) && body.getOrDefault("database", 0) instanceof Integer;
     if (!valid) {

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import com.codahale.metrics.Counting;
 import com.codahale.metrics.Gauge;
@@ -8,17 +8,23 @@ import com.codahale.metrics.Snapshot;
 import com.codahale.metrics.Timer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Json;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 
 /**
  * The metrics of the last hour, one value every ten seconds, so that a page opened now shows the past. A counter is
  * kept as its count. A timer {@code disk.sync_latency} is kept as its count, and as {@code disk.sync_latency.p50} and
  * {@code .p99} in microseconds, without a value while it was not used. Takes at most 0.9 MB. Thread-safe.
  */
-public final class MetricsHistory implements AutoCloseable {
+final class MetricsHistory implements AutoCloseable {
   static final Duration INTERVAL = Duration.ofSeconds(10);
   private static final int SAMPLES = 361;
   private static final int MAX_SERIES = 300;
@@ -30,18 +36,21 @@ public final class MetricsHistory implements AutoCloseable {
   private final Map<String, double[]> series = new TreeMap<>();
   private final long[] times = new long[SAMPLES];
   private long next;
-  private volatile boolean closed;
+  private final PeriodicTask sampling;
 
-  public MetricsHistory(Environment environment) {
+  MetricsHistory(Environment environment) {
     this.environment = environment;
     this.registry = environment.metrics();
+    sampling = PeriodicTask.paced(environment, "history of metrics", INTERVAL, () -> {
+      sample();
+      return INTERVAL;
+    });
   }
 
   /** Takes the first sample and schedules the others. */
-  public void start() {
-    if (closed) return;
+  void start() {
     sample();
-    environment.timer().schedule(INTERVAL, this::start);
+    sampling.wake();
   }
 
   synchronized void sample() {
@@ -95,41 +104,36 @@ public final class MetricsHistory implements AutoCloseable {
    * Answers {@code /history?names=A,B&after=MILLIS} with the samples taken later than that, oldest first; null = no
    * value. Without names, all metrics are returned.
    */
-  public AdminResponse respond(AdminRequest request) {
+  AdminResponse respond(AdminRequest request) {
     var parameters = request.parameters();
     String names = parameters.getOrDefault("names", "");
     String after = parameters.getOrDefault("after", "0");
     if (!after.matches("\\d{1,18}")) {
       return AdminResponse.text(400, "after is \"" + after + "\", expected milliseconds since 1970\n");
     }
-    var out = new StringBuilder(1 << 16).append("{\"interval_millis\": ").append(INTERVAL.toMillis());
+    var tree = new LinkedHashMap<String, Object>(Map.of("interval_millis", INTERVAL.toMillis()));
     synchronized (this) {
       long first = Math.max(0, next - SAMPLES);
       while (first < next && times[(int) (first % SAMPLES)] <= Long.parseLong(after)) first++;
-      out.append(", \"times\": [");
-      for (long i = first; i < next; i++) out.append(i == first ? "" : ",").append(times[(int) (i % SAMPLES)]);
-      out.append("], \"series\": {");
-      String comma = "";
+      List<Integer> indexes = LongStream.range(first, next).mapToObj(sample -> (int) (sample % SAMPLES)).toList();
+      tree.put("times", indexes.stream().map(index -> times[index]).toList());
+      var asked = new LinkedHashMap<String, Object>();
       for (String name : names.isEmpty() ? series.keySet() : List.of(names.split(","))) {
         double[] ring = series.get(name);
-        if (ring == null) continue;
-        out.append(comma).append('\n').append(JsonWriter.write(name)).append(": [");
-        for (long i = first; i < next; i++) number(out.append(i == first ? "" : ","), ring[(int) (i % SAMPLES)]);
-        out.append(']');
-        comma = ",";
+        if (ring != null) asked.put(name, indexes.stream().map(index -> shortened(ring[index])).toList());
       }
+      tree.put("series", asked);
     }
-    return AdminResponse.of(200, "application/json", out.append("}}\n").toString());
+    return AdminResponse.of(200, "application/json", Json.line(tree) + "\n");
   }
 
-  private static void number(StringBuilder out, double value) {
-    if (!Double.isFinite(value)) out.append("null");
-    else if (value == Math.rint(value) && Math.abs(value) < 1e15) out.append((long) value);
-    else out.append((float) value);
+  private static Number shortened(double value) {
+    if (value == Math.rint(value) && Math.abs(value) < 1e15) return (long) value;
+    return (float) value;
   }
 
   @Override
   public void close() {
-    closed = true;
+    sampling.close();
   }
 }

@@ -1,27 +1,28 @@
-package nokv.launcher;
+package nokv.admin;
 
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.net.SocketAddress;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import nokv.launcher.cli.BuildVersion;
-import nokv.spi.Node;
+import nokv.service.ServiceContext;
 import nokv.spi.Topology;
 
 /** What a process is, for the head of the admin page: {@code GET /node}. */
-final class NodeDescription {
+public final class NodeDescription {
   private NodeDescription() {}
 
-  /** @param addresses listen addresses of the frontends, by name */
-  static Map<String, Object> of(Node node, Map<String, String> addresses) {
-    var config = node.config();
+  static Map<String, Object> of(ServiceContext.Host host) {
+    if (host.role() instanceof String role) return process(role, host);
+    var config = host.node().config();
     boolean embedded = config.topology().embedded();
-    var tree = process(embedded ? "single server" : config.storeId() == null ? "gateway" : "store " + config.storeId());
+    var tree = process(embedded ? "single server" : config.storeId() == null ? "gateway" : "store " + config.storeId(),
+        host);
     tree.put("embedded", embedded);
-    tree.put("frontends", addresses);
+    tree.put("frontends", addresses(host));
     if (embedded || config.storeId() != null) {
       Path directory = Path.of(config.directory()).toAbsolutePath().normalize();
       tree.put("directory", directory.toString());
@@ -35,11 +36,18 @@ final class NodeDescription {
     return tree;
   }
 
-  /** Describes a process without a node. */
-  static Map<String, Object> process(String role) {
+  /** Returns the listen addresses of the frontends by name; empty for one that has none. */
+  public static Map<String, String> addresses(ServiceContext.Host host) {
+    var addresses = new LinkedHashMap<String, String>();
+    host.frontends().forEach((name, frontend) -> addresses.put(name,
+        frontend.address() instanceof SocketAddress address ? AdminEndpoint.formatAddress(address) : ""));
+    return addresses;
+  }
+
+  private static Map<String, Object> process(String role, ServiceContext.Host host) {
     var tree = new LinkedHashMap<String, Object>();
     tree.put("role", role);
-    tree.put("version", BuildVersion.TEXT);
+    tree.put("version", host.version());
     tree.put("pid", ProcessHandle.current().pid());
     tree.put("started_millis", ManagementFactory.getRuntimeMXBean().getStartTime());
     return tree;

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -6,10 +6,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Health;
+import nokv.service.ServiceContext;
 import nokv.spi.Oracle;
 import org.jspecify.annotations.Nullable;
 
@@ -18,28 +21,22 @@ final class NodeRoutes {
   private static final Pattern BATCH = Pattern.compile("batch=(\\d{1,6})");
   private static final int MAX_BATCH = 10_000;
 
-  /**
-   * An open node.
-   *
-   * @param stats returns its statistics
-   * @param probe throws if the node does not work; returns a warning about its data, or null
-   */
-  record OpenNode(Supplier<Map<String, Object>> stats, Supplier<@Nullable String> probe) {}
-
-  volatile @Nullable OpenNode openNode;
-  volatile @Nullable Oracle oracle;
+  private final ServiceContext.Host host;
+  /** Creates a checkpoint of the given name and returns its directory; null = the process cannot, or not yet. */
   volatile @Nullable UnaryOperator<String> checkpointMaker;
 
+  NodeRoutes(ServiceContext.Host host) {
+    this.host = host;
+  }
+
   AdminResponse stats(AdminRequest request) {
-    OpenNode node = openNode;
-    return node == null ? AdminResponse.text(503, "starting\n") : AdminResponse.json(200, node.stats.get());
+    return host.isReady() ? AdminResponse.json(200, host.stats()) : AdminResponse.text(503, "starting\n");
   }
 
   /** Like {@link #stats}, without the names of hot keys, which are data. */
   AdminResponse statsWithoutKeys(AdminRequest request) {
-    OpenNode node = openNode;
-    if (node == null) return stats(request);
-    var stats = new LinkedHashMap<>(node.stats.get());
+    if (!host.isReady()) return AdminResponse.text(503, "starting\n");
+    var stats = new LinkedHashMap<>(host.stats());
     if (stats.get("hot_keys") instanceof Map<?, ?> hot) {
       var figures = new LinkedHashMap<Object, Object>(hot);
       figures.replaceAll((name, value) -> value instanceof List ? List.of() : value);
@@ -50,7 +47,7 @@ final class NodeRoutes {
 
   /** Answers {@code /tso?batch=N} with N timestamps in ascending order. */
   AdminResponse timestamps(AdminRequest request) {
-    Oracle source = oracle;
+    Oracle source = host.oracle();
     if (source == null) {
       return AdminResponse.text(503, "this process has no timestamp oracle, or it is not open yet\n");
     }
@@ -83,48 +80,9 @@ final class NodeRoutes {
   }
 
   AdminResponse health(AdminRequest request) {
-    OpenNode node = openNode;
-    if (node == null) return unhealthy("starting", null);
-    String waitsFor = reason(node.stats.get(), "waits_for");
-    if (waitsFor != null) return unhealthy("waiting", waitsFor);
-    String warning;
-    try {
-      warning = node.probe.get();
-    } catch (RuntimeException e) {
-      return unhealthy("failed", String.valueOf(e.getMessage()));
-    }
-    if (readOnly(node.stats.get())) {
-      return unhealthy("read-only", "an earlier disk failure; see the log, then restart the node");
-    }
-    String unwritable = reason(node.stats.get(), "unwritable");
-    if (unwritable != null) return unhealthy("unwritable", unwritable);
-    if (reason(node.stats.get(), "warning") instanceof String own)
-      warning = warning == null ? own : own + "; " + warning;
-    return answer(200, "ok", "warning", warning);
-  }
-
-  private static AdminResponse unhealthy(String status, @Nullable String cause) {
-    return answer(503, status, "cause", cause);
-  }
-
-  private static AdminResponse answer(int code, String status, String name, @Nullable String reason) {
-    var health = new LinkedHashMap<String, Object>();
-    health.put("status", status);
-    if (reason != null) health.put(name, reason);
-    return AdminResponse.json(code, health);
-  }
-
-  /** Returns what is wrong with a part of the node, as its statistics report it under this name, or null. */
-  private static @Nullable String reason(Map<String, Object> stats, String name) {
-    for (Object group : stats.values()) {
-      if (group instanceof Map<?, ?> figures && figures.get(name) instanceof String why) return why;
-    }
-    return null;
-  }
-
-  /** Returns true if any part reports that it is read-only. */
-  private static boolean readOnly(Map<String, Object> stats) {
-    return stats.values().stream()
-        .anyMatch(group -> group instanceof Map<?, ?> figures && Boolean.TRUE.equals(figures.get("read_only")));
+    Health health = host.health();
+    var tree = new LinkedHashMap<String, Object>(Map.of("status", health.status()));
+    if (health.reason() != null) tree.put(health.isReady() ? "warning" : "cause", health.reason());
+    return AdminResponse.json(health.isReady() ? 200 : 503, tree);
   }
 }

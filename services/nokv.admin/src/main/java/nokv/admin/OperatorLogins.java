@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -7,7 +7,7 @@ import java.util.function.Predicate;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.Route.Access;
 import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
@@ -61,7 +61,7 @@ final class OperatorLogins {
     if (from == null) return read(null);
     if (access == Access.DATA) {
       // A restore into a running cluster may write data before the users that protect them.
-      boolean restorable = !config.topology().embedded() && !(from instanceof StandbyStore);
+      boolean restorable = !config.topology().embedded() && from.unwrap(StandbyStore.class).isEmpty();
       if (restorable && UnfinishedMark.ofCluster(from) instanceof String reason) throw new UnavailableException(reason);
       return read(from);
     }
@@ -80,8 +80,8 @@ final class OperatorLogins {
     List<Predicate<byte[]>> known = lastRead;
     if (known != null) return known;
     // During its copy, a standby refuses every use of its data by itself.
-    if (!changes || from instanceof StandbyStore standby && standby.record().phase() == Phase.COPYING)
-      return read(null);
+    boolean copies = from.unwrap(StandbyStore.class).filter(each -> each.record().phase() == Phase.COPYING).isPresent();
+    if (!changes || copies) return read(null);
     throw new UnavailableException("the users cannot be read, so only metrics.password could allow this request: "
         + recent.cause.getMessage());
   }

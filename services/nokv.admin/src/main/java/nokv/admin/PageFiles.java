@@ -1,10 +1,11 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.List;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminResponse;
+import nokv.service.Route.Access;
 
 /** The files of the admin page, served as they are. */
 final class PageFiles {

@@ -1,16 +1,15 @@
-package nokv.launcher;
+package nokv.admin;
 
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.regex.Pattern;
+import nokv.admin.client.CheckpointReader;
 import nokv.api.NoKVException;
 import nokv.spi.Node;
-import nokv.spi.Timer.Cancellable;
+import nokv.spi.PeriodicTask;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import org.slf4j.Logger;
@@ -36,27 +35,22 @@ final class ReaderCheckpoints implements AutoCloseable {
   /** When the checkpoints were made whose readers may not have locked them yet. */
   private final Map<String, Long> madeNanos = new HashMap<>();
   private Set<String> unlockedBefore = Set.of();
-  private Cancellable next = () -> {};
+  private final PeriodicTask checks;
   private boolean closed;
 
   ReaderCheckpoints(Node node) {
     this.node = node;
     this.vfs = node.vfs();
     this.parent = node.config().directory() + "/checkpoints";
-    scheduleCheck();
-  }
-
-  /** Returns a new name for the checkpoint of a reader. Unlike a process id, it is unique across containers. */
-  static String newName() {
-    return "read-" + ProcessHandle.current().pid() + "-"
-        + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
+    checks = PeriodicTask.start(node.environment(), "checkpoints of readers", INTERVAL,
+        () -> node.environment().background().execute(this::deleteUnlocked));
   }
 
   /** Makes a checkpoint and returns its directory. */
   synchronized String make(String name) {
     boolean forReader = NAME.matcher(name).matches();
     if (forReader) unlocked().forEach(this::delete);
-    String directory = CheckpointCommand.make(node, name);
+    String directory = Checkpoints.make(node, name);
     // Creates the lock file, for readers without the permission to do so.
     if (forReader) {
       isLocked(name);
@@ -69,13 +63,7 @@ final class ReaderCheckpoints implements AutoCloseable {
   synchronized void delete(String name) {
     madeNanos.remove(name);
     if (NAME.matcher(name).matches() && !vfs.exists(parent + "/" + name)) return;
-    CheckpointCommand.delete(node, name);
-  }
-
-  private synchronized void scheduleCheck() {
-    if (!closed)
-      next = node.environment().timer().schedule(INTERVAL, () -> node.environment().background()
-          .execute(this::deleteUnlocked));
+    Checkpoints.delete(node, name);
   }
 
   private synchronized void deleteUnlocked() {
@@ -92,7 +80,6 @@ final class ReaderCheckpoints implements AutoCloseable {
       LOG.warn("cannot delete the checkpoints of ended readers in {}; delete them, because they keep old files", parent,
           e);
     }
-    scheduleCheck();
   }
 
   /** Returns the readers' checkpoints that no process has open, or is about to open. */
@@ -124,6 +111,6 @@ final class ReaderCheckpoints implements AutoCloseable {
   @Override
   public synchronized void close() {
     closed = true;
-    next.cancel();
+    checks.close();
   }
 }

@@ -1,4 +1,4 @@
-package nokv.launcher;
+package nokv.admin;
 
 import java.util.Map;
 import nokv.api.ClosedException;
@@ -13,18 +13,18 @@ import org.jspecify.annotations.Nullable;
  * An import that fails while the node goes on has reported what it has imported, and leaves no file, which would stop
  * a start weeks later, but only its warning in the store. Thread-safe.
  */
-final class RunningImports implements AutoCloseable {
+public final class RunningImports implements AutoCloseable {
   private final Node node;
   private @Nullable UnfinishedMark mark;
   private int running;
   private volatile boolean closed;
 
-  RunningImports(Node node) {
+  public RunningImports(Node node) {
     this.node = node;
   }
 
   /** Returns the command {@code import} with the mark, and any other as it is. */
-  Command marking(Command command) {
+  public Command marking(Command command) {
     if (!command.name().equals("import")) return command;
     return new Command(command.name(), command.doc(), command.readOnly(), command.options(), context -> {
       begin();

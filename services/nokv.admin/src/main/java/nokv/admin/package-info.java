@@ -1,5 +1,5 @@
-/** The admin endpoint: HTTP server, routes and JSON. */
+/** The admin endpoint: HTTP server, routes and page. */
 @NullMarked
-package nokv.launcher.admin;
+package nokv.admin;
 
 import org.jspecify.annotations.NullMarked;

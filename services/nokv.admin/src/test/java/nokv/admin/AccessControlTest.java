@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,7 +10,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import nokv.launcher.admin.AdminRoute.Access;
+import nokv.service.AdminResponse;
+import nokv.service.Route.Access;
 import org.junit.jupiter.api.Test;
 
 final class AccessControlTest {

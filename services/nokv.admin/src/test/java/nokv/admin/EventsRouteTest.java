@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import nokv.api.InvalidArgumentException;
+import nokv.service.AdminRequest;
 import nokv.spi.EventLog;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;

@@ -1,4 +1,4 @@
-package nokv.config;
+package nokv.metrics;
 
 import java.util.List;
 import java.util.Map;
@@ -9,7 +9,11 @@ import nokv.spi.Option;
 import nokv.spi.Option.Type;
 import nokv.spi.Options;
 
-/** Options of the {@code metrics} block: where a node publishes its metrics. */
+/**
+ * Options of the {@code metrics} block, which the services {@code metrics} and {@code admin} share.
+ *
+ * <p>Preview.
+ */
 public final class MetricsOptions {
   public static final String BLOCK = "metrics";
   public static final List<Option> ALL = List.of(
@@ -30,10 +34,16 @@ public final class MetricsOptions {
       Option.of("csv_interval", Type.DURATION, "10s",
           "Interval at which a line is appended to each CSV file, at least 1ms if `csv_dir` is set."),
       Option.of("log_interval", Type.DURATION, "0s",
-          "Interval at which all metrics are written to the log; 0s = never."));
+          "Interval at which all metrics are written to the log; 0s = never."),
+      Option.of("reporters", Type.LIST, "[]",
+          "Further [reporters](metrics.md#reporters): `graphite`, that of a plugin, or the class of any Dropwizard "
+              + "reporter."),
+      Option.of("report_interval", Type.DURATION, "10s", "Interval at which the `reporters` report.")
+          .within("1ms", "1d"));
 
   private MetricsOptions() {}
 
+  /** Returns the validated options. */
   public static Options of(NodeConfig config) {
     String where = config.source() + ": " + BLOCK;
     Options options = Options.parse(where, ALL, config.blocks().getOrDefault(BLOCK, Map.of()));

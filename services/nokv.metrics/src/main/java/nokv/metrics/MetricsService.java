@@ -1,12 +1,11 @@
-package nokv.launcher.metrics;
+package nokv.metrics;
 
 import com.codahale.metrics.CsvReporter;
 import com.codahale.metrics.Gauge;
-import com.codahale.metrics.MetricFilter;
 import com.codahale.metrics.MetricRegistry;
+import com.codahale.metrics.ScheduledReporter;
 import com.codahale.metrics.Slf4jReporter;
 import com.codahale.metrics.jmx.JmxReporter;
-import java.io.Closeable;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -14,59 +13,59 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
-import nokv.config.MetricsOptions;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
 import nokv.spi.CumulativeGauge;
-import nokv.spi.LabelledMetrics;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import nokv.spi.OwnMetrics;
 import org.slf4j.LoggerFactory;
 
 /** Starts the reporters that the {@code metrics} block configures, and adds the metrics of the JVM to the registry. */
-public final class MetricsReporters implements AutoCloseable {
-  /** Metrics with labels are too many for a file or a line each. */
-  private static final MetricFilter SINGLE = (name, metric) -> !(metric instanceof LabelledMetrics);
-
+final class MetricsService implements Service {
   private final MetricRegistry registry;
-  private final Deque<Closeable> reporters = new ArrayDeque<>();
+  private final OwnMetrics gauges;
+  /** Each closes a reporter. */
+  private final Deque<Runnable> reporters = new ArrayDeque<>();
 
-  /**
-   * Starts the configured reporters.
-   *
-   * @throws ConfigException if the directory for CSV files cannot be created
-   */
-  public MetricsReporters(NodeConfig config, MetricRegistry registry) {
-    this.registry = registry;
-    addJvm(registry);
-    Options options = MetricsOptions.of(config);
-    if (options.bool("jmx")) startJmx();
-    if (options.has("csv_dir")) startCsv(config.source(), options);
-    Duration interval = options.duration("log_interval");
-    if (interval.isPositive()) startLog(interval);
+  /** @throws ConfigException if a reporter cannot be created */
+  MetricsService(ServiceContext context, List<NamedReporter> named) {
+    ServiceContext.Host host = context.host();
+    NodeConfig config = host.node().config();
+    Options options = context.options();
+    registry = context.environment().metrics();
+    gauges = new OwnMetrics(registry);
+    addJvm();
+    gauges.gauge("build.info", () -> 1, "version", host.version());
+    gauges.gauge("node.ready", new ReadinessGauge(() -> host.health().isReady(), context.environment().io()));
+    try {
+      if (options.bool("jmx")) startJmx();
+      if (options.has("csv_dir")) startCsv(config.source(), options);
+      if (options.duration("log_interval").isPositive()) startLog(options.duration("log_interval"));
+      for (NamedReporter each : named) start(each.create(registry, process(host)), options.duration("report_interval"));
+    } catch (RuntimeException e) {
+      close();
+      throw e;
+    }
   }
 
-  public MetricRegistry registry() {
-    return registry;
+  private static String process(ServiceContext.Host host) {
+    NodeConfig config = host.node().config();
+    if (host.role() instanceof String role) return role;
+    return config.topology().embedded() ? "" : config.storeId() == null ? "gateway" : "store-" + config.storeId();
   }
 
-  /** Returns every gauge, counter and count of the registry by name, without those that have labels. */
-  public Map<String, Object> values() {
-    var figures = new LinkedHashMap<String, Object>();
-    new TreeMap<>(registry.getMetrics()).forEach((name, metric) -> {
-      if (metric instanceof LabelledMetrics) return;
-      if (metric instanceof Gauge<?> gauge) figures.put(name, String.valueOf(gauge.getValue()));
-      else if (metric instanceof com.codahale.metrics.Counting counting) figures.put(name, counting.getCount());
-    });
-    return figures;
+  private void start(ScheduledReporter reporter, Duration interval) {
+    reporters.push(reporter::close);
+    reporter.start(Math.max(1, interval.toMillis()), TimeUnit.MILLISECONDS);
   }
 
   private void startJmx() {
     var reporter = JmxReporter.forRegistry(registry).inDomain("nokv").build();
-    reporters.push(reporter);
+    reporters.push(reporter::close);
     reporter.start();
   }
 
@@ -77,20 +76,19 @@ public final class MetricsReporters implements AutoCloseable {
     } catch (IOException e) {
       throw new ConfigException(source + ": metrics.csv_dir " + directory + " cannot be created: " + e.getMessage());
     }
-    var reporter = CsvReporter.forRegistry(registry).filter(SINGLE).convertRatesTo(TimeUnit.SECONDS)
+    var reporter = CsvReporter.forRegistry(registry).filter(NamedReporter.SINGLE).convertRatesTo(TimeUnit.SECONDS)
         .convertDurationsTo(TimeUnit.MICROSECONDS).build(directory.toFile());
-    reporters.push(reporter);
-    reporter.start(options.duration("csv_interval").toMillis(), TimeUnit.MILLISECONDS);
+    start(reporter, options.duration("csv_interval"));
   }
 
   private void startLog(Duration interval) {
-    var reporter = Slf4jReporter.forRegistry(registry).filter(SINGLE).outputTo(LoggerFactory.getLogger("nokv.metrics"))
+    var reporter = Slf4jReporter.forRegistry(registry).filter(NamedReporter.SINGLE)
+        .outputTo(LoggerFactory.getLogger("nokv.metrics"))
         .convertDurationsTo(TimeUnit.MICROSECONDS).build();
-    reporters.push(reporter);
-    reporter.start(Math.max(1, interval.toMillis()), TimeUnit.MILLISECONDS);
+    start(reporter, interval);
   }
 
-  private static void addJvm(MetricRegistry registry) {
+  private void addJvm() {
     Runtime runtime = Runtime.getRuntime();
     Gauge<Long> used = () -> runtime.totalMemory() - runtime.freeMemory();
     Gauge<Long> max = runtime::maxMemory;
@@ -98,15 +96,16 @@ public final class MetricsReporters implements AutoCloseable {
     CumulativeGauge<Double> collection = () -> ManagementFactory.getGarbageCollectorMXBeans().stream()
         .mapToLong(bean -> bean.getCollectionTime()).sum() / 1000.0;
     CumulativeGauge<Double> uptime = () -> ManagementFactory.getRuntimeMXBean().getUptime() / 1000.0;
-    registry.register("jvm.heap_used_bytes", used);
-    registry.register("jvm.heap_max_bytes", max);
-    registry.register("jvm.threads", threads);
-    registry.register("jvm.gc_seconds", collection);
-    registry.register("jvm.uptime_seconds", uptime);
+    gauges.gauge("jvm.heap_used_bytes", used);
+    gauges.gauge("jvm.heap_max_bytes", max);
+    gauges.gauge("jvm.threads", threads);
+    gauges.gauge("jvm.gc_seconds", collection);
+    gauges.gauge("jvm.uptime_seconds", uptime);
   }
 
   @Override
-  public void close() throws IOException {
-    for (Closeable reporter; (reporter = reporters.poll()) != null;) reporter.close();
+  public synchronized void close() {
+    for (Runnable reporter; (reporter = reporters.poll()) != null;) reporter.run();
+    gauges.close();
   }
 }

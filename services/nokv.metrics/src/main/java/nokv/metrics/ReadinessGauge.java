@@ -1,4 +1,4 @@
-package nokv.launcher.metrics;
+package nokv.metrics;
 
 import com.codahale.metrics.Gauge;
 import java.util.concurrent.CompletableFuture;
@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * 1 if a node is healthy, otherwise 0. The probe of a cluster without a majority takes some seconds, so a node that
  * does not answer within a second counts as not ready; the other metrics must arrive even then. Thread-safe.
  */
-public final class ReadinessGauge implements Gauge<Integer> {
+final class ReadinessGauge implements Gauge<Integer> {
   private static final long MAX_WAIT_MILLIS = 1_000;
 
   private final BooleanSupplier probe;
@@ -21,7 +21,7 @@ public final class ReadinessGauge implements Gauge<Integer> {
   private volatile int last;
 
   /** @param probe returns true if the node is healthy; may block */
-  public ReadinessGauge(BooleanSupplier probe, Executor io) {
+  ReadinessGauge(BooleanSupplier probe, Executor io) {
     this.probe = probe;
     this.io = io;
   }

@@ -1,5 +1,9 @@
-/** Publishes a node's metrics: Prometheus text, JMX, CSV files and log. */
+/**
+ * Reports a node's metrics. A plugin adds a reporter by a {@link nokv.metrics.ReporterProvider}.
+ *
+ * <p>Preview: this package may change in any release.
+ */
 @NullMarked
-package nokv.launcher.metrics;
+package nokv.metrics;
 
 import org.jspecify.annotations.NullMarked;

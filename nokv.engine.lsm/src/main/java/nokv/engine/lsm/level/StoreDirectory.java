@@ -27,8 +27,8 @@ public record StoreDirectory(Vfs vfs, String path) {
   private static final String LOST = "lost";
   private static final String RESERVE = "RESERVE";
   private static final byte[] MAGIC = {'N', 'o', 'K', 'V'};
-  private static final Set<String> KNOWN_NAMES = Set.of(LOCK, "wal", "sst", "vlog", "checkpoints", LOST, RESERVE,
-      SyncWatermark.OF_LOG, SyncWatermark.OF_MANIFEST);
+  private static final Set<String> KNOWN_NAMES = Set.of(LOCK, "wal", "sst", "vlog", "checkpoints", "services", LOST,
+      RESERVE, SyncWatermark.OF_LOG, SyncWatermark.OF_MANIFEST);
 
   public String tablesPath() {
     return path + "/sst";

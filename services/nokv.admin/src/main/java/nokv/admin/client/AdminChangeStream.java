@@ -1,12 +1,14 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
-import com.typesafe.config.Config;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.admin.text.ChangeText;
+import nokv.admin.text.JsonFields;
+import nokv.admin.text.KeyValueText;
 import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
@@ -21,6 +23,7 @@ import nokv.api.OutcomeUnknownException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
 import nokv.api.UnavailableException;
+import nokv.service.Json;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -43,10 +46,10 @@ final class AdminChangeStream implements Feed {
    */
   static AdminChangeStream open(AdminClient client, String query, long after, ChangeOption... options) {
     List<ChangeOption> chosen = List.of(options);
-    Config opened = client.request("POST", "/data/changes" + query + "&from="
+    JsonFields opened = client.request("POST", "/data/changes" + query + "&from="
         + (chosen.contains(ChangeOption.ONLY_NEW) ? "now" : after)
         + (chosen.contains(ChangeOption.PREVIOUS_VALUES) ? "&previous=1" : ""), null);
-    return new AdminChangeStream(client, opened.getString("next"));
+    return new AdminChangeStream(client, opened.text("next"));
   }
 
   @Override
@@ -57,12 +60,12 @@ final class AdminChangeStream implements Feed {
   private ChangeBatch next(String wait) {
     if (closed) throw closedException();
     try {
-      Config answer = client.request("GET", "/data/changes?next=" + next + wait, null);
+      JsonFields answer = client.request("GET", "/data/changes?next=" + next + wait, null);
       var changes = new ArrayList<Change>();
-      for (Config row : answer.getConfigList("changes")) changes.add(complete(row));
-      next = answer.getString("next");
-      return new ChangeBatch(changes, answer.hasPath("resolved") ? answer.getLong("resolved") : 0,
-          Base64.getDecoder().decode(answer.getString("position")));
+      for (JsonFields row : answer.objects("changes")) changes.add(complete(row));
+      next = answer.text("next");
+      return new ChangeBatch(changes, answer.optionalNumber("resolved"),
+          Base64.getDecoder().decode(answer.text("position")));
     } catch (NoKVException e) {
       if (closed) throw closedException();
       throw e instanceof ConflictException ? ended(e) : e;
@@ -74,10 +77,10 @@ final class AdminChangeStream implements Feed {
   }
 
   /** Returns a change, and reads the values that were cut. */
-  private Change complete(Config row) {
+  private Change complete(JsonFields row) {
     Change cut = ChangeText.parse(row);
-    byte[] value = row.hasPath("after_bytes") ? read(cut.family(), cut.key(), cut.version()) : cut.value();
-    byte[] previous = row.hasPath("before_bytes")
+    byte[] value = row.has("after_bytes") ? read(cut.family(), cut.key(), cut.version()) : cut.value();
+    byte[] previous = row.has("before_bytes")
         ? read(cut.family(), cut.key(), cut.version() - 1)
         : cut.previous();
     return new Change(cut.family(), cut.key(), value, cut.expiryMillis(), previous, cut.version(), cut.transaction());
@@ -110,7 +113,7 @@ final class AdminChangeStream implements Feed {
   public void acknowledge(ChangeBatch batch) {
     try {
       client.request("POST", "/data/changes/acknowledge?next=" + next,
-          JsonWriter.write(Map.of("position", Base64.getEncoder().encodeToString(batch.position()))));
+          Json.write(Map.of("position", Base64.getEncoder().encodeToString(batch.position()))));
     } catch (ConflictException e) {
       throw ended(e);
     } catch (OutcomeUnknownException e) {

@@ -1,8 +1,5 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -14,6 +11,9 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.StringJoiner;
+import java.util.function.BiFunction;
+import nokv.admin.text.JsonFields;
 import nokv.api.ConflictException;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
@@ -22,12 +22,21 @@ import nokv.api.OutcomeUnknownException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
-import nokv.config.MetricsOptions;
+import nokv.metrics.MetricsOptions;
+import nokv.service.AdminResponse;
+import nokv.service.Json;
 import nokv.spi.NodeConfig;
 import org.jspecify.annotations.Nullable;
 
-/** Client of the admin endpoint of a node that runs in another process. Thread-safe. */
+/**
+ * Client of the admin endpoint of a node that runs in another process. Thread-safe.
+ *
+ * <p>Preview.
+ */
 public final class AdminClient {
+  /** The limit for the body of a request. */
+  public static final int MAX_BODY_BYTES = 8 << 20;
+  private static final String ANSWER = "its answer";
   private static final int CONNECT_TIMEOUT_MILLIS = 10_000;
   /** Long enough for a checkpoint, which waits for a flush. */
   private static final int READ_TIMEOUT_MILLIS = 300_000;
@@ -116,9 +125,9 @@ public final class AdminClient {
    */
   public @Nullable String directory() {
     try {
-      Config node = find("GET", "/node", null);
+      JsonFields node = find("GET", "/node", null);
       if (node == null) return null;
-      return node.hasPath("directory") ? node.getString("directory") : "";
+      return node.optionalText("directory");
     } catch (NoKVException e) {
       // the request that follows fails too, or needs no password
       return null;
@@ -126,12 +135,12 @@ public final class AdminClient {
   }
 
   public Map<String, Object> stats() {
-    return request("GET", "/stats", null).root().unwrapped();
+    return tree("GET", "/stats", null);
   }
 
   /** Makes the node create a checkpoint, and returns its directory. */
   public String checkpoint(String name) {
-    return request("POST", "/checkpoint?name=" + name, null).getString("directory");
+    return request("POST", "/checkpoint?name=" + name, null).text("directory");
   }
 
   /**
@@ -140,13 +149,15 @@ public final class AdminClient {
    * @return its result, or null if the node does not have the command
    */
   public @Nullable Map<String, Object> runCommand(String name, Map<String, Object> arguments) {
-    List<?> known = request("GET", "/commands", null).getList("commands").unwrapped();
     String path = "/commands/" + name.replace(' ', '/');
-    if (known.stream().noneMatch(each -> each instanceof Map<?, ?> command && path.equals(command.get("path")))) {
-      return null;
-    }
-    return new AdminClient(address, password, reason, 0).request("POST", path, JsonWriter.write(arguments)).root()
-        .unwrapped();
+    JsonFields command = request("GET", "/commands", null).objects("commands").stream()
+        .filter(each -> each.text("path").equals(path)).findFirst().orElse(null);
+    if (command == null) return null;
+    var patient = new AdminClient(address, password, reason, 0);
+    if (!Boolean.parseBoolean(command.text("read_only"))) return patient.tree("POST", path, Json.write(arguments));
+    var query = new StringJoiner("&", "?", "");
+    arguments.forEach((option, value) -> query.add(option + "=" + AdminReader.encode(value.toString())));
+    return patient.tree("GET", path + query, null);
   }
 
   /** Makes the node delete a checkpoint that it created. */
@@ -160,25 +171,39 @@ public final class AdminClient {
    * @param page path and query
    * @param body JSON; null = none
    */
-  Config request(String method, String page, @Nullable String body) {
-    Config answer = find(method, page, body);
+  JsonFields request(String method, String page, @Nullable String body) {
+    return required(page, find(method, page, body));
+  }
+
+  /** Like {@link #request}, for a response that is passed on as it is. */
+  private Map<String, Object> tree(String method, String page, @Nullable String body) {
+    return required(page, send(method, page, body, Json::readObject));
+  }
+
+  private <T> T required(String page, @Nullable T answer) {
     if (answer == null) throw new UnavailableException("the running node (" + address + ") does not know " + page);
     return answer;
   }
 
   /** Like {@link #request}, but returns null if the node does not have what was asked for. */
   @Nullable
-  Config find(String method, String page, @Nullable String body) {
+  JsonFields find(String method, String page, @Nullable String body) {
+    return send(method, page, body, JsonFields::parse);
+  }
+
+  /** @param parser gets a name for the response, and its text */
+  private <T> @Nullable T send(String method, String page, @Nullable String body,
+      BiFunction<String, String, T> parser) {
     boolean sent = false;
     try {
       HttpURLConnection connection = connect(method, page, body != null);
       sent = body != null;
       AdminResponse answer = exchange(connection, body);
       String text = new String(answer.body(), StandardCharsets.UTF_8);
-      if (answer.status() < HttpURLConnection.HTTP_BAD_REQUEST) return ConfigFactory.parseString(text);
+      if (answer.status() < HttpURLConnection.HTTP_BAD_REQUEST) return parse(text, parser);
       if (answer.status() == HttpURLConnection.HTTP_NOT_FOUND && !text.startsWith("unknown path")) return null;
       throw failure(answer.status(), page, text.strip());
-    } catch (IOException | IllegalArgumentException | ConfigException e) {
+    } catch (IOException | IllegalArgumentException e) {
       if (sent) {
         throw new OutcomeUnknownException("the connection to the running node (" + address
             + ") failed during the write, which may have taken effect; read the keys to find out", e);
@@ -186,6 +211,14 @@ public final class AdminClient {
       throw new UnavailableException(reason + "no node responds on " + address + " (" + e.getMessage()
           + "); give the address of a running node with -Dmetrics.listen_addr=HOST:PORT, or the directory of a stopped "
           + "one with --workdir DIR");
+    }
+  }
+
+  private static <T> T parse(String text, BiFunction<String, String, T> parser) throws IOException {
+    try {
+      return parser.apply(ANSWER, text);
+    } catch (InvalidArgumentException e) {
+      throw new IOException(e.getMessage(), e); // another program listens there, or the answer was cut
     }
   }
 
@@ -223,13 +256,13 @@ public final class AdminClient {
     return switch (status) {
       case 400 -> new InvalidArgumentException(text);
       case 409 -> new ConflictException(text);
-      case 410 -> text.startsWith("{") ? feedEnded(ConfigFactory.parseString(text)) : new SnapshotTooOldException(text);
+      case 410 -> text.startsWith("{") ? feedEnded(JsonFields.parse(ANSWER, text)) : new SnapshotTooOldException(text);
       case 413 -> new TransactionTooLargeException(text + ", the limit for writes to a running node; stop it first");
       default -> new UnavailableException("the running node (" + address + ") rejected " + page + ": " + text);
     };
   }
 
-  private static NoKVException feedEnded(Config failure) {
-    return new FeedEndedException(failure.getString("ended"), failure.getLong("oldest"));
+  private static NoKVException feedEnded(JsonFields failure) {
+    return new FeedEndedException(failure.text("ended"), failure.number("oldest"));
   }
 }

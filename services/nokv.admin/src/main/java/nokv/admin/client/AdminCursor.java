@@ -1,8 +1,9 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
-import com.typesafe.config.Config;
+import java.util.Collections;
 import java.util.Iterator;
-import java.util.List;
+import nokv.admin.text.JsonFields;
+import nokv.admin.text.KeyValueText;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -23,11 +24,11 @@ final class AdminCursor implements Cursor {
   private final Direction direction;
   /** What is left after the current page; null = nothing. */
   private @Nullable KeyRange rest;
-  private Iterator<? extends Config> page = List.<Config>of().iterator();
+  private Iterator<JsonFields> page = Collections.emptyIterator();
   private int pageSize = FIRST_PAGE;
   /** False if the caller looks at keys only, so that the next page can do without values. */
   private boolean readsValues = true;
-  private @Nullable Config current;
+  private @Nullable JsonFields current;
 
   AdminCursor(AdminReader reader, ColumnFamily family, KeyRange range, Direction direction) {
     this.reader = reader;
@@ -45,12 +46,12 @@ final class AdminCursor implements Cursor {
   }
 
   private void readPage(KeyRange from) {
-    Config answer = reader.client.request("GET", "/data" + reader.query(family, from)
+    JsonFields answer = reader.client.request("GET", "/data" + reader.query(family, from)
         + (direction == Direction.REVERSE ? "&reverse=1" : "") + "&limit=" + pageSize
         + "&value_limit=" + (readsValues ? VALUE_LIMIT : 0), null);
-    page = answer.getConfigList("entries").iterator();
-    rest = answer.hasPath("next")
-        ? KeyValueText.after(from, KeyValueText.parseKey(answer.getString("next")), direction)
+    page = answer.objects("entries").iterator();
+    rest = answer.has("next")
+        ? KeyValueText.after(from, KeyValueText.parseKey(answer.text("next")), direction)
         : null;
     pageSize = Math.min(pageSize * 4, MAX_PAGE);
     readsValues = false;
@@ -58,38 +59,38 @@ final class AdminCursor implements Cursor {
 
   @Override
   public void seek(byte[] key) {
-    page = List.<Config>of().iterator();
+    page = Collections.emptyIterator();
     current = null;
     rest = KeyValueText.from(range, key, direction);
   }
 
-  private Config current() {
+  private JsonFields current() {
     if (current == null) throw new IllegalStateException("the cursor is at no entry: the last next() was not true");
     return current;
   }
 
   @Override
   public byte[] key() {
-    return KeyValueText.parseKey(current().getString("key"));
+    return KeyValueText.parseKey(current().text("key"));
   }
 
   @Override
   public byte[] value() {
     readsValues = true;
-    byte[] value = KeyValueText.parseValue(current().getString("value"));
-    if (value.length == current().getLong("bytes")) return value;
+    byte[] value = KeyValueText.parseValue(current().text("value"));
+    if (value.length == current().number("bytes")) return value;
     Entry entry = reader.getEntry(family, key());
     return entry == null ? value : entry.value();
   }
 
   @Override
   public long version() {
-    return current().getLong("version");
+    return current().number("version");
   }
 
   @Override
   public long expiryMillis() {
-    return AdminReader.expiryMillis(current());
+    return current().optionalNumber("expires");
   }
 
   @Override

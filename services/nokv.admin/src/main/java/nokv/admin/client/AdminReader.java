@@ -1,11 +1,12 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
-import com.typesafe.config.Config;
 import java.io.ByteArrayOutputStream;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import nokv.admin.text.JsonFields;
+import nokv.admin.text.KeyValueText;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -46,10 +47,10 @@ sealed class AdminReader implements Reader permits AdminStore, AdminSnapshot, Ad
   public long count(ColumnFamily family, KeyRange range) {
     long count = 0;
     for (KeyRange rest = range; rest != null;) {
-      Config part = client.request("GET", "/data/count" + query(family, rest), null);
-      count += part.getLong("count");
-      rest = part.hasPath("next")
-          ? KeyValueText.after(rest, KeyValueText.parseKey(part.getString("next")), Direction.FORWARD)
+      JsonFields part = client.request("GET", "/data/count" + query(family, rest), null);
+      count += part.number("count");
+      rest = part.has("next")
+          ? KeyValueText.after(rest, KeyValueText.parseKey(part.text("next")), Direction.FORWARD)
           : null;
     }
     return count;
@@ -67,24 +68,20 @@ sealed class AdminReader implements Reader permits AdminStore, AdminSnapshot, Ad
     String page = "/data/entry" + query(family) + "&key=" + encode(KeyValueText.formatKey(key)) + "&offset=";
     var value = new ByteArrayOutputStream();
     for (long version = 0;;) {
-      Config part = client.find("GET", page + value.size(), null);
+      JsonFields part = client.find("GET", page + value.size(), null);
       if (part == null) return null;
-      if (part.getLong("version") != version) {
-        version = part.getLong("version");
+      if (part.number("version") != version) {
+        version = part.number("version");
         if (value.size() > 0) {
           value.reset();
           continue;
         }
       }
-      value.writeBytes(KeyValueText.parseValue(part.getString("value")));
-      if (value.size() >= part.getLong("bytes")) {
-        return new Entry(key.clone(), value.toByteArray(), version, expiryMillis(part));
+      value.writeBytes(KeyValueText.parseValue(part.text("value")));
+      if (value.size() >= part.number("bytes")) {
+        return new Entry(key.clone(), value.toByteArray(), version, part.optionalNumber("expires"));
       }
     }
-  }
-
-  static long expiryMillis(Config entry) {
-    return entry.hasPath("expires") ? entry.getLong("expires") : 0;
   }
 
   @Override

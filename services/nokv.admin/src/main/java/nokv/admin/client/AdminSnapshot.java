@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
 import nokv.api.Snapshot;
 

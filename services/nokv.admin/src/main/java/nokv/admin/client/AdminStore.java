@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -6,6 +6,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.admin.text.ChangeText;
+import nokv.admin.text.KeyValueText;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
 import nokv.api.ColumnFamily;
@@ -22,6 +24,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.service.Json;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
@@ -43,7 +46,7 @@ public final class AdminStore extends AdminReader implements KvStore {
   }
 
   private long newestVersion() {
-    return client.request("GET", "/data?limit=0", null).getLong("version");
+    return client.request("GET", "/data?limit=0", null).number("version");
   }
 
   @Override
@@ -96,7 +99,7 @@ public final class AdminStore extends AdminReader implements KvStore {
     var body = new LinkedHashMap<String, Object>();
     if (readVersion != 0) body.put("read_version", String.valueOf(readVersion));
     body.put("operations", operations);
-    return client.request("POST", "/data", JsonWriter.write(body)).getLong("version");
+    return client.request("POST", "/data", Json.write(body)).number("version");
   }
 
   @Override
@@ -136,7 +139,7 @@ public final class AdminStore extends AdminReader implements KvStore {
 
   @Override
   public List<FeedStatus> feeds() {
-    return client.request("GET", "/data/feeds", null).getConfigList("feeds").stream().map(ChangeText::parseFeed)
+    return client.request("GET", "/data/feeds", null).objects("feeds").stream().map(ChangeText::parseFeed)
         .toList();
   }
 

@@ -1,7 +1,8 @@
-package nokv.launcher.admin;
+package nokv.admin.client;
 
 import java.util.ArrayList;
 import java.util.concurrent.CompletionStage;
+import nokv.admin.text.KeyValueText;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
@@ -79,7 +80,7 @@ final class AdminTransaction extends AdminReader implements Transaction {
 
   private void add(ColumnFamily family, byte[] key, WriteSet.Write write) {
     var at = new FamilyKey(family.id(), key.clone());
-    Limits.checkSize(writes.byteSizeWith(at, write), AdminEndpoint.MAX_BODY_BYTES);
+    Limits.checkSize(writes.byteSizeWith(at, write), AdminClient.MAX_BODY_BYTES);
     writes.set(at, write);
   }
 

@@ -1,13 +1,14 @@
-package nokv.launcher;
+package nokv.admin.client;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
-import nokv.launcher.admin.AdminClient;
 import nokv.spi.NodeConfig;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -15,9 +16,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads the files of a running node: the node makes a checkpoint, which this process reads, so that the node is not
  * burdened. Afterwards the node deletes the checkpoint, for which this process may lack the permission. If this process
- * is killed before, the node notices it, see {@link ReaderCheckpoints}.
+ * is killed before, the node notices it.
  */
-final class CheckpointReader {
+public final class CheckpointReader {
   private static final Logger LOG = LoggerFactory.getLogger(CheckpointReader.class);
 
   private static final int ATTEMPTS = 3;
@@ -31,9 +32,9 @@ final class CheckpointReader {
    * @param action receives the config with the directory of the checkpoint, and a task that deletes the checkpoint. An
    *     action that has opened all files it needs can run the task at once: however this process ends, nothing is left
    */
-  static <T> T read(NodeConfig config, AdminClient node, BiFunction<NodeConfig, Runnable, T> action) {
+  public static <T> T read(NodeConfig config, AdminClient node, BiFunction<NodeConfig, Runnable, T> action) {
     for (int attempt = 1;; attempt++) {
-      String name = ReaderCheckpoints.newName();
+      String name = newName();
       String directory = node.checkpoint(name);
       var deleted = new AtomicBoolean();
       try {
@@ -53,6 +54,12 @@ final class CheckpointReader {
         if (!deleted.get()) delete(node, name, directory);
       }
     }
+  }
+
+  /** Returns a new name for the checkpoint of a reader. Unlike a process id, it is unique across containers. */
+  public static String newName() {
+    return "read-" + ProcessHandle.current().pid() + "-"
+        + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
   }
 
   private static void delete(AdminClient node, String name, String directory) {

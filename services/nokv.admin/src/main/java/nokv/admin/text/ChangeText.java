@@ -1,6 +1,5 @@
-package nokv.launcher.admin;
+package nokv.admin.text;
 
-import com.typesafe.config.Config;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -10,7 +9,7 @@ import nokv.api.MapInfo;
 import nokv.api.Timestamp;
 import org.jspecify.annotations.Nullable;
 
-/** The JSON form of changes and feeds, in the output of commands and in the routes of {@link ChangeRoutes}. */
+/** The JSON form of changes and feeds, in the output of commands and in the routes under {@code /data}. */
 public final class ChangeText {
   private ChangeText() {}
 
@@ -34,14 +33,14 @@ public final class ChangeText {
   }
 
   /** Returns the change that {@link #describe(KeySpace, Change)} has described for a column family. */
-  static Change parse(Config row) {
-    return new Change(KeyValueText.parseFamily(row.getString("family")), KeyValueText.parseKey(row.getString("key")),
-        value(row, "after"), AdminReader.expiryMillis(row), value(row, "before"), row.getLong("version"),
-        row.getLong("transaction"));
+  public static Change parse(JsonFields row) {
+    return new Change(KeyValueText.parseFamily(row.text("family")), KeyValueText.parseKey(row.text("key")),
+        value(row, "after"), row.optionalNumber("expires"), value(row, "before"), row.number("version"),
+        row.number("transaction"));
   }
 
-  private static byte @Nullable [] value(Config row, String name) {
-    return row.hasPath(name) ? KeyValueText.parseValue(row.getString(name)) : null;
+  private static byte @Nullable [] value(JsonFields row, String name) {
+    return row.has(name) ? KeyValueText.parseValue(row.text(name)) : null;
   }
 
   /**
@@ -71,14 +70,10 @@ public final class ChangeText {
   }
 
   /** Returns the feed that {@link #describe(FeedStatus, long)} has described. */
-  static FeedStatus parseFeed(Config row) {
-    return new FeedStatus(row.getString("name"), KeyValueText.parseFamily(row.getString("family")),
-        KeyValueText.parseRange(text(row, "start"), text(row, "end"), ""),
-        KeyValueText.parseVersion(text(row, "acknowledged")), KeyValueText.parseVersion(text(row, "held")),
-        row.getBoolean("ended"));
-  }
-
-  private static String text(Config row, String name) {
-    return row.hasPath(name) ? row.getString(name) : "";
+  public static FeedStatus parseFeed(JsonFields row) {
+    return new FeedStatus(row.text("name"), KeyValueText.parseFamily(row.text("family")),
+        KeyValueText.parseRange(row.optionalText("start"), row.optionalText("end"), ""),
+        KeyValueText.parseVersion(row.optionalText("acknowledged")), KeyValueText.parseVersion(row.optionalText("held")),
+        Boolean.parseBoolean(row.text("ended")));
   }
 }

@@ -1,9 +1,5 @@
-package nokv.launcher.admin;
+package nokv.admin.text;
 
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigParseOptions;
-import com.typesafe.config.ConfigSyntax;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -14,6 +10,7 @@ import java.util.regex.Pattern;
 import nokv.api.Codec;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Tuple;
+import nokv.service.Json;
 
 /**
  * Text forms of the keys and values of a named map, by their codec. Each also takes {@code hex:…} and
@@ -85,10 +82,9 @@ enum CodecText {
         case TEXT -> Codec.TEXT.decode(bytes);
         case LONG, DOUBLE -> Codec.LONG.decode(bytes);
         case TUPLE -> Codec.TUPLE.decode(bytes);
-        case RECORD -> ConfigFactory.parseString(Codec.TEXT.decode(bytes),
-            ConfigParseOptions.defaults().setSyntax(ConfigSyntax.JSON));
+        case RECORD -> Json.readObject("the record", Codec.TEXT.decode(bytes));
       }
-    } catch (InvalidArgumentException | ConfigException e) {
+    } catch (InvalidArgumentException e) {
       throw invalid(KeyValueText.formatValue(Arrays.copyOf(bytes, Math.min(bytes.length, 100))), e);
     }
   }

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin.text;
 
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -31,7 +31,7 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
   }
 
   /** Returns what a request names; an empty text names nothing. */
-  static KeySpace of(Reader reader, String family, String map) {
+  public static KeySpace of(Reader reader, String family, String map) {
     if (map.isEmpty()) return ofFamily(family);
     if (family.isEmpty()) return ofMap(reader, map);
     throw new InvalidArgumentException("both a family and a map are given; remove one");

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin.text;
 
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -146,7 +146,7 @@ public final class KeyValueText {
   }
 
   /** Like {@link #requireWritable}, for a request. A command sends the entries of a map with their stored keys. */
-  static void requireWritableByRequest(ColumnFamily family) {
+  public static void requireWritableByRequest(ColumnFamily family) {
     if (!family.equals(ColumnFamily.MAPS)) requireWritable(family);
   }
 
@@ -197,7 +197,7 @@ public final class KeyValueText {
   }
 
   /** Returns the part of a range that begins at a key in scan order. */
-  static KeyRange from(KeyRange range, byte[] key, Direction direction) {
+  public static KeyRange from(KeyRange range, byte[] key, Direction direction) {
     return direction == Direction.FORWARD
         ? intersect(range, key, null)
         : intersect(range, new byte[0], Arrays.copyOf(key, key.length + 1));

@@ -1,4 +1,4 @@
-package nokv.launcher.admin;
+package nokv.admin.text;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;

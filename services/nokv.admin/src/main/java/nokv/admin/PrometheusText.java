@@ -1,4 +1,4 @@
-package nokv.launcher.metrics;
+package nokv.admin;
 
 import com.codahale.metrics.Counter;
 import com.codahale.metrics.Counting;
@@ -35,8 +35,8 @@ import nokv.spi.metrics.Series.Kind;
  */
 
 /** Writes the metrics of a registry in Prometheus's text format 0.0.4. */
-public final class PrometheusText {
-  public static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+final class PrometheusText {
+  static final String CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
   private static final double NANOS_PER_SECOND = 1e9;
   private static final String[] BOUNDS = Series.BOUNDS.stream()
       .map(bound -> BigDecimal.valueOf(bound.toNanos(), 9).stripTrailingZeros().toPlainString())
@@ -47,7 +47,7 @@ public final class PrometheusText {
 
   private PrometheusText() {}
 
-  public static String write(MetricRegistry registry) {
+  static String write(MetricRegistry registry) {
     var text = new PrometheusText();
     var metrics = new TreeMap<>(registry.getMetrics());
     metrics.forEach(text::writeReleased);

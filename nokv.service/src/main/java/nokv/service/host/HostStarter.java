@@ -1,0 +1,37 @@
+package nokv.service.host;
+
+import java.util.List;
+import nokv.service.ServiceProvider;
+import nokv.spi.Node;
+import nokv.spi.PluginRegistry;
+import nokv.spi.Provider;
+import nokv.spi.assembly.ServiceStarter;
+
+/** Starts the services of an application. */
+public final class HostStarter implements ServiceStarter {
+  @Override
+  public String name() {
+    return NAME;
+  }
+
+  /** Loads the services, so that the registry knows their options and commands. */
+  @Override
+  public Provider withPlugins(PluginRegistry plugins) {
+    plugins.all(ServiceProvider.class);
+    return this;
+  }
+
+  @Override
+  public Started start(Node node, List<String> frontends) {
+    var host = new ServiceHost(node, node.config().services());
+    try {
+      // Like a client without services, this one does not wait for its cluster.
+      host.openNode(frontends, store -> {});
+      return new Started(host.store(), host.frontends(), host::close);
+    } catch (RuntimeException | Error e) {
+      try (host) {
+        throw e;
+      }
+    }
+  }
+}

@@ -1,0 +1,276 @@
+package nokv.service.host;
+
+import com.codahale.metrics.Counting;
+import com.codahale.metrics.Gauge;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import nokv.api.ConfigException;
+import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.service.Health;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.service.ServiceProvider;
+import nokv.service.ServiceProvider.Stage;
+import nokv.spi.LabelledMetrics;
+import nokv.spi.Nearest;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.Oracle;
+import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontend;
+import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Role;
+import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * The order of a process
+ *
+ *   services of the stage PROCESS     so that the admin endpoint can report the recovery of the store
+ *   the store, or a role
+ *   services of the stage STORE       each gets the store within the wrappers of those before it
+ *   services of the stage CLIENT
+ *   frontends
+ *
+ * The parts close from the bottom up. One thread opens them; the getters may be called from any thread meanwhile.
+ */
+/** Opens the services of a process with its store and frontends, and closes them all. Thread-safe. */
+public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
+  /** The services that NoKV has, in the order of their start, with their artifacts. */
+  private static final Map<String, String> OWN = Stream.of("metrics", "admin", "standby", "backup", "backup-series")
+      .collect(Collectors.toMap(name -> name, name -> "nokv." + name.split("-", 2)[0], (one, other) -> one,
+          LinkedHashMap::new));
+
+  private enum State { STARTING, READY, STOPPING }
+
+  private final Node node;
+  private final List<ServiceProvider> providers = new ArrayList<>();
+  private final Deque<AutoCloseable> parts = new ArrayDeque<>();
+  private volatile Map<String, Service> services = Map.of();
+  private volatile Map<String, ProtocolFrontend> frontends = Map.of();
+  private volatile State state = State.STARTING;
+  /** Within the wrappers of the services that are open. */
+  private volatile @Nullable KvStore store;
+  private volatile @Nullable String role;
+  private volatile @Nullable Oracle oracle;
+
+  /**
+   * Opens nothing yet. The host closes the node.
+   *
+   * @param names the services; those that do not run in such a process are left out
+   */
+  public ServiceHost(Node node, List<String> names) {
+    this.node = node;
+    parts.push(node);
+    // NoKV's own come first: the standby replaces the store, and with it any earlier wrapper.
+    for (String name : Stream.concat(OWN.keySet().stream().filter(names::contains), names.stream()).distinct()
+        .toList()) {
+      ServiceProvider provider = provider(node.config(), node.plugins(), name);
+      if (provider.runsIn(node.config())) providers.add(provider);
+    }
+  }
+
+  /** Returns the services of a server: those of NoKV that are installed, then those that the configuration names. */
+  public static List<String> servicesOfServer(NodeConfig config, PluginRegistry plugins) {
+    List<String> installed = plugins.names(ServiceProvider.class);
+    return Stream.concat(OWN.keySet().stream().filter(installed::contains), config.services().stream()).distinct()
+        .toList();
+  }
+
+  /** Returns a provider, or throws a {@link ConfigException} that says how to get it. */
+  public static ServiceProvider provider(NodeConfig config, PluginRegistry plugins, String name) {
+    List<String> installed = plugins.names(ServiceProvider.class);
+    if (installed.contains(name)) return plugins.get(ServiceProvider.class, name);
+    throw new ConfigException(config.source() + ": plugins.services names \"" + name + "\", which is not installed"
+        + (OWN.containsKey(name)
+            ? "; add the artifact nokv:" + OWN.get(name) + " to the module path or class path"
+            : Nearest.hint(name, installed)));
+  }
+
+  /**
+   * Opens the store, the services and the frontends, and returns when they are ready. After a failure, close the host.
+   *
+   * @param awaitStore waits until the node's store can be used; may be called several times
+   */
+  public void openNode(List<String> frontendNames, Consumer<KvStore> awaitStore) {
+    open(Stage.PROCESS);
+    parts.push(node);
+    store = node.store();
+    oracle = node.oracle();
+    // The cluster has the record of a standby.
+    if (isCluster() && node.store().unwrap(StandbyStore.class).isPresent()) awaitStore.accept(node.store());
+    List<Service> early = List.copyOf(services.values());
+    open(Stage.STORE);
+    for (Service service : early) store = service.wrap(store());
+    if (providers.stream().anyMatch(each -> each.stage() == Stage.CLIENT && !each.exclusive())) {
+      awaitStore.accept(node.store());
+    }
+    open(Stage.CLIENT);
+    for (String name : frontendNames) openFrontend(name);
+    announceStart();
+    awaitStore.accept(node.store());
+    for (ProtocolFrontend frontend : frontends.values()) Stages.await(frontend.ready());
+    state = State.READY;
+  }
+
+  /** Starts a role in place of the store, with the services of the stage {@link Stage#PROCESS}. */
+  public void openRole(Role started) {
+    role = started.name();
+    open(Stage.PROCESS);
+    parts.push(started.start().start(node.config(), node.environment(), node.plugins()));
+    if (parts.peek() instanceof Oracle timestamps) oracle = timestamps;
+    announceStart();
+    state = State.READY;
+  }
+
+  private boolean isCluster() {
+    return !node.config().topology().embedded();
+  }
+
+  private void open(Stage stage) {
+    for (ServiceProvider provider : providers) {
+      if ((provider.exclusive() ? Stage.CLIENT : provider.stage()) != stage) continue;
+      var context = new HostedContext(this, provider, store);
+      Service service = provider.exclusive() && isCluster()
+          ? new ExclusiveService(provider.name(), node.register("service " + provider.name()), node.environment(),
+              () -> provider.open(context))
+          : provider.open(context);
+      parts.push(service);
+      services = with(services, provider.name(), service);
+      if (store != null && !provider.exclusive()) store = service.wrap(store());
+    }
+    if (stage == Stage.PROCESS) parts.push(new CertificateMonitor(node.config(), node.environment()));
+  }
+
+  private void openFrontend(String name) {
+    var provider = node.plugins().get(ProtocolFrontendProvider.class, name);
+    ProtocolFrontend frontend = provider.open(node.environment(), node.config().options(provider), node.config(),
+        store(), this::nodeStats);
+    parts.push(frontend);
+    frontends = with(frontends, name, frontend);
+  }
+
+  private void announceStart() {
+    for (Service service : services.values()) {
+      service.started();
+      parts.push(service::stopping);
+    }
+  }
+
+  private static <T> Map<String, T> with(Map<String, T> map, String name, T value) {
+    var more = new LinkedHashMap<>(map);
+    more.put(name, value);
+    return Collections.unmodifiableMap(more);
+  }
+
+  /** Returns the store within the wrappers of the services. */
+  public KvStore store() {
+    if (store instanceof KvStore open) return open;
+    throw new IllegalStateException(role == null ? "the store is not open yet" : role + " has no store");
+  }
+
+  @Override
+  public Node node() {
+    return node;
+  }
+
+  @Override
+  public String version() {
+    return BuildVersion.TEXT;
+  }
+
+  @Override
+  public boolean isReady() {
+    return state == State.READY;
+  }
+
+  @Override
+  public @Nullable String role() {
+    return role;
+  }
+
+  @Override
+  public @Nullable Oracle oracle() {
+    return oracle;
+  }
+
+  @Override
+  public Map<String, ProtocolFrontend> frontends() {
+    return frontends;
+  }
+
+  @Override
+  public Map<String, Service> services() {
+    return services;
+  }
+
+  @Override
+  public Map<String, Object> stats() {
+    var stats = new LinkedHashMap<String, Object>();
+    services.forEach((name, service) -> {
+      try {
+        Map<String, Object> own = service.stats();
+        if (!own.isEmpty()) stats.put(name, own);
+      } catch (RuntimeException e) {
+        stats.put(name, Map.of("warning", "the service " + name + " has no statistics: " + e));
+      }
+    });
+    stats.putAll(role == null ? nodeStats() : roleStats());
+    return stats;
+  }
+
+  private Map<String, Object> nodeStats() {
+    var stats = new LinkedHashMap<>(node.stats());
+    for (ProtocolFrontend frontend : frontends.values()) stats.putAll(frontend.stats());
+    return stats;
+  }
+
+  /** Returns every gauge, counter and count by name, without those that have labels. */
+  private Map<String, Object> roleStats() {
+    var stats = new LinkedHashMap<String, Object>();
+    new TreeMap<>(node.environment().metrics().getMetrics()).forEach((name, metric) -> {
+      if (metric instanceof LabelledMetrics) return;
+      if (metric instanceof Gauge<?> gauge) stats.put(name, String.valueOf(gauge.getValue()));
+      else if (metric instanceof Counting counting) stats.put(name, counting.getCount());
+    });
+    if (oracle instanceof Oracle timestamps) stats.put("oracle", timestamps.stats());
+    return stats;
+  }
+
+  @Override
+  public Health health() {
+    return switch (state) {
+      case STARTING -> new Health("starting", null);
+      case STOPPING -> new Health("stopping", null);
+      case READY -> HealthCheck.of(stats(), services, () -> role == null ? HealthCheck.probe(node) : null);
+    };
+  }
+
+  /** Closes all parts. Continues after a failure, then throws the first one. */
+  @Override
+  public synchronized void close() {
+    state = State.STOPPING;
+    NoKVException failure = null;
+    for (AutoCloseable part; (part = parts.poll()) != null;) {
+      try {
+        part.close();
+      } catch (Exception | LinkageError e) {
+        var known = e instanceof NoKVException own ? own : new NoKVException("cannot stop a part: " + e, e);
+        if (failure == null) failure = known;
+        else failure.addSuppressed(known);
+      }
+    }
+    if (failure != null) throw failure;
+  }
+}

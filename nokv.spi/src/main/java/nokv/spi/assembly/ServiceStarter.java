@@ -1,0 +1,32 @@
+package nokv.spi.assembly;
+
+import java.util.List;
+import java.util.Map;
+import nokv.api.KvStore;
+import nokv.spi.Node;
+import nokv.spi.ProtocolFrontend;
+import nokv.spi.Provider;
+
+/** Starts the services of a node. The module {@code nokv.service} provides it, so a store without them needs none. */
+public interface ServiceStarter extends Provider {
+  /** The name of the provider. */
+  String NAME = "services";
+
+  /**
+   * A node with its services.
+   *
+   * @param store the store within the services' wrappers
+   * @param frontends the frontends by name
+   * @param stop closes frontends, services and node
+   */
+  record Started(KvStore store, Map<String, ProtocolFrontend> frontends, Runnable stop) {}
+
+  /**
+   * Opens the store, the services that the configuration names, and frontends.
+   *
+   * @param node the node
+   * @param frontends names of the frontends
+   * @return the open parts
+   */
+  Started start(Node node, List<String> frontends);
+}

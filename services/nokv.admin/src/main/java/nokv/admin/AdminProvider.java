@@ -1,0 +1,42 @@
+package nokv.admin;
+
+import java.util.List;
+import nokv.metrics.MetricsOptions;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.service.ServiceProvider;
+import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+
+/** The service {@code admin}. It opens first, so that it can report the recovery of the store. */
+public final class AdminProvider implements ServiceProvider {
+  @Override
+  public String name() {
+    return "admin";
+  }
+
+  @Override
+  public String block() {
+    return MetricsOptions.BLOCK;
+  }
+
+  @Override
+  public List<Option> options() {
+    return MetricsOptions.ALL;
+  }
+
+  @Override
+  public Stage stage() {
+    return Stage.PROCESS;
+  }
+
+  @Override
+  public boolean runsIn(NodeConfig config) {
+    return true;
+  }
+
+  @Override
+  public Service open(ServiceContext context) {
+    return new AdminService(context);
+  }
+}

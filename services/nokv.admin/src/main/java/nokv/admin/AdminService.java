@@ -1,0 +1,106 @@
+package nokv.admin;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import nokv.api.KvStore;
+import nokv.service.AdminResponse;
+import nokv.service.Route;
+import nokv.service.Route.Access;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.spi.Command;
+import nokv.spi.Node;
+
+/** The admin endpoint with the routes that its process can answer. */
+public final class AdminService implements Service {
+  private final ServiceContext context;
+  private final ServiceContext.Host host;
+  private final NodeRoutes nodeRoutes;
+  private final AdminEndpoint endpoint;
+  private final MetricsHistory history;
+  /** Each closes what some routes keep open in the store. */
+  private final Deque<Runnable> resources = new ArrayDeque<>();
+
+  AdminService(ServiceContext context) {
+    this.context = context;
+    host = context.host();
+    nodeRoutes = new NodeRoutes(host);
+    endpoint = AdminEndpoint.open(host, nodeRoutes);
+    endpoint.addRoute("GET", "/events", Access.OPERATOR, new EventsRoute(context.environment().events())::respond);
+    history = new MetricsHistory(context.environment());
+    history.start();
+    endpoint.addRoute("GET", "/history", Access.OPERATOR, history::respond);
+  }
+
+  /** Returns the listen address as {@code host:port}, with the actual port. */
+  public String address() {
+    return endpoint.address();
+  }
+
+  @Override
+  public synchronized void started() {
+    Supplier<List<Route>> commands = host.role() == null ? addStoreRoutes(host.node(), context.store()) : List::of;
+    endpoint.addRoute("GET", "/node", Access.OPERATOR, request -> AdminResponse.json(200, NodeDescription.of(host)));
+    endpoint.addRoute("GET", "/panels", Access.DATA, new PanelsRoute(host)::respond);
+    endpoint.addRoutes(() -> {
+      var routes = new ArrayList<>(commands.get());
+      for (Service service : host.services().values()) routes.addAll(service.routes());
+      return routes;
+    });
+  }
+
+  /** Returns the routes of the commands, which change as services come and go. */
+  private Supplier<List<Route>> addStoreRoutes(Node node, KvStore store) {
+    endpoint.readUsersFrom(store);
+    boolean embedded = node.config().topology().embedded();
+    var own = new ArrayList<Command>();
+    if (embedded || node.config().storeId() != null) {
+      own.add(Checkpoints.command(node));
+      addCheckpointRoutes(node);
+    }
+    host.frontends().forEach((name, frontend) -> {
+      FrontendRoutes.add(endpoint, name, frontend);
+      own.addAll(frontend.operatorCommands());
+    });
+    if (embedded) {
+      var imports = new RunningImports(node);
+      resources.push(imports::close);
+      own.replaceAll(imports::marking);
+    }
+    resources.push(new DataRoutes(store, node.environment()).register(endpoint)::close);
+    resources.push(new ChangeRoutes(store, node.environment()).register(endpoint)::close);
+    var commands = new CommandRoutes(node.config(), node.environment(), node.plugins());
+    return () -> {
+      var running = new ArrayList<>(own);
+      for (Service service : host.services().values()) running.addAll(service.operatorCommands());
+      return commands.routes(running);
+    };
+  }
+
+  private void addCheckpointRoutes(Node node) {
+    var checkpoints = new ReaderCheckpoints(node);
+    resources.push(checkpoints::close);
+    nodeRoutes.checkpointMaker = checkpoints::make;
+    endpoint.addRoute("POST", "/checkpoint/delete", Access.OPERATOR, request -> {
+      String name = request.parameters().getOrDefault("name", "");
+      checkpoints.delete(name);
+      return AdminResponse.json(200, Map.of("deleted", name));
+    });
+  }
+
+  @Override
+  public synchronized void stopping() {
+    for (Runnable resource; (resource = resources.poll()) != null;) resource.run();
+  }
+
+  @Override
+  public void close() {
+    stopping();
+    history.close();
+    endpoint.close();
+  }
+}

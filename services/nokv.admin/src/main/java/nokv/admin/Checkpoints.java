@@ -1,0 +1,62 @@
+package nokv.admin;
+
+import java.nio.file.Path;
+import java.time.LocalDateTime;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+import nokv.api.InvalidArgumentException;
+import nokv.spi.Command;
+import nokv.spi.Node;
+import nokv.spi.Option;
+import nokv.spi.VfsFiles;
+import nokv.spi.txn.Stages;
+
+/** The named checkpoints in a node's directory. */
+public final class Checkpoints {
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,99}");
+
+  private Checkpoints() {}
+
+  /** Returns the command that makes a checkpoint of a running node. */
+  static Command command(Node node) {
+    return new Command("checkpoint",
+        "Makes a checkpoint: a copy by hard links in checkpoints/NAME of the node's directory.", false,
+        List.of(Option.of("name", Option.Type.TEXT, "", "Name of the checkpoint; the current time by default.")),
+        context -> Map.of("directory",
+            make(node, context.arguments().has("name") ? context.arguments().text("name") : defaultName())));
+  }
+
+  /** Returns the current time as a name. */
+  public static String defaultName() {
+    return DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss", Locale.ROOT)
+        .format(LocalDateTime.now(ZoneId.systemDefault()));
+  }
+
+  /**
+   * Makes a checkpoint in {@code checkpoints/NAME} of the node's directory. Returns its absolute path, because the
+   * command that reads it may run in another folder.
+   */
+  public static String make(Node node, String name) {
+    String directory = directory(node.config().directory(), name);
+    Stages.await(node.engine().checkpoint(directory));
+    return Path.of(directory).toAbsolutePath().normalize().toString();
+  }
+
+  /** Deletes a checkpoint of the node. */
+  static void delete(Node node, String name) {
+    VfsFiles.deleteTree(node.vfs(), directory(node.config().directory(), name));
+  }
+
+  /** Returns the directory of a checkpoint, or fails if the name is invalid. */
+  public static String directory(String workdir, String name) {
+    if (!NAME.matcher(name).matches()) {
+      throw new InvalidArgumentException("invalid checkpoint name \"" + name
+          + "\"; use up to 100 letters, digits, dots, dashes and underscores");
+    }
+    return workdir + "/checkpoints/" + name;
+  }
+}
