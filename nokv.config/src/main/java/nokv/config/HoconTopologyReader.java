@@ -144,7 +144,6 @@ public final class HoconTopologyReader implements TopologyReader {
       this.errors = problems;
       this.plugins = plugins;
       blocks = plugins.options();
-      blocks.put(StandbyOptions.BLOCK, StandbyOptions.ALL);
       for (String key : List.of("max_retries", "workdir", "tso.listen_addr", "tso.advertise_url")) {
         keys.put(key, Option.of(key, Option.Type.TEXT, "", ""));
       }

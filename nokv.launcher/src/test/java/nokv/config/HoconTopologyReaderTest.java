@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigUtil;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -21,7 +22,6 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.KeyRange;
-import nokv.launcher.AwkwardText;
 import nokv.metrics.MetricsOptions;
 import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
@@ -29,6 +29,7 @@ import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.VfsProvider;
+import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -212,7 +213,7 @@ final class HoconTopologyReaderTest {
     var texts = new AwkwardText(3);
     for (int i = 0; i < 100; i++) {
       String text = texts.next() + "." + texts.next() + (i % 2 == 0 ? " " : "");
-      var expected = reader.read(file("resp.requirepass = " + AwkwardText.quoted(text)), Map.of(), PLUGINS).blocks();
+      var expected = reader.read(file("resp.requirepass = " + ConfigUtil.quoteString(text)), Map.of(), PLUGINS).blocks();
       assertEquals(Map.of("resp", Map.of("requirepass", text)), expected);
       assertEquals(expected, reader.defaults(Map.of("resp.requirepass", text), PLUGINS).blocks());
       var variables = new HoconTopologyReader(name -> null, Map.of("NOKV_RESP_REQUIREPASS", text)::get);

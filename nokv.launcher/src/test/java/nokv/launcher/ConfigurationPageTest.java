@@ -11,8 +11,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import nokv.config.StandbyOptions;
-import nokv.metrics.MetricsOptions;
 import nokv.spi.Option;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
@@ -54,10 +52,6 @@ final class ConfigurationPageTest {
     var blocks = new LinkedHashMap<String, List<Option>>();
     var readers = new LinkedHashMap<String, List<String>>();
     var commands = new TreeMap<String, String>();
-    blocks.put(MetricsOptions.BLOCK, new ArrayList<>(MetricsOptions.ALL));
-    readers.put(MetricsOptions.BLOCK, List.of("the launcher"));
-    blocks.put(StandbyOptions.BLOCK, new ArrayList<>(StandbyOptions.ALL));
-    readers.put(StandbyOptions.BLOCK, List.of("the launcher"));
     blocks.put(Security.BLOCK, new ArrayList<>(Security.OPTIONS));
     readers.put(Security.BLOCK, List.of("every plugin with connections between processes"));
     for (Provider provider : PluginRegistry.installed().all()) {

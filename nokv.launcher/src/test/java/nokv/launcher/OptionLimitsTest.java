@@ -21,7 +21,7 @@ import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.ProcessEnvironment;
-import nokv.metrics.MetricsOptions;
+import nokv.service.host.ServiceHost;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
@@ -55,7 +55,6 @@ final class OptionLimitsTest {
     Logging.toStandardError();
     var cases = new LinkedHashMap<String, Future<String>>();
     try (var threads = Executors.newFixedThreadPool(AT_A_TIME, Thread.ofPlatform().daemon().factory())) {
-      for (Option option : MetricsOptions.ALL) tryExtremes(MetricsOptions.BLOCK, option, false, threads, cases);
       for (Provider provider : PLUGINS.all()) {
         if (provider instanceof ProbeEngineProvider) continue;
         boolean cluster = List.of("raft", "tso").contains(provider.name());
@@ -87,11 +86,10 @@ final class OptionLimitsTest {
       NodeConfig config = cluster
           ? reader.read(cluster(), overrides, PLUGINS).withStoreId(1L)
           : reader.defaults(overrides, PLUGINS);
-      try (var metrics = new MetricsReporters(config, new MetricRegistry());
-          var threads = ProcessEnvironment.ofServer(config, PLUGINS, metrics.registry());
-          var node = Node.assemble(config, threads.environment(), PLUGINS)) {
-        var store = node.store();
-        if (!cluster) node.frontend("resp");
+      try (var threads = ProcessEnvironment.ofServer(config, PLUGINS, new MetricRegistry());
+          var host = new ServiceHost(Node.assemble(config, threads.environment(), PLUGINS), List.of("metrics"))) {
+        host.openNode(cluster ? List.of() : List.of("resp"), store -> {});
+        var store = host.store();
         store.put(new byte[] {1}, new byte[5000]);
         if (store.get(new byte[] {1}).length != 5000) return "loses a value";
       }

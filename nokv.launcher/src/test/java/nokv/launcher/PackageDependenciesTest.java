@@ -31,7 +31,7 @@ final class PackageDependenciesTest {
   private final Map<String, Set<String>> imports = new TreeMap<>();
 
   PackageDependenciesTest() throws IOException {
-    for (String folder : List.of(".", "testing")) {
+    for (String folder : List.of(".", "services", "testing")) {
       try (Stream<Path> modules = Files.list(TOP.resolve(folder))) {
         for (Path module : modules.filter(each -> each.getFileName().toString().startsWith("nokv.")).toList()) {
           readImports(module.resolve("src/main/java"));

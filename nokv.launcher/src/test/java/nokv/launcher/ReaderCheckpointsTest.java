@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import nokv.admin.client.CheckpointReader;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.testkit.Await;
@@ -45,7 +46,7 @@ final class ReaderCheckpointsTest {
 
   /** Opens a node and leaves a checkpoint whose reader has had its time to lock it. */
   private String leaveOldCheckpoint() throws Exception {
-    String name = ReaderCheckpoints.newName();
+    String name = CheckpointReader.newName();
     try (var node = new RunningNode(directory.resolve("data"))) {
       node.store().put(KEY, KEY);
       make(node, name);
@@ -55,7 +56,7 @@ final class ReaderCheckpointsTest {
 
   @Test
   void readersThatStartTogetherKeepTheirCheckpoints() throws Exception {
-    var names = Set.of(ReaderCheckpoints.newName(), ReaderCheckpoints.newName());
+    var names = Set.of(CheckpointReader.newName(), CheckpointReader.newName());
     try (var node = new RunningNode(directory.resolve("data"))) {
       for (String name : names) make(node, name);
       check(node);

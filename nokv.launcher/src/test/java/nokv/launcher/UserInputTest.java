@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.typesafe.config.ConfigUtil;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Security;
+import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -136,8 +138,8 @@ final class UserInputTest {
       String command = i % 5 == 0 ? "show" : "validate";
       Ended ended = switch (i % 4) {
         case 0 -> InProcessLauncher.call("config", command, file(key + " = " + text));
-        case 1 -> InProcessLauncher.call("config", command, file(key + " = " + AwkwardText.quoted(text)));
-        case 2 -> InProcessLauncher.call("config", command, file("include " + AwkwardText.quoted(text) + "\n" + key));
+        case 1 -> InProcessLauncher.call("config", command, file(key + " = " + ConfigUtil.quoteString(text)));
+        case 2 -> InProcessLauncher.call("config", command, file("include " + ConfigUtil.quoteString(text) + "\n" + key));
         default -> InProcessLauncher.call("config", command, file("{}"), "-D" + key + "=" + text);
       };
       assertTrue(ended.code() == 0 || ended.code() == 2 && !ended.errors().contains("defect"),

@@ -42,6 +42,8 @@ final class AdminPageIT {
         assertEquals(stats.getDouble(name), figure.getDouble("value"), name);
       }
 
+      browser.await("document.querySelector('.headline dd').textContent === '51'");
+
       for (String section : List.of("activity", "redis", "data", "events", "actions")) {
         browser.evaluate("location.hash = '" + section + "'");
       }

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import nokv.launcher.InProcessLauncher;
 import nokv.testkit.Await;
 import nokv.testkit.Program;
 import nokv.testkit.ServerProcess;
@@ -61,7 +62,8 @@ final class ExamplesIT {
       for (Path jar : jars.filter(path -> path.getFileName().toString().matches("nokv\\..*-" + VERSION + "\\.jar"))
           .toList()) {
         String artifact = jar.getFileName().toString().replace("-" + VERSION + ".jar", "");
-        install(artifact, ROOT.resolve(artifact).resolve("pom.xml"), jar);
+        Path module = Files.exists(ROOT.resolve(artifact)) ? ROOT.resolve(artifact) : ROOT.resolve("services/" + artifact);
+        install(artifact, module.resolve("pom.xml"), jar);
       }
     }
   }
@@ -205,6 +207,24 @@ final class ExamplesIT {
       assertEquals("window", client.type("k"));
       assertEquals(2L, client.sendCommand(hit, "k", "3600", "LIMIT", "2"));
       assertEquals(null, client.sendCommand(hit, "k", "3600", "LIMIT", "2"));
+    }
+  }
+
+  @Tag("long")
+  @Test
+  void aServiceBuiltOutOfTreeCountsEachWriteOnceOverAKill(@TempDir Path work) throws Exception {
+    maven(work, "service-counts", "package");
+    Path plugins = Files.createDirectories(work.resolve("plugins"));
+    Files.copy(work.resolve("service-counts/target/service-counts-1.jar"), plugins.resolve("counts.jar"));
+    for (int run = 1; run <= 2; run++) {
+      try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, Map.of("NOKV_PLUGINS", plugins.toString()),
+          work.resolve("data"), "-Dplugins.services=counts")) {
+        InProcessLauncher.run("put", "user:" + run, "Ada", "-Dmetrics.listen_addr=127.0.0.1:" + server.port("admin"));
+        String counted = "\"user\": " + run;
+        Await.result("the panel", () -> server.get("/panels"), panels -> panels.contains(counted));
+        assertTrue(server.get("/counts").contains(counted));
+        server.kill();
+      }
     }
   }
 

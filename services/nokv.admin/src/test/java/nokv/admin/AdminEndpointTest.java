@@ -5,108 +5,85 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
-import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import nokv.api.ConfigException;
-import nokv.api.ReadOnlyException;
-import nokv.spi.Clock;
-import nokv.spi.NodeConfig;
-import nokv.spi.Oracle;
-import nokv.spi.PluginRegistry;
+import nokv.api.NoKV;
+import nokv.service.Health;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 final class AdminEndpointTest {
-  private final MetricRegistry registry = new MetricRegistry();
-  private final AdminEndpoint endpoint = open("127.0.0.1:0");
-
-  private AdminEndpoint open(String address) {
-    return AdminEndpoint.open(NodeConfig.embedded("data").with("metrics", "listen_addr", address), registry,
-        PluginRegistry.installed(), Clock.SYSTEM);
-  }
+  private volatile Supplier<Health> health = () -> Health.OK;
+  private final TestNode endpoint = TestNode.with(new TestNode.Idle() {
+    @Override
+    public Health health() {
+      return health.get();
+    }
+  });
 
   @AfterEach
   void close() {
     endpoint.close();
   }
 
-  private String ask(String method, String page) throws IOException {
-    var connection = (HttpURLConnection) URI.create("http://" + endpoint.address() + page).toURL().openConnection();
-    connection.setRequestMethod(method);
-    int status = connection.getResponseCode();
-    try (var body = status < 400 ? connection.getInputStream() : connection.getErrorStream()) {
-      return status + " " + (body == null ? "" : new String(body.readAllBytes(), StandardCharsets.UTF_8));
+  private String ask(String method, String page) {
+    return endpoint.ask(method, page);
+  }
+
+  @Test
+  void untilTheNodeIsReadyOnlyItsStateAndItsMetricsAreThere() {
+    try (var node = new TestNode()) {
+      node.host.openNode(List.of(), store -> {
+        assertEquals("503 { \"status\": \"starting\" }", node.ask("GET", "/health"));
+        assertEquals("503 starting", node.ask("GET", "/stats"));
+        assertTrue(node.ask("GET", "/data/feeds").startsWith("503 the node is starting"));
+        assertTrue(node.ask("GET", "/metrics").contains("nokv_wal_syncs "));
+      });
+      assertEquals("200 { \"feeds\": [] }", node.ask("GET", "/data/feeds"));
+      assertEquals("200", node.ask("HEAD", "/metrics"));
     }
   }
 
   @Test
-  void healthReportsStartingThenOkThenTheFailure() throws IOException {
-    assertEquals("503 {\n  \"status\": \"starting\"\n}\n", ask("GET", "/health"));
-    assertEquals("503 starting\n", ask("GET", "/stats"));
-    endpoint.markOpen(() -> Map.of("wal", Map.of("syncs", 7)), () -> {});
-    assertEquals("200 {\n  \"status\": \"ok\"\n}\n", ask("GET", "/health"));
-    assertEquals("200 {\n  \"wal\": {\n    \"syncs\": 7\n  }\n}\n", ask("GET", "/stats"));
-    endpoint.markOpen(() -> Map.of("resp", Map.of("warning", "look here")), () -> {});
-    assertEquals("200 {\n  \"status\": \"ok\",\n  \"warning\": \"look here\"\n}\n", ask("GET", "/health"));
-    endpoint.markOpen(Map::of, () -> {
-      throw new ReadOnlyException("a sync failed", new IOException("disk"));
-    });
-    assertEquals("503 {\n  \"status\": \"failed\",\n  \"cause\": \"a sync failed\"\n}\n", ask("GET", "/health"));
+  void healthHasTheWarningOrTheFailureOfAService() {
+    assertEquals("200 { \"status\": \"ok\" }", ask("GET", "/health"));
+    health = () -> Health.warning("look here");
+    assertEquals("200 { \"status\": \"ok\", \"warning\": \"look here\" }", ask("GET", "/health"));
+    health = () -> {
+      throw new IllegalStateException("broken");
+    };
+    assertEquals("503 { \"status\": \"failed\", \"cause\": \"broken\" }", ask("GET", "/health"));
   }
 
   @Test
-  void processesWithAnOracleReturnTimestampsInBatches() throws IOException {
-    assertTrue(ask("GET", "/tso").startsWith("503 "));
-    endpoint.enableTimestamps(new Oracle() {
-      private long last;
-
-      @Override
-      public long tryNext() {
-        return ++last;
-      }
-
-      @Override
-      public CompletionStage<Long> next() {
-        return CompletableFuture.completedFuture(tryNext());
-      }
-
-      @Override
-      public Map<String, Object> stats() {
-        return Map.of();
-      }
-
-      @Override
-      public void close() {}
-    });
-    assertEquals("200{timestamps:[1]}", ask("GET", "/tso").replaceAll("[\\s\"]", ""));
-    assertEquals("200{timestamps:[2,3,4]}", ask("GET", "/tso?batch=3").replaceAll("[\\s\"]", ""));
+  void timestampsComeInBatches() {
+    assertTrue(ask("GET", "/tso").matches("200 . \"timestamps\": . \\d+ . ."));
+    assertTrue(ask("GET", "/tso?batch=3").matches("200 . \"timestamps\": . \\d+, \\d+, \\d+ . ."));
     for (String query : new String[] {"batch=0", "batch=10001", "batch=x", "n=1"}) {
       assertTrue(ask("GET", "/tso?" + query).startsWith("400 "), query);
     }
   }
 
   @Test
-  void metricsAreThereFromTheStart() throws IOException {
-    registry.counter("wal.syncs").inc();
-    assertTrue(ask("GET", "/metrics").contains("nokv_wal_syncs 1\n"));
-    assertEquals("200 ", ask("HEAD", "/metrics"));
+  void theReferenceHasEveryRoute() throws IOException {
+    String page = Files.readString(Path.of("../../docs/reference/http.md"));
+    Pattern.compile("\"(\\w+ /(?!page/|commands/)[^\"]+)\"").matcher(ask("GET", "/routes")).results().forEach(
+        route -> assertTrue(Pattern.compile("`" + route.group(1) + "[?`]").matcher(page).find(), route.group()));
   }
 
   /** Every name in quotes that looks like a file is one: a link of the page, or a module that a script imports. */
@@ -128,28 +105,13 @@ final class AdminEndpointTest {
   void otherRequestsAreRejected() throws IOException {
     assertTrue(ask("GET", "/secret").startsWith("404 "));
     assertTrue(ask("GET", "/health/x").startsWith("404 "));
-    assertTrue(ask("GET", "/data/feeds").startsWith("503 the node is starting"));
     assertTrue(ask("DELETE", "/stats").startsWith("405 "));
   }
 
   @Test
-  void failingStatsReturnAnErrorAndTheEndpointSurvives() throws IOException {
-    endpoint.markOpen(() -> {
-      throw new IllegalStateException("closed");
-    }, () -> {});
-    assertEquals("500 closed\n", ask("GET", "/stats"));
-    assertTrue(ask("GET", "/metrics").startsWith("200 "));
-  }
-
-  @Test
-  void aNodeThatRejectsWritesIsNotHealthy() throws IOException {
-    endpoint.markOpen(() -> Map.of("lsm", Map.of("read_only", true)), () -> {});
-    assertTrue(ask("GET", "/health").startsWith("503 {\n  \"status\": \"read-only\""));
-  }
-
-  @Test
   void aBusyAddressIsReportedWithItsKey() {
-    var thrown = assertThrows(ConfigException.class, () -> open(endpoint.address()));
+    var thrown = assertThrows(ConfigException.class,
+        () -> NoKV.options().vfs("mem").services("admin").set("metrics.listen_addr", endpoint.address()).open());
     assertTrue(thrown.getMessage().startsWith("options: metrics.listen_addr " + endpoint.address()
         + " is not available (Address already in use)"), thrown.getMessage());
   }
@@ -159,14 +121,15 @@ final class AdminEndpointTest {
   void noClientKeepsOthersWaiting() throws Exception {
     var hangs = new CountDownLatch(1);
     var probing = new Semaphore(0);
-    endpoint.markOpen(Map::of, () -> {
+    health = () -> {
       probing.release();
       try {
         hangs.await();
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
-    });
+      return Health.OK;
+    };
     var clients = new ArrayList<Socket>();
     var server = URI.create("http://" + endpoint.address());
     byte[] hello = {0x16, 3, 1, 2, 0, 1, 0, 1, (byte) 0xfc, 3, 3};

@@ -1,7 +1,7 @@
 // Line charts of the last hour. The arrow keys or the pointer select a time, whose values the legend shows.
 
 import {h, svg} from './dom.js';
-import {clock, duration} from './format.js';
+import {clock} from './format.js';
 
 const WIDTH = 360;
 const HEIGHT = 72;
@@ -116,8 +116,7 @@ export function chart(title, times, lines, format) {
     h(
       'div',
       {class: 'axis-labels'},
-      h('span', {}, `${duration(span).replace(/ 0\u00a0s$/, '')} ago`),
-      h('span', {}, 'now')
+      times.length > 0 && [end - span, end - span / 2, end].map(tick => h('time', {}, clock(tick).slice(-8)))
     )
   );
 }

@@ -19,8 +19,16 @@ export const CHARTS = [
     'Latency of commands',
     micros,
     [
-      ['median', 'resp.latency.p50'],
-      ['99 %', 'resp.latency.p99']
+      ['p50', 'resp.latency.p50'],
+      ['p99', 'resp.latency.p99']
+    ]
+  ],
+  [
+    'Clients’ lookups',
+    perSecond,
+    [
+      ['hits', 'resp.keyspace_hits', true],
+      ['misses', 'resp.keyspace_misses', true]
     ]
   ],
   [
@@ -45,8 +53,8 @@ export const CHARTS = [
     'Duration of syncs',
     micros,
     [
-      ['median', 'disk.sync_latency.p50'],
-      ['99 %', 'disk.sync_latency.p99']
+      ['p50', 'disk.sync_latency.p50'],
+      ['p99', 'disk.sync_latency.p99']
     ]
   ],
   [

@@ -5,22 +5,47 @@ import {h, panel, refresh, table} from './dom.js';
 import {bytes, count, micros, percent, perSecond} from './format.js';
 import {latest, live, rates, series, stat, subscribe, times} from './live.js';
 import {CHARTS, GROUPS} from './metrics.js';
+import {ask} from './redis.js';
+import {servicePanels} from './services.js';
 
 /** The number of a chart's latest line, for the row of key figures. */
 const rate = name => latest(rates(name));
 
+/** The server counts its keys by a scan, so the page asks less often than for the other figures. */
+const KEYS_MILLIS = 30_000;
+/** The number of Redis keys in all databases; null = not known, undefined = this process has none. */
+let keys;
+let keysAsked = -Infinity;
+
+async function countKeys(show) {
+  if (stat('resp.commands') === undefined || Date.now() - keysAsked < KEYS_MILLIS) return;
+  keys ??= null;
+  keysAsked = Infinity;
+  try {
+    const [info] = await ask(0, ['INFO', 'keyspace']);
+    keys = [...info.matchAll(/:keys=(\d+)/g)].reduce((sum, match) => sum + Number(match[1]), 0);
+  } catch {
+    keys = null; // the head of the page says why
+  }
+  keysAsked = Date.now();
+  show();
+}
+
+/** Returns the share of hits; null = there were no lookups, undefined = this process has none. */
+const share = (hits, misses) => (hits === undefined ? hits : hits + misses > 0 ? hits / (hits + misses) : null);
+
 function headline() {
-  const hits = rate('cache.hits');
-  const misses = rate('cache.misses');
   const data = ['lsm.table_bytes', 'value_log.bytes', 'wal.bytes_held']
     .map(stat)
     .filter(value => value !== undefined);
   const figures = [
+    ['Keys', keys, count],
+    ['Hit rate since start', share(stat('resp.keyspace_hits'), stat('resp.keyspace_misses')), percent],
     ['Commands', rate('resp.commands'), perSecond],
-    ['99 % take at most', latest(series('resp.latency.p99')), micros],
+    ['Latency p99', latest(series('resp.latency.p99')), micros],
     ['Clients', stat('resp.connections'), count],
     ['Commits', series('resp.commands') ? undefined : rate('txn.committed'), perSecond],
-    ['Read from cache', hits === undefined ? hits : hits + misses > 0 ? hits / (hits + misses) : null, percent],
+    ['Block cache hits', share(rate('cache.hits'), rate('cache.misses')), percent],
     ['Heap', latest(series('jvm.heap_used_bytes')), bytes],
     ['Data on disk', data.length ? data.reduce((sum, value) => sum + value, 0) : undefined, bytes],
     ['Disk free', live.node.disk_free_bytes, bytes]
@@ -115,7 +140,9 @@ function disk() {
             h('dd', {'data-stat': name, 'data-value': stat(name), title: name}, bytes(stat(name)))
           )
         ),
-      free !== undefined && h('div', {}, h('dt', {}, 'Free'), h('dd', {}, `${bytes(free)} of ${bytes(total)}`)),
+      free !== undefined && h('div', {}, h('dt', {}, 'Free'), h('dd', {}, bytes(free))),
+      free !== undefined &&
+        h('div', {}, h('dt', {}, 'Disk used'), h('dd', {}, `${bytes(total - free)} of ${bytes(total)}`)),
       free !== undefined &&
         h('meter', {
           min: 0,
@@ -123,7 +150,7 @@ function disk() {
           high: total * 0.9,
           optimum: 0,
           value: total - free,
-          'aria-label': 'Used part of the disk'
+          'aria-label': 'Disk used'
         })
     )
   );
@@ -133,22 +160,15 @@ function memory() {
   const claims = Object.entries(stat('memory.claims') ?? {}).sort((a, b) => b[1] - a[1]);
   const claimed = stat('memory.claimed_bytes');
   const limit = stat('memory.limit_bytes');
+  const heap = latest(series('jvm.heap_used_bytes'));
+  const heapLimit = latest(series('jvm.heap_max_bytes'));
   return panel(
     'Memory',
     {},
     h(
       'dl',
       {class: 'figures'},
-      h(
-        'div',
-        {},
-        h('dt', {}, 'Heap'),
-        h(
-          'dd',
-          {},
-          `${bytes(latest(series('jvm.heap_used_bytes')))} of ${bytes(latest(series('jvm.heap_max_bytes')))}`
-        )
-      ),
+      heap !== undefined && h('div', {}, h('dt', {}, 'Heap'), h('dd', {}, `${bytes(heap)} of ${bytes(heapLimit)}`)),
       limit !== undefined && h('div', {}, h('dt', {}, 'Reserved'), h('dd', {}, `${bytes(claimed)} of ${bytes(limit)}`)),
       claims
         .slice(0, 5)
@@ -161,13 +181,22 @@ function memory() {
 
 /** Shows this section; returns the function that ends it. */
 export function overview(content) {
-  const show = () =>
+  const figures = h('div');
+  const services = h('div', {class: 'halves'});
+  const details = h('div');
+  content.append(figures, services, details);
+  const showFigures = () => refresh(figures, headline());
+  const showServices = servicePanels(services);
+  function show() {
+    countKeys(showFigures);
+    showFigures();
+    showServices();
     refresh(
-      content,
-      headline(),
+      details,
       h('div', {class: 'charts'}, charts()),
       h('div', {class: 'panels'}, levels(), disk(), memory(), GROUPS.map(group))
     );
+  }
   show();
   return subscribe(show);
 }

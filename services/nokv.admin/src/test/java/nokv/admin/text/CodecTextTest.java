@@ -9,7 +9,7 @@ import java.util.Random;
 import nokv.api.Codec;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Tuple;
-import nokv.launcher.AwkwardText;
+import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.Test;
 
 final class CodecTextTest {

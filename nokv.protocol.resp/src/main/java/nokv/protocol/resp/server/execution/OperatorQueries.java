@@ -29,7 +29,7 @@ public record OperatorQueries(Supplier<CommandTable> commands, CommandContext co
     ClientMemoryLimiter memory) {
   private static final long MAX_REPLY_BYTES = 16 << 20;
   /** Commands that read the state of the server. All others must read keys. */
-  private static final Set<String> SERVER_STATE = Set.of("client|list", "slowlog|get");
+  private static final Set<String> SERVER_STATE = Set.of("client|list", "info", "slowlog|get");
 
   private static final Client OPERATOR = new Client() {
     @Override

@@ -1,6 +1,5 @@
-package nokv.launcher;
+package nokv.testkit;
 
-import com.typesafe.config.ConfigUtil;
 import java.util.List;
 import java.util.Random;
 
@@ -23,10 +22,5 @@ public final class AwkwardText {
       text.repeat(PIECES.get(random.nextInt(PIECES.size())), random.nextInt(20) == 0 ? 3000 : 1);
     }
     return text.toString();
-  }
-
-  /** Returns a text as a config file has it. */
-  public static String quoted(String text) {
-    return ConfigUtil.quoteString(text);
   }
 }

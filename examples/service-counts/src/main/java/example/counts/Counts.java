@@ -1,0 +1,99 @@
+package example.counts;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import nokv.api.Change;
+import nokv.api.ChangeBatch;
+import nokv.api.Codec;
+import nokv.api.ColumnFamily;
+import nokv.api.Direction;
+import nokv.api.Feed;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.TypedMap;
+import nokv.service.AdminResponse;
+import nokv.service.Health;
+import nokv.service.Panel;
+import nokv.service.Route;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.spi.PeriodicTask;
+
+/** Follows the default column family, and keeps the counts in another one. */
+final class Counts implements Service {
+  private static final TypedMap<String, Long> COUNTS =
+      new TypedMap<>(ColumnFamily.of(200, "counts"), Codec.TEXT, Codec.LONG);
+
+  private final KvStore store;
+  private final String separator;
+  private final PeriodicTask task;
+  private volatile Health health = Health.OK;
+  private Feed feed;
+  private boolean closed;
+
+  Counts(ServiceContext context) {
+    store = context.store();
+    separator = context.options().text("separator");
+    task = PeriodicTask.start(context.environment(), "counts", Duration.ofMillis(10), this::countBatch);
+  }
+
+  private synchronized void countBatch() {
+    if (closed) return;
+    try {
+      if (feed == null) feed = store.feed("counts", ColumnFamily.DEFAULT, KeyRange.ALL);
+      ChangeBatch batch = feed.next(); // waits for about a second
+      if (batch.changes().isEmpty()) feed.acknowledge(batch);
+      else store.transact(transaction -> {
+        for (Change change : batch.changes()) COUNTS.increment(transaction, prefix(change.key()), 1);
+        feed.acknowledge(batch, transaction); // with the counts, so that no crash counts a write twice
+      });
+      health = Health.OK;
+    } catch (RuntimeException e) {
+      health = Health.warning("counts: " + e.getMessage());
+      closeFeed(); // the next step continues where it was acknowledged
+      throw e;
+    }
+  }
+
+  private String prefix(byte[] key) {
+    String text = new String(key, StandardCharsets.UTF_8);
+    return text.contains(separator) ? text.substring(0, text.indexOf(separator)) : "(none)";
+  }
+
+  private Map<String, Long> counts() {
+    var counts = new TreeMap<String, Long>();
+    COUNTS.stream(store, KeyRange.ALL, Direction.FORWARD).limit(100)
+        .forEach(count -> counts.put(count.getKey(), count.getValue()));
+    return counts;
+  }
+
+  @Override
+  public Panel panel() {
+    return new Panel("Writes", Map.of("By prefix", counts()));
+  }
+
+  @Override
+  public List<Route> routes() {
+    return List.of(new Route("GET", "/counts", Route.Access.DATA, request -> AdminResponse.json(200, counts())));
+  }
+
+  @Override
+  public Health health() {
+    return health;
+  }
+
+  private void closeFeed() {
+    if (feed != null) feed.close();
+    feed = null;
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    task.close();
+    closeFeed();
+  }
+}

@@ -1,0 +1,5 @@
+module example.counts {
+  requires nokv.service;
+
+  provides nokv.service.ServiceProvider with example.counts.CountsProvider;
+}

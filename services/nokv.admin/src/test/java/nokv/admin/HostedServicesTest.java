@@ -1,0 +1,174 @@
+package nokv.admin;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import nokv.admin.client.AdminClient;
+import nokv.admin.client.AdminStore;
+import nokv.api.ConfigException;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.api.NoKVException;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
+import nokv.service.AdminResponse;
+import nokv.service.Panel;
+import nokv.service.Route;
+import nokv.service.Route.Access;
+import nokv.service.Service;
+import nokv.service.ServiceProvider.Stage;
+import nokv.spi.ForwardingKvStore;
+import nokv.testkit.FreePorts;
+import org.junit.jupiter.api.Test;
+
+/** What services get from their host and from the admin endpoint. */
+final class HostedServicesTest {
+  private final List<String> steps = new ArrayList<>();
+
+  private TestNode.Of noting(String name, Stage stage) {
+    return new TestNode.Of(name, stage, context -> {
+      steps.add("open " + name);
+      if (name.equals("broken")) throw new NoKVException("cannot open");
+      return new Service() {
+        @Override
+        public void started() {
+          steps.add("started " + name);
+        }
+
+        @Override
+        public void stopping() {
+          steps.add("stopping " + name);
+        }
+
+        @Override
+        public void close() {
+          if (stage != Stage.PROCESS) context.store().get(new byte[] {1});
+          steps.add("close " + name);
+          if (name.equals("d")) throw new IllegalStateException("cannot close");
+        }
+      };
+    });
+  }
+
+  @Test
+  void servicesOpenByStageThenAsListedAndAllCloseInReverseOrder() {
+    var node = new TestNode(noting("d", Stage.CLIENT), noting("c", Stage.CLIENT), noting("b", Stage.STORE),
+        noting("a", Stage.PROCESS)).open();
+    assertTrue(assertThrows(NoKVException.class, node::close).getMessage().endsWith("cannot close"));
+    assertEquals("open a, open b, open d, open c, started a, started b, started d, started c, stopping c, stopping d, "
+        + "stopping b, stopping a, close c, close d, close b, close a", String.join(", ", steps));
+    assertThrows(UncheckedIOException.class, () -> node.ask("GET", "/health"));
+  }
+
+  @Test
+  void aServiceThatCannotOpenEndsTheStart() {
+    try (var node = new TestNode(noting("a", Stage.CLIENT), noting("broken", Stage.CLIENT), noting("b", Stage.CLIENT))) {
+      assertThrows(NoKVException.class, node::open);
+    }
+    assertEquals(List.of("open a", "open broken", "close a"), steps);
+  }
+
+  private TestNode.Of wrapping(String name) {
+    return new TestNode.Of(name, Stage.CLIENT, context -> new TestNode.Idle() {
+      @Override
+      public KvStore wrap(KvStore store) {
+        return new ForwardingKvStore(store) {
+          @Override
+          public Transaction begin(TransactionOptions options) {
+            steps.add(name);
+            return super.begin(options);
+          }
+        };
+      }
+    });
+  }
+
+  @Test
+  void requestsPassEveryWrapperTheLastOneFirst() {
+    try (var node = new TestNode(wrapping("inner"), wrapping("outer")).open()) {
+      assertTrue(node.ask("POST", "/data", "{\"operations\": [{\"put\": \"k\", \"value\": 1.50}]}").startsWith("200"));
+      assertEquals(List.of("outer", "inner"), steps);
+      assertEquals("1.50", new String(node.host.store().get("k".getBytes())));
+    }
+  }
+
+  @Test
+  void aServiceHasADirectoryOnTheNodesFileSystem() {
+    try (var node = new TestNode(new TestNode.Of("job", Stage.CLIENT, context -> {
+      context.vfs().createDirectories(context.directory() + "/index");
+      return () -> {};
+    })).open()) {
+      assertEquals(List.of("index"), node.host.node().vfs().list("data/services/job"));
+    }
+  }
+
+  @Test
+  void routesPanelAndStatisticsAppearButReplaceNoneOfTheEndpoint() {
+    try (var node = TestNode.with(new TestNode.Idle() {
+      @Override
+      public List<Route> routes() {
+        return List.of(new Route("POST", "/job", Access.DATA, request -> AdminResponse.json(200, request.json())),
+            new Route("POST", "/health", Access.DATA, request -> AdminResponse.text(200, "replaced")));
+      }
+
+      @Override
+      public Panel panel() {
+        return new Panel("Job", Map.of("Done", 7));
+      }
+
+      @Override
+      public Map<String, Object> stats() {
+        return Map.of("done", 7);
+      }
+    })) {
+      assertEquals("200 { \"a\": 1 }", node.ask("POST", "/job", "{\"a\": 1}"));
+      assertTrue(node.ask("POST", "/health", "").startsWith("405"));
+      assertTrue(node.ask("GET", "/panels").contains("\"content\": { \"Done\": 7 }"));
+      assertTrue(node.ask("GET", "/stats").startsWith("200 { \"job\": { \"done\": 7 }"));
+    }
+  }
+
+  @Test
+  void aServiceThatThrowsSpoilsOnlyItsOwnPart() {
+    try (var node = TestNode.with(new TestNode.Idle() {
+      @Override
+      public Panel panel() {
+        throw new IllegalStateException("no panel");
+      }
+
+      @Override
+      public Map<String, Object> stats() {
+        throw new IllegalStateException("no figures");
+      }
+    })) {
+      assertTrue(node.ask("GET", "/panels").contains("\"error\": \"no panel\""));
+      assertTrue(node.ask("GET", "/stats").contains("\"wal\""));
+      assertTrue(node.ask("GET", "/health").matches("200 .*no figures.*"));
+    }
+  }
+
+  @Test
+  void anApplicationHasTheEndpointOnlyIfItNamesItAndUntilItClosesTheStore() {
+    String address = "127.0.0.1:" + FreePorts.free();
+    var client = AdminClient.of(address, "", Duration.ofMinutes(1));
+    NoKV.OpenOptions options = NoKV.options().vfs("mem").set("metrics.listen_addr", address);
+    try (KvStore _ = options.open()) {
+      assertFalse(client.isListening());
+    }
+    try (KvStore store = options.services("metrics", "admin").open()) {
+      store.put(new byte[] {1}, new byte[] {2});
+      assertArrayEquals(new byte[] {2}, new AdminStore(client).get(new byte[] {1}));
+    }
+    assertFalse(client.isListening());
+    assertEquals("options: plugins.services names \"amdin\", which is not installed; did you mean \"admin\"?",
+        assertThrows(ConfigException.class, () -> options.services("amdin").open()).getMessage());
+  }
+}
