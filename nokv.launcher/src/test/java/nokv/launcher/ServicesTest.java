@@ -2,6 +2,7 @@ package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -17,6 +18,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.admin.client.AdminClient;
+import nokv.admin.client.AdminStore;
+import nokv.api.NoKV;
+import nokv.api.NoKVException;
 import nokv.config.HoconTopologyReader;
 import nokv.service.AdminResponse;
 import nokv.service.Service;
@@ -134,6 +138,16 @@ final class ServicesTest {
     config("plugins.services = [jobs]\nmetrics.reporters = [ganglia]");
     String problems = run("config", "validate", directory.resolve("conf").toString());
     assertTrue(problems.contains("did you mean \"job\"?") && problems.contains("\"ganglia\", expected"), problems);
+  }
+
+  @Test
+  void theEndpointOfAnApplicationNeedsThePasswordOfItsRedisFront() {
+    String address = "127.0.0.1:" + FreePorts.free();
+    try (var _ = NoKV.options().vfs("mem").services("admin").set("metrics.listen_addr", address)
+        .set("resp.requirepass", "secret").serve("resp", 0)) {
+      assertEquals(List.of(), new AdminStore(AdminClient.of(address, "secret", Duration.ofMinutes(1))).feeds());
+      assertThrows(NoKVException.class, new AdminStore(AdminClient.of(address, "", Duration.ofMinutes(1)))::feeds);
+    }
   }
 
   /** The first screen of the admin page shows the number of keys. */

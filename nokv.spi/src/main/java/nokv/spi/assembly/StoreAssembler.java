@@ -149,8 +149,12 @@ public final class StoreAssembler {
   public Server serve(String frontend, int port) {
     PluginRegistry plugins = PluginRegistry.installed();
     String block = plugins.get(ProtocolFrontendProvider.class, frontend).block();
-    return open(buildConfig(plugins).with(block, "listen_addr", "127.0.0.1:" + port), plugins, metrics, memory,
-        List.of(frontend), (store, opened) -> new Server(store, (InetSocketAddress) opened.getFirst().address()));
+    var p = config.plugins();
+    // The admin endpoint requires the logins of the configured frontends.
+    NodeConfig served = buildConfig(plugins).with(block, "listen_addr", "127.0.0.1:" + port).withPlugins(
+        new NodeConfig.Plugins(p.vfs(), p.valueStore(), p.engine(), p.replicator(), p.oracle(), List.of(frontend)));
+    return open(served, plugins, metrics, memory, List.of(frontend),
+        (store, opened) -> new Server(store, (InetSocketAddress) opened.getFirst().address()));
   }
 
   /**

@@ -36,6 +36,7 @@ public abstract class ServiceContract extends ProviderContract<ServiceProvider> 
   private ServiceProvider provider;
   private Service service;
   private KvStore store;
+  private boolean isOpen;
 
   @BeforeEach
   final void openService() {
@@ -53,14 +54,16 @@ public abstract class ServiceContract extends ProviderContract<ServiceProvider> 
 
   private void open() {
     service = provider.open(server);
+    isOpen = true;
     store = service.wrap(server.store());
     service.started();
   }
 
   private void close() {
+    if (!isOpen) return;
+    isOpen = false;
     try (Service closing = service) {
-      service = null;
-      if (closing != null) closing.stopping();
+      closing.stopping();
     }
   }
 
@@ -140,9 +143,8 @@ public abstract class ServiceContract extends ProviderContract<ServiceProvider> 
 
   @Test
   void closeCanBeRepeatedAndLeavesTheStoreOpenAndNoTaskOnTheTimer() {
-    Service closed = service;
     close();
-    closed.close();
+    service.close();
     assertEquals(0, server.scheduledTasks(), "tasks that are still on the timer; close each PeriodicTask");
     server.store().put(KEY, KEY);
   }
