@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import nokv.service.Health;
 import nokv.service.Panel;
@@ -16,6 +16,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Register;
+import nokv.spi.Timer.Cancellable;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +25,7 @@ final class ExclusiveService implements Service {
   private static final Duration RENEWAL = Duration.ofSeconds(1);
   private static final Duration CHECK = Duration.ofMillis(250);
   /** If the cluster does not answer by then, the lease runs out by itself. */
-  private static final long RELEASE_LIMIT_SECONDS = 2;
+  private static final Duration RELEASE_LIMIT = Duration.ofSeconds(2);
 
   private final String name;
   private final Lease lease;
@@ -130,11 +131,16 @@ final class ExclusiveService implements Service {
       running = null;
     } finally {
       tasks.forEach(PeriodicTask::close);
-      if (!tasks.isEmpty()) {
-        lease.release().toCompletableFuture().orTimeout(RELEASE_LIMIT_SECONDS, TimeUnit.SECONDS)
-            .handle((done, failure) -> true).join();
-      }
+      if (!tasks.isEmpty()) awaitRelease();
       tasks.clear();
     }
+  }
+
+  private void awaitRelease() {
+    var over = new CompletableFuture<Boolean>();
+    Cancellable limit = environment.timer().schedule(RELEASE_LIMIT, () -> over.complete(false));
+    var _ = lease.release().handle((done, failure) -> over.complete(true));
+    over.join();
+    limit.cancel();
   }
 }

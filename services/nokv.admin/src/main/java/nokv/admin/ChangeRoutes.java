@@ -83,7 +83,7 @@ final class ChangeRoutes implements AutoCloseable {
     }
 
     @Override
-    String toString() {
+    public String toString() {
       return Long.toHexString(stream) + "-" + batch;
     }
   }
