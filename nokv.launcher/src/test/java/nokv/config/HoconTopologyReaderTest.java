@@ -213,7 +213,8 @@ final class HoconTopologyReaderTest {
     var texts = new AwkwardText(3);
     for (int i = 0; i < 100; i++) {
       String text = texts.next() + "." + texts.next() + (i % 2 == 0 ? " " : "");
-      var expected = reader.read(file("resp.requirepass = " + ConfigUtil.quoteString(text)), Map.of(), PLUGINS).blocks();
+      var expected = reader.read(file("resp.requirepass = " + ConfigUtil.quoteString(text)), Map.of(), PLUGINS)
+          .blocks();
       assertEquals(Map.of("resp", Map.of("requirepass", text)), expected);
       assertEquals(expected, reader.defaults(Map.of("resp.requirepass", text), PLUGINS).blocks());
       var variables = new HoconTopologyReader(name -> null, Map.of("NOKV_RESP_REQUIREPASS", text)::get);

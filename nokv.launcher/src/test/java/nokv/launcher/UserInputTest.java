@@ -139,7 +139,8 @@ final class UserInputTest {
       Ended ended = switch (i % 4) {
         case 0 -> InProcessLauncher.call("config", command, file(key + " = " + text));
         case 1 -> InProcessLauncher.call("config", command, file(key + " = " + ConfigUtil.quoteString(text)));
-        case 2 -> InProcessLauncher.call("config", command, file("include " + ConfigUtil.quoteString(text) + "\n" + key));
+        case 2 ->
+          InProcessLauncher.call("config", command, file("include " + ConfigUtil.quoteString(text) + "\n" + key));
         default -> InProcessLauncher.call("config", command, file("{}"), "-D" + key + "=" + text);
       };
       assertTrue(ended.code() == 0 || ended.code() == 2 && !ended.errors().contains("defect"),

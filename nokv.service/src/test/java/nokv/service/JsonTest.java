@@ -39,7 +39,8 @@ final class JsonTest {
   void whatIsWrittenIsReadBack() {
     var texts = new AwkwardText(44);
     for (int i = 0; i < 200; i++) {
-      var tree = Map.of(texts.next(), Arrays.asList(texts.next() + "\n\ud83d", 7, 1L << 40, 0.25, true, null, Map.of()));
+      var tree = Map.of(texts.next(),
+          Arrays.asList(texts.next() + "\n\ud83d", 7, 1L << 40, 0.25, true, null, Map.of()));
       assertEquals(tree, Json.readObject("it", Json.write(tree)));
       assertEquals(tree, Json.readObject("it", Json.line(tree)));
     }

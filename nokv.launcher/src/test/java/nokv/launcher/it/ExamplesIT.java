@@ -62,7 +62,9 @@ final class ExamplesIT {
       for (Path jar : jars.filter(path -> path.getFileName().toString().matches("nokv\\..*-" + VERSION + "\\.jar"))
           .toList()) {
         String artifact = jar.getFileName().toString().replace("-" + VERSION + ".jar", "");
-        Path module = Files.exists(ROOT.resolve(artifact)) ? ROOT.resolve(artifact) : ROOT.resolve("services/" + artifact);
+        Path module = Files.exists(ROOT.resolve(artifact))
+            ? ROOT.resolve(artifact)
+            : ROOT.resolve("services/" + artifact);
         install(artifact, module.resolve("pom.xml"), jar);
       }
     }

@@ -70,7 +70,8 @@ final class HostedServicesTest {
 
   @Test
   void aServiceThatCannotOpenEndsTheStart() {
-    try (var node = new TestNode(noting("a", Stage.CLIENT), noting("broken", Stage.CLIENT), noting("b", Stage.CLIENT))) {
+    try (
+        var node = new TestNode(noting("a", Stage.CLIENT), noting("broken", Stage.CLIENT), noting("b", Stage.CLIENT))) {
       assertThrows(NoKVException.class, node::open);
     }
     assertEquals(List.of("open a", "open broken", "close a"), steps);

@@ -73,7 +73,8 @@ public final class ChangeText {
   public static FeedStatus parseFeed(JsonFields row) {
     return new FeedStatus(row.text("name"), KeyValueText.parseFamily(row.text("family")),
         KeyValueText.parseRange(row.optionalText("start"), row.optionalText("end"), ""),
-        KeyValueText.parseVersion(row.optionalText("acknowledged")), KeyValueText.parseVersion(row.optionalText("held")),
+        KeyValueText.parseVersion(row.optionalText("acknowledged")),
+        KeyValueText.parseVersion(row.optionalText("held")),
         Boolean.parseBoolean(row.text("ended")));
   }
 }
