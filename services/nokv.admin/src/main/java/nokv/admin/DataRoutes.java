@@ -199,10 +199,13 @@ final class DataRoutes implements AutoCloseable {
   }
 
   private AdminResponse write(AdminRequest request) {
-    var body = JsonFields.parse("the request", new String(request.body(), StandardCharsets.UTF_8));
-    if (!body.has("operations")) {
+    JsonFields body;
+    try {
+      body = JsonFields.parse("the request", new String(request.body(), StandardCharsets.UTF_8));
+      var _ = body.objects("operations");
+    } catch (InvalidArgumentException e) {
       throw new InvalidArgumentException("expected {\"family\": 0, \"operations\": [{\"put\": KEY, \"value\": VALUE, "
-          + "\"ttl\": \"10s\"}, {\"delete\": KEY}]}");
+          + "\"ttl\": \"10s\"}, {\"delete\": KEY}]}: " + e.getMessage(), e);
     }
     try {
       long readVersion = KeyValueText.parseVersion(body.optionalText("read_version"));

@@ -96,7 +96,10 @@ public abstract class ServiceContract extends ProviderContract<ServiceProvider> 
   @Test
   void theStoreWithinItsWrapperReturnsWhatWasWritten() {
     store().put(KEY, new byte[] {1});
-    store().transact(transaction -> transaction.put(KEY, new byte[] {(byte) (transaction.get(KEY)[0] + 1)}));
+    store().transact(transaction -> {
+      assertArrayEquals(new byte[] {1}, transaction.get(KEY));
+      transaction.put(KEY, new byte[] {2});
+    });
     assertArrayEquals(new byte[] {2}, store().get(KEY));
     assertTrue(store().unwrap(server.store().getClass()).isPresent(),
         "the wrapper hides the store from unwrap; extend ForwardingKvStore");
