@@ -596,11 +596,15 @@ public class ReplicationServer implements Replication {
       context.server().expiries().reportDue(); // the next run does not find the keys that expire before the position
       runBetweenCommands(this::writePosition);
     }
-    while (environment.clock().nanos() < deadlineNanos && (resumable && !positionWritten
-        || replicas.stream().anyMatch(replica -> replica.state() == Replica.State.ONLINE
-            && replica.position() < stream.end()))) {
+    while (environment.clock().nanos() < deadlineNanos
+        && (resumable && !positionWritten || replicas.stream().anyMatch(this::isBehind))) {
       LockSupport.parkNanos(1_000_000);
     }
+  }
+
+  /** A replica that is not online yet may have all of its file, and then only lacks the stream. */
+  private boolean isBehind(Replica replica) {
+    return replica.state() != Replica.State.ONLINE || replica.position() < stream.end();
   }
 
   /** Ends the stream in such a way that it can continue after a restart. */

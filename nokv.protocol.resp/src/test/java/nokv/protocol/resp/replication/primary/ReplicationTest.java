@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import nokv.api.ColumnFamily;
 import nokv.protocol.resp.TestServer;
@@ -189,7 +190,7 @@ final class ReplicationTest {
     }
     var store = primary.store();
     try (var first = TestServer.on(store, false); var client = first.client(); var replica = new TestReplica(first)) {
-      assertTrue(replica.call("PSYNC " + position).startsWith("+CONTINUE"));
+      assertEquals("+CONTINUE", replica.call("PSYNC " + position), position + " after " + received);
       while (!received.contains("DEL a")) received.add(TestReplica.text(replica.command()));
       client.call("SET b 1");
       while (!received.contains("SET b 1")) received.add(TestReplica.text(replica.command()));
@@ -199,6 +200,31 @@ final class ReplicationTest {
     store.put(new byte[] {1}, new byte[] {1});
     try (var second = TestServer.on(store, false); var replica = new TestReplica(second)) {
       assertTrue(replica.call("PSYNC " + position).startsWith("+FULLRESYNC"));
+    }
+  }
+
+  /** Method: the file is larger than the buffers of the sockets, and the replica reads it during the stop. */
+  @Test
+  void aStopWaitsForAReplicaThatStillReceivesItsFile() throws IOException {
+    primary.close();
+    primary = TestServer.inMemory("close_timeout", "1m");
+    try (var client = primary.client(); var replica = new TestReplica(primary)) {
+      var random = new Random(1);
+      for (int i = 0; i < 16; i++) {
+        var value = new byte[1 << 20];
+        random.nextBytes(value);
+        client.command(List.of(new byte[] {'S', 'E', 'T'}, new byte[] {(byte) i}, value));
+        client.reply();
+      }
+      assertTrue(replica.call("PSYNC ? -1").startsWith("+FULLRESYNC"));
+      client.call("SET last 1");
+      Await.until("the file is being sent", () -> client.call("INFO replication").contains("state=send_bulk"));
+      var stopped = CompletableFuture.runAsync(primary.frontend()::close);
+      assertEquals("", client.reply(), "the stop closes the connections of clients first");
+      replica.file();
+      assertEquals("SELECT 0", TestReplica.text(replica.command()));
+      assertEquals("SET last 1", TestReplica.text(replica.command()));
+      stopped.join();
     }
   }
 
