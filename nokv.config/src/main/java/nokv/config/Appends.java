@@ -64,10 +64,10 @@ final class Appends {
   /** Removes the keys that {@link #join} added from resolved values. */
   static ConfigObject withoutHolders(ConfigObject block) {
     ConfigObject cleaned = block.containsKey(HOLDER) ? block.withoutKey(HOLDER) : block;
-    for (var entry : cleaned.entrySet()) {
-      if (!(entry.getValue() instanceof ConfigObject child)) continue;
+    for (String key : block.keySet()) {
+      if (!(cleaned.get(key) instanceof ConfigObject child)) continue;
       ConfigObject changed = withoutHolders(child);
-      if (!changed.equals(child)) cleaned = cleaned.withValue(entry.getKey(), changed);
+      if (!changed.equals(child)) cleaned = cleaned.withValue(key, changed);
     }
     return cleaned;
   }

@@ -61,6 +61,17 @@ final class ConfigFiles {
     } catch (IOException e) {
       return refuse(file, "cannot be read: " + reason(e));
     }
+    if (syntax != ConfigSyntax.PROPERTIES && LongRegionList.find(text) instanceof LongRegionList regions) {
+      // Messages need the line numbers of the whole text.
+      var found = new ConfigErrors(problems.source());
+      ConfigObject rest = new ConfigFiles(found, variables, secretNames).parse(file, regions.rest(), syntax, including);
+      ConfigObject whole = found.errors().isEmpty() && found.warnings().isEmpty() ? regions.restore(rest, file) : null;
+      if (whole != null) return whole;
+    }
+    return parse(file, text, syntax, including);
+  }
+
+  private ConfigObject parse(Path file, String text, ConfigSyntax syntax, List<Path> including) {
     var options = ConfigParseOptions.defaults().setSyntax(syntax).setOriginDescription(file.toString())
         .setIncluder(new Includer(file, including));
     ConfigObject read;

@@ -27,6 +27,7 @@ final class ConfigSection {
     this.errors = problems;
     this.path = path;
     this.object = object;
+    if (keys.containsAll(object.keySet())) return;
     for (String key : new TreeSet<>(object.keySet())) {
       if (!keys.contains(key)) problems.add(object.get(key), path(key), "is not a key" + Nearest.hint(key, keys));
     }
@@ -56,7 +57,7 @@ final class ConfigSection {
 
   /** Returns a value as written: 007, not 7. */
   static String text(ConfigValue value) {
-    return value.atKey("value").getString("value");
+    return value.unwrapped() instanceof String text ? text : value.atKey("value").getString("value");
   }
 
   /**
@@ -67,6 +68,7 @@ final class ConfigSection {
   long number(String key, long least, @Nullable Long fallback) {
     ConfigValue value = value(key);
     if (value != null) {
+      if (value.unwrapped() instanceof Long number && number >= least) return number;
       try {
         long number = Long.parseLong(text(key, ""));
         if (number >= least) return number;

@@ -35,6 +35,11 @@ final class TopologyParser {
 
   private TopologyParser() {}
 
+  /** Returns true for the keys of a region, its epoch and its peers. */
+  static boolean isKeyOfRegion(String key) {
+    return REGION.contains(key) || EPOCH.contains(key) || PEER.contains(key);
+  }
+
   /**
    * @param tsoKeys keys allowed in the {@code tso} block: the two of the topology and the options of the plugin
    *     {@code tso}
@@ -80,13 +85,14 @@ final class TopologyParser {
     var storeIds = new HashSet<Long>();
     for (var store : stores) storeIds.add(store.storeId());
     var regions = new LinkedHashMap<ConfigSection, Topology.Region>();
-    var ids = new HashMap<Long, String>();
-    var peerIds = new HashMap<Long, String>();
-    for (ConfigSection section : root.sections("regions", REGION)) {
+    var ids = new HashMap<Long, ConfigSection>();
+    var peerIds = new HashMap<Long, ConfigSection>();
+    List<ConfigSection> listed = root.sections("regions", REGION);
+    for (ConfigSection section : listed) {
       long id = section.number("id", 1, null);
-      String other = ids.putIfAbsent(id, section.path("id"));
+      ConfigSection other = ids.putIfAbsent(id, section);
       if (other != null && section.value("id") != null) {
-        section.addError("id", id + " is also the id at " + other + "; every region needs its own");
+        section.addError("id", id + " is also the id at " + other.path("id") + "; every region needs its own");
       }
       ConfigSection epoch = section.section("epoch", EPOCH);
       long version = epoch.number("version", 1, 1L);
@@ -105,7 +111,7 @@ final class TopologyParser {
     } else if (!stores.isEmpty() && root.value("regions") == null) {
       if (storeIds.containsAll(FIRST_STORES)) return List.of(firstRegion());
       root.addError("regions", "is missing, expected regions that cover all keys, or stores 1, 2 and 3 to begin with");
-    } else if (regions.size() == root.sections("regions", REGION).size()) {
+    } else if (regions.size() == listed.size()) {
       checkCover(root, regions);
     }
     return List.copyOf(regions.values());
@@ -116,7 +122,8 @@ final class TopologyParser {
     return new Topology.Region(1, KeyRange.ALL, 1, 1, peers, FIRST_STORES.getFirst());
   }
 
-  private static List<Topology.Peer> peers(ConfigSection region, Set<Long> storeIds, Map<Long, String> peerIds) {
+  private static List<Topology.Peer> peers(ConfigSection region, Set<Long> storeIds,
+      Map<Long, ConfigSection> peerIds) {
     var peers = new ArrayList<Topology.Peer>();
     for (ConfigSection section : region.sections("peers", PEER)) {
       long store = section.number("store_id", 1, null);
@@ -126,9 +133,9 @@ final class TopologyParser {
       } else if (peers.stream().anyMatch(known -> known.storeId() == store)) {
         section.addError("store_id", store + " holds this region twice, expected one peer on each store");
       }
-      String other = peerIds.putIfAbsent(peer, section.path("peer_id"));
+      ConfigSection other = peerIds.putIfAbsent(peer, section);
       if (other != null && section.value("peer_id") != null) {
-        section.addError("peer_id", peer + " is also the id at " + other + "; every peer needs its own");
+        section.addError("peer_id", peer + " is also the id at " + other.path("peer_id") + "; every peer needs its own");
       }
       peers.add(new Topology.Peer(store, peer));
     }
