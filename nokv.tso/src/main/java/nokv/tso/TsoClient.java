@@ -9,6 +9,7 @@ import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  *
  * The client tries the servers in turn, starting with the last one that answered. After `not serving`, a broken stream
  * or a timeout, it continues with the next server, for the same callers and those that have arrived since. After a
- * round without success it pauses briefly. Callers that have waited longer than the timeout receive an error.
+ * round without success it pauses, longer as the outage goes on: the rounds of all clients would take the processor
+ * from a cluster that starts. Callers that have waited longer than the timeout receive an error.
  *
  * If a server does not respond, it may be alive while the connection is dead, because a switch or a NAT has dropped it.
  * TCP detects that only after a quarter of an hour. The client therefore closes such a connection, and the next attempt
@@ -60,13 +62,19 @@ import org.jspecify.annotations.Nullable;
 
 /** Fetches timestamps from the cluster's timestamp servers. Thread-safe; never blocks the caller. */
 final class TsoClient implements Oracle {
-  private static final Duration ROUND_PAUSE = Duration.ofMillis(25);
+  private static final long MIN_PAUSE_NANOS = 25_000_000;
+  private static final long MAX_PAUSE_NANOS = 250_000_000;
+  /** Between its limits, a pause is this part of the time that the first caller has waited. */
+  private static final int PAUSE_DIVISOR = 16;
   /** Limit for concurrently waiting callers; each takes a few dozen bytes. */
   private static final int MAX_WAITING = 4 * TimestampServer.MAX_COUNT;
   /** How long the time is extrapolated from a timestamp. The error is at most half a percent of this. */
   private static final long KNOWN_NANOS = 10_000_000_000L;
   private static final int PING_SECONDS = 10;
   private static final int PING_TIMEOUT_SECONDS = 3;
+
+  /** Why an attempt has failed. The connection to a silent server may be dead. */
+  private enum Failure { NOT_SERVING, BROKEN, SILENT }
 
   private record WaitingCaller(CompletableFuture<Long> result, long sinceNanos) {}
 
@@ -87,6 +95,8 @@ final class TsoClient implements Oracle {
   private List<WaitingCaller> waiting = new ArrayList<>();
   private List<WaitingCaller> inFlight = List.of();
   private @Nullable TimestampStream stream;
+  /** By address: the streams to servers that have answered that they do not serve. */
+  private final Map<String, TimestampStream> idleStreams = new HashMap<>();
   /** Timer that checks the current attempt for a timeout; null = not scheduled. */
   private @Nullable Cancellable timeoutCheck;
   private long requestedNanos;
@@ -132,7 +142,7 @@ final class TsoClient implements Oracle {
   private ManagedChannel channel(String address) {
     return HostResolver.channel(address, credentials, environment.io())
         .keepAliveTime(PING_SECONDS, TimeUnit.SECONDS).keepAliveTimeout(PING_TIMEOUT_SECONDS, TimeUnit.SECONDS)
-        .directExecutor().offloadExecutor(environment.io()).build();
+        .disableRetry().directExecutor().offloadExecutor(environment.io()).build();
   }
 
   /** Always returns 0: only the server can guarantee that a timestamp is great enough. */
@@ -195,12 +205,17 @@ final class TsoClient implements Oracle {
     long number = ++attempt;
     requestedNanos = environment.clock().nanos();
     if (timeoutCheck == null) timeoutCheck = environment.timer().schedule(attemptTimeout, this::checkTimeout);
-    var asked = stream == null ? new TimestampStream(addresses.get(serverIndex)) : stream;
+    var asked = stream == null ? streamTo(addresses.get(serverIndex)) : stream;
     stream = asked;
     asked.send(count, number);
     // Without a connection, the stream may have failed before this attempt was registered.
     String over = asked.endReason;
-    if (over != null) environment.io().execute(() -> onFailure(number, over, false));
+    if (over != null) environment.io().execute(() -> onFailure(number, over, Failure.BROKEN));
+  }
+
+  private TimestampStream streamTo(String address) {
+    TimestampStream idle = idleStreams.remove(address);
+    return idle != null && idle.endReason == null ? idle : new TimestampStream(address);
   }
 
   private void checkTimeout() {
@@ -215,12 +230,12 @@ final class TsoClient implements Oracle {
       }
       number = attempt;
     }
-    onFailure(number, "no answer within " + attemptTimeout.toMillis() + " ms", true);
+    onFailure(number, "no answer within " + attemptTimeout.toMillis() + " ms", Failure.SILENT);
   }
 
   private void onTimestamps(long number, long first) {
     if (first == 0) {
-      onFailure(number, "it does not serve timestamps now", false);
+      onFailure(number, "it does not serve timestamps now", Failure.NOT_SERVING);
       return;
     }
     List<WaitingCaller> served;
@@ -238,12 +253,8 @@ final class TsoClient implements Oracle {
     for (int i = 0; i < served.size(); i++) served.get(i).result.complete(first + i);
   }
 
-  /**
-   * Handles a failed attempt: continues with the next server.
-   *
-   * @param silent true if the connection may be dead
-   */
-  private void onFailure(long number, String why, boolean silent) {
+  /** Handles a failed attempt: continues with the next server. */
+  private void onFailure(long number, String why, Failure failure) {
     var expired = new ArrayList<WaitingCaller>();
     String where;
     List<String> asked;
@@ -252,7 +263,7 @@ final class TsoClient implements Oracle {
       if (number != attempt || inFlight.isEmpty()) return;
       asked = addresses;
       where = asked.get(serverIndex);
-      abandoned = stream;
+      abandoned = failure == Failure.NOT_SERVING && stream != null ? idleStreams.put(where, stream) : stream;
       stream = null;
       serverIndex = (serverIndex + 1) % addresses.size();
       moves.inc();
@@ -262,11 +273,11 @@ final class TsoClient implements Oracle {
         for (WaitingCaller caller : callers) (now - caller.sinceNanos > timeoutNanos ? expired : remaining).add(caller);
       inFlight = List.of();
       waiting = remaining;
-      if (++failedInRow >= addresses.size()) pauseBeforeNextRound();
+      if (++failedInRow >= addresses.size()) pauseBeforeNextRound(now);
       else if (!waiting.isEmpty()) sendRequest();
     }
     if (abandoned != null) abandoned.end();
-    if (silent && abandoned != null) abandoned.channel.enterIdle();
+    if (failure == Failure.SILENT && abandoned != null) abandoned.channel.enterIdle();
     for (WaitingCaller caller : expired) {
       caller.result.completeExceptionally(
           new UnavailableException(
@@ -276,13 +287,15 @@ final class TsoClient implements Oracle {
     }
   }
 
-  private void pauseBeforeNextRound() {
+  private void pauseBeforeNextRound(long now) {
     pausing = true;
     failedInRow = 0;
     String next = addresses.get(serverIndex);
     addresses = List.copyOf(currentAddresses.get());
     serverIndex = Math.max(0, addresses.indexOf(next));
-    environment.timer().schedule(ROUND_PAUSE, () -> {
+    long waited = waiting.isEmpty() ? 0 : now - waiting.getFirst().sinceNanos;
+    var pause = Duration.ofNanos(Math.clamp(waited / PAUSE_DIVISOR, MIN_PAUSE_NANOS, MAX_PAUSE_NANOS));
+    environment.timer().schedule(pause, () -> {
       synchronized (this) {
         pausing = false;
         if (!closed && inFlight.isEmpty() && !waiting.isEmpty()) sendRequest();
@@ -346,7 +359,7 @@ final class TsoClient implements Oracle {
         return;
       }
     }
-    onFailure(which.number, why, false);
+    onFailure(which.number, why, Failure.BROKEN);
   }
 
   @Override

@@ -28,6 +28,7 @@ import nokv.spi.Oracle;
 import nokv.spi.Security;
 import nokv.spi.Topology;
 import nokv.spi.txn.OracleClock;
+import nokv.testkit.Await;
 import nokv.testkit.Certificates;
 import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
@@ -286,5 +287,20 @@ final class TsoOracleTest {
         TsoOracleProvider.addresses(config(20160, 5000, null).topology(), stores, 1));
     assertEquals(List.of("127.0.0.1:20160"),
         TsoOracleProvider.addresses(config(20160, 5000, null).topology(), stores, 0));
+  }
+
+  /** Without growing pauses there would be 80 rounds. A slow machine makes fewer. */
+  @Test
+  void roundsBecomeRarerAsAnOutageGoesOnAndTheNextServerIsStillFound() {
+    int port = freePort();
+    var waiting = new TimestampServer(threads.environment(), clock(), registers, LEASE, "waiting");
+    opened.add(new Running(waiting, new TimestampService("address", "127.0.0.1:" + port, OPEN, waiting)));
+    var client = client(Duration.ofSeconds(2), port);
+    assertInstanceOf(UnavailableException.class,
+        assertThrows(CompletionException.class, () -> next(client)).getCause());
+    assertTrue((Long) client.stats().get("moves") < 50, client.stats().toString());
+    waiting.start();
+    Await.until("the server serves", waiting::serving);
+    assertTrue(next(client) > 0);
   }
 }
