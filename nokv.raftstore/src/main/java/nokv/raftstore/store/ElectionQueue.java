@@ -19,6 +19,10 @@ import nokv.raftstore.key.PlacementKey;
  *
  * A turn ends when the peer sleeps again, which it also does after a failure (PeerTicker). So slow disks or processors
  * slow the queue down, and the number of peers that are awake without a request stays bounded.
+ *
+ * A lane that has to yield begins one turn a tick. Long lanes yield while the process starts, so that the cluster
+ * serves first. Peers that are not candidates yield to those that are: meanwhile the candidates on the other stores
+ * wake most of them.
  */
 
 /** Wakes the peers of a store that need an election or contact with their group. Used by the store loop only. */
@@ -34,6 +38,8 @@ final class ElectionQueue {
   private static final int MAX_ELECTIONS = 32;
   /** Election timeouts after which a turn ends although the peer is awake: it has requests by then. */
   private static final int TURN_ELECTIONS = PeerTicker.ATTEMPT_ELECTIONS + 2;
+  /** Election timeouts after the start in which long lanes yield. */
+  private static final int START_ELECTIONS = 12;
   /** The register of the timestamp service, which every transaction needs. */
   private static final byte[] TIMESTAMP_KEY = "tso.ceiling".getBytes(StandardCharsets.UTF_8);
   private static final byte[] PLACEMENT_KEY = PlacementKey.bytes();
@@ -64,11 +70,13 @@ final class ElectionQueue {
 
   private final StoreLoop loop;
   private final long turnTicks;
+  private final long startTicks;
   private final Map<Urgency, Lane> lanes = new EnumMap<>(Urgency.class);
 
   ElectionQueue(StoreLoop loop, StoreOptions options) {
     this.loop = loop;
     turnTicks = (long) TURN_ELECTIONS * options.electionTicks();
+    startTicks = (long) START_ELECTIONS * options.electionTicks();
     for (Urgency urgency : Urgency.values()) lanes.put(urgency, new Lane());
   }
 
@@ -110,8 +118,13 @@ final class ElectionQueue {
       // A requested region stays awake after its election.
       lane.turns.entrySet()
           .removeIf(turn -> now - turn.getValue() > turnTicks || (urgent && turn.getKey().leader() != null));
-      if (urgent) beginTurns(lane, MAX_TURNS);
-      else left -= beginTurns(lane, Math.min(left, MAX_ELECTIONS - lane.elections()));
+      if (urgent) {
+        beginTurns(lane, MAX_TURNS);
+        continue;
+      }
+      if (now < startTicks && lane.waiting.size() > MAX_TURNS) left = 1;
+      left -= beginTurns(lane, Math.min(left, MAX_ELECTIONS - lane.elections()));
+      if (!lane.waiting.isEmpty()) left = 1;
     }
   }
 

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -43,6 +44,9 @@ final class PeerRegistry {
   /** More regions than are ever split at once. */
   private static final int MAX_EARLY_VOTE_REQUESTS = 1_000;
 
+  /** Peers that learn of the change of a store in one tick. Others would take a longer pause for a silence. */
+  private static final int NOTIFIED_PER_TICK = 1024;
+
   private record EarlyVoteRequest(Peer from, Peer to, Message.VoteRequest request) {}
 
   /** The first key of a region, which never changes. During a merge or a split, two regions may have the same. */
@@ -60,7 +64,9 @@ final class PeerRegistry {
   private final SnapshotInstaller snapshotInstaller;
   private final EventLog eventLog;
   private final BiFunction<PeerRegistry, RegionState, RegionPeer> peerFactory;
-  private final Map<Long, RegionPeer> peers = new TreeMap<>();
+  private final TreeMap<Long, RegionPeer> peers = new TreeMap<>();
+  /** The changes of stores that some peers do not know yet, each with the id of the first region that does not. */
+  private final SequencedMap<StoreLiveness.Change, Long> storeChanges = new LinkedHashMap<>();
   private final TreeMap<Start, RegionPeer> byStart = new TreeMap<>(Start.ORDER);
   /** Contains all peers that are awake or wait for the disk. Periodic work visits only these. */
   private final Set<RegionPeer> busy = new LinkedHashSet<>();
@@ -305,6 +311,7 @@ final class PeerRegistry {
 
   /** Called once per tick. */
   void tick(long now) {
+    notifyOfStoreChanges();
     elections.tick();
     busy.removeIf(peer -> !peer.isBusy());
     for (RegionPeer peer : busy()) {
@@ -313,11 +320,22 @@ final class PeerRegistry {
     }
   }
 
-  /** Called when a store has left or returned. */
+  /** Called when a store has left or returned. The peers learn of it in the next ticks. */
   void onStoreChanged(StoreLiveness.Change change) {
-    for (RegionPeer peer : peers.values()) {
-      if (!peer.isClosed() && RegionTransitions.isOnStore(peer.region(), change.store())) {
-        peer.ticker.onStoreChanged(change.event());
+    storeChanges.putLast(change, Long.MIN_VALUE);
+  }
+
+  private void notifyOfStoreChanges() {
+    for (int left = NOTIFIED_PER_TICK; !storeChanges.isEmpty(); storeChanges.pollFirstEntry()) {
+      StoreLiveness.Change change = storeChanges.firstEntry().getKey();
+      for (RegionPeer peer : peers.tailMap(storeChanges.firstEntry().getValue()).values()) {
+        if (left-- == 0) {
+          storeChanges.put(change, peer.region().getId());
+          return;
+        }
+        if (!peer.isClosed() && RegionTransitions.isOnStore(peer.region(), change.store())) {
+          peer.ticker.onStoreChanged(change.event());
+        }
       }
     }
   }

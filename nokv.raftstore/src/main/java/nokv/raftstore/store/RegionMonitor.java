@@ -41,6 +41,8 @@ final class RegionMonitor {
   /** With more regions, some change all the time. Their events are gathered for {@link #GATHERED_ELECTIONS}. */
   private static final int FEW_REGIONS = 100;
   private static final int GATHERED_ELECTIONS = 16;
+  /** Bounds the time for which one check holds the loop. */
+  private static final int EXAMINED_PER_CHECK = 1024;
   private static final String PROCESSOR = "processor";
 
   /**
@@ -118,8 +120,9 @@ final class RegionMonitor {
     if (!silent.equals(silentStores) || replicas != stores.replicas()) changed.addAll(health.keySet());
     silentStores = silent;
     replicas = stores.replicas();
-    while (!changed.isEmpty()) examine(changed.removeFirst(), now);
-    findLost(now);
+    for (int i = 0; i < EXAMINED_PER_CHECK && !changed.isEmpty(); i++) examine(changed.removeFirst(), now);
+    // Until then, a region may have a leader that was not seen.
+    if (changed.isEmpty()) findLost(now);
     // While this store stood still, it heard from no other. They get an election timeout to report again.
     if (resumedAt >= 0 && now - resumedAt <= options.electionTicks()) unreachable.clear();
     if (now >= nextReportTick) report(now);
@@ -238,8 +241,9 @@ final class RegionMonitor {
   }
 
   private boolean reachesMajority(RegionPeer peer) {
-    List<Peer> voters = peer.region().getPeersList().stream().filter(other -> !other.getLearner()).toList();
-    return 2 * voters.stream().filter(other -> !isSilent(other)).count() > voters.size();
+    int surplus = 0;
+    for (Peer member : peer.region().getPeersList()) if (!member.getLearner()) surplus += isSilent(member) ? -1 : 1;
+    return surplus > 0;
   }
 
   private boolean isIncomplete(RegionPeer peer) {
@@ -247,8 +251,10 @@ final class RegionMonitor {
   }
 
   private boolean countsHere(RegionPeer peer) {
-    return peer.region().getPeersList().stream()
-        .noneMatch(other -> other.getStoreId() < peers.storeId && !isSilent(other));
+    for (Peer other : peer.region().getPeersList()) {
+      if (other.getStoreId() < peers.storeId && !isSilent(other)) return false;
+    }
+    return true;
   }
 
   private boolean isSilent(Peer peer) {

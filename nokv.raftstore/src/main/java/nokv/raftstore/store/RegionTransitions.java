@@ -36,7 +36,8 @@ final class RegionTransitions {
   }
 
   static boolean isOnStore(Region region, long store) {
-    return region.getPeersList().stream().anyMatch(peer -> peer.getStoreId() == store);
+    for (Peer peer : region.getPeersList()) if (peer.getStoreId() == store) return true;
+    return false;
   }
 
   static boolean isInside(Region region, ByteString key) {

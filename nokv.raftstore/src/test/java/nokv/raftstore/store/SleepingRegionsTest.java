@@ -231,6 +231,17 @@ final class SleepingRegionsTest {
     assertTrue(moved < regions / 20, moved + " leaders have moved");
   }
 
+  @Test
+  void mostRegionsOfALargeStoreWaitWhileItStartsButNoRequestDoes() {
+    start(MANY, null);
+    cluster.stores.forEach(SimulatedStore::crash);
+    cluster.start();
+    cluster.pass(SOON);
+    assertTrue(peers(1, 2, 3).filter(RegionPeer::leads).count() < regions / 4);
+    write(regions - 5, Duration.ofMillis(500));
+    awaitLeaders(1, 2, 3);
+  }
+
   /** The other stores notice no silence. */
   @Test
   void theRegionsOfAStoreThatRestartsAtOnceGetLeaders() {
