@@ -55,6 +55,7 @@ final class OperatorScheduler {
   /** Time for which a region is left alone after its leader has refused an operator. */
   private static final Duration PAUSE_AFTER_REFUSAL = Duration.ofSeconds(10);
   private static final int MAX_ENDED_OPERATORS = 64;
+  private static final int MAX_LEARNING_REPORTS = 60;
 
   private static final class RunningOperator {
     private final Operator operator;
@@ -80,6 +81,8 @@ final class OperatorScheduler {
   private final long startNanos;
   private long lastDecisionNanos;
   private long lastReportNanos;
+  private long lastNewRegionNanos;
+  private boolean knewAllRegions;
   private final OperatorLog log;
   private final Map<Long, RunningOperator> running = new HashMap<>();
   private final ArrayDeque<EndedOperator> ended = new ArrayDeque<>();
@@ -96,6 +99,7 @@ final class OperatorScheduler {
     startNanos = environment.clock().nanos();
     lastDecisionNanos = startNanos;
     lastReportNanos = startNanos;
+    lastNewRegionNanos = startNanos;
     log = new OperatorLog(startNanos);
     state = new ClusterState(stores::members, options.report(), options.goneAfter(), startNanos);
     startedCounter = environment.metrics().counter("placement.operators_started");
@@ -107,11 +111,14 @@ final class OperatorScheduler {
     var begun = new ArrayList<RunningOperator>();
     synchronized (this) {
       long now = environment.clock().nanos();
+      int known = state.regions.size();
       state.onReport(report, now);
+      if (state.regions.size() > known) lastNewRegionNanos = now;
       lastReportNanos = now;
       log.tick(now);
       boolean progress = removeFinished(now);
-      if (!hasHeardAll(now) || (!progress && now - lastDecisionNanos < options.report().toNanos())) return;
+      if (!hasHeardAll(now) || isLearning(now)) return;
+      if (!progress && now - lastDecisionNanos < options.report().toNanos()) return;
       lastDecisionNanos = now;
       int replicas = stores.replicas();
       for (Operator operator : PlacementPlanner.plan(state.nextRound(operators(), replicas, now), replicas)) {
@@ -126,6 +133,16 @@ final class OperatorScheduler {
   /** Returns true if all stores have had the time to report. */
   private boolean hasHeardAll(long now) {
     return now - startNanos >= 4 * options.report().toNanos();
+  }
+
+  /**
+   * Returns true while the regions become known, as they do when the leaders of a large cluster are elected. Until
+   * then the totals of the stores would seem uneven.
+   */
+  private boolean isLearning(long now) {
+    knewAllRegions = knewAllRegions || state.regions.isComplete();
+    long report = options.report().toNanos();
+    return !knewAllRegions && now - lastNewRegionNanos < 2 * report && now - startNanos < MAX_LEARNING_REPORTS * report;
   }
 
   private List<Operator> operators() {

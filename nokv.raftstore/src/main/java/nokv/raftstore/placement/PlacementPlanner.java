@@ -48,6 +48,9 @@ final class PlacementPlanner {
   /** Transfers copy no data. A store may take part in one more for this many of its peers, up to a maximum. */
   private static final int PEERS_PER_EXTRA_TRANSFER = 64;
   private static final int MAX_EXTRA_TRANSFERS = 14;
+  /** The same for moves of regions below a size, whose time goes to raft rounds and syncs instead of copying. */
+  private static final int MAX_EXTRA_MOVES = 6;
+  private static final long LIGHT_REGION_BYTES = 16 << 20;
   /** Maximum number of merges into regions that one store leads. */
   private static final int MAX_MERGES_PER_STORE = 16;
   /** Differences below this fraction of a count are ignored. */
@@ -67,6 +70,8 @@ final class PlacementPlanner {
   private final Map<Long, Long> loads = new HashMap<>();
   private final Map<Long, Integer> operatorsPerStore = new HashMap<>();
   private final Map<Long, Integer> transfersPerStore = new HashMap<>();
+  private final Map<Long, Integer> lightMovesPerStore = new HashMap<>();
+  private final int extraMoves;
   private final Map<Long, Integer> mergesPerStore = new HashMap<>();
   private final MergePairs pairs;
   private final Set<Long> regionsWithOperator = new HashSet<>();
@@ -82,6 +87,8 @@ final class PlacementPlanner {
       leaderCounts.put(store, totals.leaders());
       loads.put(store, totals.load());
     });
+    int mostPeers = peerCounts.values().stream().max(Comparator.naturalOrder()).orElse(0);
+    extraMoves = Math.min(MAX_EXTRA_MOVES, mostPeers / PEERS_PER_EXTRA_TRANSFER);
     for (RegionStatus region : view.regions()) {
       for (Peer peer : region.getRegion().getPeersList()) {
         regionsByStore.computeIfAbsent(peer.getStoreId(), none -> new ArrayList<>()).add(region);
@@ -154,8 +161,9 @@ final class PlacementPlanner {
       case Operator.AddPeer add -> {
         if (!has(region.getRegion(), add.store())) add(peerCounts, add.store(), 1);
         if (add.from() != 0) add(peerCounts, add.from(), -1);
-        add(operatorsPerStore, add.store(), 1);
-        add(operatorsPerStore, leader, 1);
+        Map<Long, Integer> moves = isLight(region) ? lightMovesPerStore : operatorsPerStore;
+        add(moves, add.store(), 1);
+        add(moves, leader, 1);
       }
       case Operator.RemovePeer remove -> add(peerCounts, remove.peer().getStoreId(), -1);
       case Operator.TransferLeader transfer -> {
@@ -180,7 +188,25 @@ final class PlacementPlanner {
 
   private boolean canTakeOperator(long store) {
     int transfers = Math.max(0, transfersPerStore.getOrDefault(store, 0) - extraTransfers(store));
-    return operatorsPerStore.getOrDefault(store, 0) + transfers < MAX_OPERATORS_PER_STORE;
+    int lightMoves = Math.max(0, lightMovesPerStore.getOrDefault(store, 0) - extraMoves);
+    return operatorsPerStore.getOrDefault(store, 0) + transfers + lightMoves < MAX_OPERATORS_PER_STORE;
+  }
+
+  /** Returns true if a store can send or receive the data of a region. */
+  private boolean canCopy(long store, RegionStatus region) {
+    return isLight(region) ? canCopyLight(store) : canTakeOperator(store);
+  }
+
+  private boolean canSend(RegionStatus region) {
+    return canCopy(region.getLeader().getStoreId(), region);
+  }
+
+  private boolean canCopyLight(long store) {
+    return lightMovesPerStore.getOrDefault(store, 0) < extraMoves || canTakeOperator(store);
+  }
+
+  private static boolean isLight(RegionStatus region) {
+    return region.getApproximateBytes() < LIGHT_REGION_BYTES;
   }
 
   private boolean canTakeTransfer(long store) {
@@ -217,8 +243,8 @@ final class PlacementPlanner {
     Peer replaced = region.getPeersList().stream().filter(peer -> !stores.keepsPeers(peer.getStoreId())).findFirst()
         .orElse(null);
     if (kept.size() < replicas) {
-      Long store = storeForNewPeer(region);
-      if (store == null || !canTakeOperator(status.getLeader().getStoreId())) return;
+      Long store = storeForNewPeer(status);
+      if (store == null || !canSend(status)) return;
       addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), store, 0,
           replaced != null && stores.isDraining(replaced.getStoreId())
               ? "store " + replaced.getStoreId() + " is being drained"
@@ -257,9 +283,10 @@ final class PlacementPlanner {
   }
 
   /** Returns the store that should receive another peer of the region, or null. */
-  private @Nullable Long storeForNewPeer(Region region) {
+  private @Nullable Long storeForNewPeer(RegionStatus status) {
+    Region region = status.getRegion();
     return view.stores().stream().map(StoreView::id)
-        .filter(store -> stores.isTarget(store) && !has(region, store) && canTakeOperator(store))
+        .filter(store -> stores.isTarget(store) && !has(region, store) && canCopy(store, status))
         .min(Comparator.<Long>comparingLong(store -> stores.peersInZone(region, store)).thenComparing(by(this::peers)))
         .orElse(null);
   }
@@ -305,13 +332,13 @@ final class PlacementPlanner {
 
   private void moveToNeighbour(RegionStatus source) {
     RegionStatus target = readyTarget(source);
-    if (target == null || !canTakeOperator(source.getLeader().getStoreId())) return;
+    if (target == null || !canSend(source)) return;
     // The next region may be on its way to the stores of this one.
     if (pairs.sourceOf(source) instanceof RegionStatus next && !isFree(next)) return;
     Region region = source.getRegion();
     for (long to : storesWithout(target.getRegion(), region)) {
       for (long from : storesWithout(region, target.getRegion())) {
-        if (!canTakeOperator(to) || stores.sharesMoreAfterMove(region, from, to)) continue;
+        if (!canCopy(to, source) || stores.sharesMoreAfterMove(region, from, to)) continue;
         addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), to, from,
             "it is small, and needs the stores of region " + target.getRegion().getId() + " to be merged"), source);
         return;
@@ -323,12 +350,12 @@ final class PlacementPlanner {
 
   private void spreadOverZones(RegionStatus status) {
     Region region = status.getRegion();
-    if (region.getPeersCount() != replicas || !canTakeOperator(status.getLeader().getStoreId())) return;
+    if (region.getPeersCount() != replicas || !canSend(status)) return;
     Long from = region.getPeersList().stream().map(Peer::getStoreId)
         .filter(store -> stores.peersInZone(region, store) > 0)
         .max(by(this::peers)).orElse(null);
     if (from == null) return;
-    Long to = storeForNewPeer(region);
+    Long to = storeForNewPeer(status);
     if (to == null || stores.peersInZone(region, to) > 0) return;
     addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), to, from,
         "several of its peers are in zone " + stores.zone(from)), status);
@@ -337,7 +364,7 @@ final class PlacementPlanner {
   /** Moves one peer from a fuller store to an emptier one. Returns false if there is nothing to move. */
   private boolean balancePeers() {
     var targets = view.stores().stream().map(StoreView::id)
-        .filter(store -> stores.isTarget(store) && canTakeOperator(store))
+        .filter(store -> stores.isTarget(store) && canCopyLight(store))
         .sorted(by(this::peers)).toList();
     var sources = view.stores().stream().map(StoreView::id)
         .filter(store -> stores.isUp(store) && stores.keepsPeers(store))
@@ -347,7 +374,7 @@ final class PlacementPlanner {
         if (!uneven(peers(from), peers(to))) break;
         for (RegionStatus status : regionsByStore.getOrDefault(from, List.of())) {
           Region region = status.getRegion();
-          boolean canMove = isFree(status) && canTakeOperator(status.getLeader().getStoreId())
+          boolean canMove = isFree(status) && canSend(status) && canCopy(to, status)
               && region.getPeersCount() == replicas && !has(region, to);
           if (!canMove || stores.sharesMoreAfterMove(region, from, to)) continue;
           addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), to, from,

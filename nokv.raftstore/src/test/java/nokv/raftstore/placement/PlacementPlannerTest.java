@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.stream.LongStream;
 import nokv.raftstore.placement.ClusterView.State;
 import nokv.raftstore.placement.ClusterView.StoreView;
 import nokv.raftstore.proto.Epoch;
@@ -23,6 +24,7 @@ import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.raft.Transcript;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -180,6 +182,18 @@ final class PlacementPlannerTest {
     if (zoned) return;
     assertEven(leaders, 2, "leaders", seed);
     assertEven(peers, 2, "peers", seed);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1000, 1, 8", "1000, 200, 2", "40, 1, 2"})
+  void aNewStoreReceivesMoreRegionsAtATimeIfTheyAreManyAndLight(int count, long mebibytes, long expected) {
+    var stores = LongStream.rangeClosed(1, 4).mapToObj(id -> new StoreView(id, State.STEADY, 0, "", false)).toList();
+    Map<Long, RegionStatus> regions = new HashMap<>();
+    for (long id = 1; id <= count; id++) {
+      regions.put(id,
+          region(id, "1,2,3".split(","), 1 + id % 3).toBuilder().setApproximateBytes(mebibytes << 20).build());
+    }
+    assertEquals(expected, decide(stores, regions).stream().filter(Operator.AddPeer.class::isInstance).count());
   }
 
   private static List<Operator> decide(List<StoreView> stores, Map<Long, RegionStatus> regions) {
