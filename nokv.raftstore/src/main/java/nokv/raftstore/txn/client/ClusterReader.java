@@ -149,6 +149,20 @@ final class ClusterReader {
     return page(scan.build(), range, ProtoConversions::entry, parts.begin());
   }
 
+  /**
+   * Reads the first entries of a range, up to the first lock. Unlike {@link #page}, it does not wait for that: the page
+   * may then be empty, with the whole range as its rest.
+   */
+  CompletionStage<Page<Entry>> peek(int family, KeyRange range, int limit, int bytes, long version) {
+    var scan = Scan.newBuilder().setFamily(family).setLimit(limit).setMaxBytes(bytes).setVersion(version).build();
+    return send(scan, range, range.start(), parts.begin()).thenApply(answer -> {
+      ScanResult result = answer.response().getScan();
+      if (result.hasError()) return new Page<>(List.of(), range, version);
+      return new Page<>(result.getEntriesList().stream().map(ProtoConversions::entry).toList(),
+          remainingRange(range, RegionRange.clip(range, answer.region()), Direction.FORWARD, result), version);
+    });
+  }
+
   /** Finds regions in which a scan of a range would read nothing, without waking them. Never fails. */
   CompletionStage<UnchangedRegions> emptyRegions(int family, KeyRange range, long version) {
     return parts.router().storeChanges().empty(parts.router().stores().ids(), family, range, version);
@@ -231,12 +245,7 @@ final class ClusterReader {
       Function<nokv.raftstore.proto.Entry, E> conversion, Operation operation) {
     Direction direction = scan.getReverse() ? Direction.REVERSE : Direction.FORWARD;
     return scanStartKey(range, direction, operation.router)
-        .thenCompose(key -> operation.router.sendEach(List.of(key), each -> each, (region, one) -> {
-          KeyRange part = RegionRange.clip(range, region);
-          return Request.newBuilder().setScan(scan.toBuilder().setStartKey(ProtoConversions.bytes(part.start()))
-              .setEndKey(ProtoConversions.end(part.end())));
-        }, followers(operation))).thenCompose(answers -> {
-          var answer = answers.getFirst();
+        .thenCompose(key -> send(scan, range, key, operation)).thenCompose(answer -> {
           ScanResult result = answer.response().getScan();
           if (result.hasError())
             return awaitLock(result.getError(), scan.getVersion(), operation)
@@ -254,6 +263,15 @@ final class ClusterReader {
           return CompletableFuture.completedFuture(new Page<>(entries, remainingRange(range, part, direction, result),
               result.getUntil() == 0 ? scan.getVersion() : result.getUntil()));
         });
+  }
+
+  /** Sends a scan for the part of a range that belongs to the region of a key. */
+  private CompletionStage<Router.Answer<byte[]>> send(Scan scan, KeyRange range, byte[] key, Operation operation) {
+    return operation.router.sendEach(List.of(key), each -> each, (region, one) -> {
+      KeyRange part = RegionRange.clip(range, region);
+      return Request.newBuilder().setScan(scan.toBuilder().setStartKey(ProtoConversions.bytes(part.start()))
+          .setEndKey(ProtoConversions.end(part.end())));
+    }, followers(operation)).thenApply(List::getFirst);
   }
 
   private static @Nullable KeyRange remainingRange(KeyRange range, KeyRange part, Direction direction,

@@ -22,6 +22,7 @@ final class PrefetchedReads {
   private static final int OVERHEAD_BYTES = 128;
 
   private final ClusterReader reads;
+  private final ReadAhead singleReads;
   private final long version;
   private final long maxBytes;
   private volatile Map<FamilyKey, CompletionStage<@Nullable Entry>> prefetched = Map.of();
@@ -34,6 +35,7 @@ final class PrefetchedReads {
     this.maxBytes = maxBytes;
     this.reads = reads;
     this.version = version;
+    singleReads = new ReadAhead(reads, version);
   }
 
   /** Fetches keys in advance. Invalid keys are ignored here; reading them reports the error. */
@@ -72,11 +74,11 @@ final class PrefetchedReads {
   }
 
   private CompletionStage<@Nullable Entry> read(FamilyKey key) {
-    return reads.get(key.family(), key.key(), version).thenApply(entry -> keep(key, entry) ? copy(entry) : entry);
+    return singleReads.get(key).thenApply(entry -> keep(key, entry) ? copy(entry) : entry);
   }
 
   /** The caller may change the arrays of what it reads. */
-  private static @Nullable Entry copy(@Nullable Entry entry) {
+  static @Nullable Entry copy(@Nullable Entry entry) {
     return entry == null
         ? null
         : new Entry(entry.key().clone(), entry.value().clone(), entry.version(), entry.expiryMillis());
