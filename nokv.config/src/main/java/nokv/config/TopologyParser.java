@@ -135,7 +135,8 @@ final class TopologyParser {
       }
       ConfigSection other = peerIds.putIfAbsent(peer, section);
       if (other != null && section.value("peer_id") != null) {
-        section.addError("peer_id", peer + " is also the id at " + other.path("peer_id") + "; every peer needs its own");
+        section.addError("peer_id",
+            peer + " is also the id at " + other.path("peer_id") + "; every peer needs its own");
       }
       peers.add(new Topology.Peer(store, peer));
     }

@@ -74,7 +74,9 @@ final class TsoClient implements Oracle {
   private static final int PING_TIMEOUT_SECONDS = 3;
 
   /** Why an attempt has failed. The connection to a silent server may be dead. */
-  private enum Failure { NOT_SERVING, BROKEN, SILENT }
+  private enum Failure {
+    NOT_SERVING, BROKEN, SILENT
+  }
 
   private record WaitingCaller(CompletableFuture<Long> result, long sinceNanos) {}
 
