@@ -180,7 +180,7 @@ final class MapViewTest {
   @Test
   void aWriteOutlastsTheAttemptsOfATransaction() {
     var client = new OtherClient(store);
-    var view = client.store.map("m", Codec.TEXT, Codec.LONG).asMap();
+    var view = client.map("m", Codec.TEXT, Codec.LONG).asMap();
     var rounds = new AtomicInteger();
     client.beforeCall = method -> {
       if (method.equals("compute") && rounds.incrementAndGet() < 3) throw new ConflictException("lost every attempt");

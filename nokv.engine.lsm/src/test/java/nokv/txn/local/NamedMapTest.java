@@ -233,8 +233,8 @@ final class NamedMapTest {
   @Test
   void aStaleHandleOfAnotherClientNeverReachesTheNewMapAndLeavesNothing() {
     var other = new OtherClient(store);
-    var stale = texts(other.store, "users");
-    var kept = texts(other.store, "kept");
+    var stale = texts(other, "users");
+    var kept = texts(other, "kept");
     stale.put("k", "early");
     store.dropMap("users");
     var numbers = store.map("users", Codec.LONG, Codec.LONG);
@@ -242,12 +242,12 @@ final class NamedMapTest {
     assertEquals(Map.of(), numbers.asMap());
 
     other.millis += 250;
-    uses(other.store, stale).forEach(use -> assertThrows(ClosedException.class, use));
+    uses(other, stale).forEach(use -> assertThrows(ClosedException.class, use));
     assertNull(kept.get("k"));
 
     var later = new OtherClient(store);
     later.millis += HOUR;
-    texts(later.store, "kept");
+    texts(later, "kept");
     assertEquals(0, storedEntries());
     assertEquals(5, store.count(ColumnFamily.MAP_CATALOG, KeyRange.ALL), "two names, their prefixes, the last drop");
   }
@@ -256,7 +256,7 @@ final class NamedMapTest {
   @Test
   void operationsOnManyMapsShareOneReadOfTheCatalogInEachInterval() {
     var client = new OtherClient(store);
-    var maps = IntStream.range(0, 50).mapToObj(i -> texts(client.store, "m" + i)).toList();
+    var maps = IntStream.range(0, 50).mapToObj(i -> texts(client, "m" + i)).toList();
     var calls = new AtomicInteger();
     client.beforeCall = method -> calls.incrementAndGet();
     for (int interval = 0; interval < 3; interval++, client.millis += 250) {
@@ -274,7 +274,7 @@ final class NamedMapTest {
   void aMapIsCreatedOutsideTheTransactionOfAWrapper() {
     var client = new OtherClient(store);
     client.beforeCall = method -> assertFalse(Set.of("get", "getEntry", "compute", "write").contains(method), method);
-    texts(client.store, "new").put("k", "v");
+    texts(client, "new").put("k", "v");
   }
 
   /** Method: the client ends before each of its calls in turn. */
@@ -288,13 +288,13 @@ final class NamedMapTest {
         if (left.getAndDecrement() <= 0) throw new UnavailableException("ended");
       };
       try {
-        client.store.dropMap("users");
+        client.dropMap("users");
         assertEquals(0, storedEntries());
         assertTrue(end > 3, end + " calls");
         return;
       } catch (UnavailableException e) {
         long expected = names(store).contains("users") ? 2 : 0;
-        assertEquals(expected, texts(new OtherClient(store).store, "users").count(KeyRange.ALL), "call " + end);
+        assertEquals(expected, texts(new OtherClient(store), "users").count(KeyRange.ALL), "call " + end);
         assertEquals(expected, storedEntries(), "call " + end);
       }
     }
@@ -306,7 +306,7 @@ final class NamedMapTest {
     for (int i = 0; i < 50; i++) texts(store, "old" + i).put("k", "v");
     try (var threads = Executors.newFixedThreadPool(4)) {
       IntStream.range(0, 4).mapToObj(_ -> CompletableFuture.runAsync(() -> {
-        KvStore client = new OtherClient(store).store;
+        KvStore client = new OtherClient(store);
         for (int i = 0; i < 50; i++) {
           client.map("new" + i, Codec.TEXT, Codec.LONG).increment("k", 1);
           if (client.dropMap("old" + i)) dropped.incrementAndGet();

@@ -1,45 +1,69 @@
 package nokv.txn.local;
 
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
-import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
 import nokv.api.KvStore;
+import nokv.api.Reader;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
 
 /** Stands for a client in another process: it shares only the data with a store. Its time moves when a test says so. */
-final class OtherClient implements InvocationHandler {
-  private static final Set<String> OWN = Set.of("map", "maps", "dropMap");
-
-  final KvStore store = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-      this);
+final class OtherClient extends ForwardingKvStore {
   volatile long millis;
   /** Gets the name of each method before it is forwarded. */
   volatile Consumer<String> beforeCall = method -> {};
-  private final KvStore shared;
 
   OtherClient(KvStore shared) {
-    this.shared = shared;
+    super(shared);
     millis = shared.now();
   }
 
-  @Override
-  public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
-    if (method.getDeclaringClass() == Object.class) return method.invoke(this, unwrapped(arguments));
-    if (OWN.contains(method.getName())) return InvocationHandler.invokeDefault(proxy, method, arguments);
-    if (method.getName().equals("now")) return millis;
-    beforeCall.accept(method.getName());
-    try {
-      return method.invoke(shared, arguments);
-    } catch (InvocationTargetException e) {
-      throw e.getCause();
-    }
+  private KvStore call(String method) {
+    beforeCall.accept(method);
+    return inner;
   }
 
-  private static Object[] unwrapped(Object[] arguments) {
-    return arguments != null && arguments[0] instanceof Proxy other
-        ? new Object[] {Proxy.getInvocationHandler(other)}
-        : arguments;
+  @Override
+  public long now() {
+    return millis;
+  }
+
+  @Override
+  protected Reader reader(ColumnFamily family) {
+    return call("read");
+  }
+
+  @Override
+  public byte[] get(ColumnFamily family, byte[] key) {
+    return call("get").get(family, key);
+  }
+
+  @Override
+  public Entry getEntry(ColumnFamily family, byte[] key) {
+    return call("getEntry").getEntry(family, key);
+  }
+
+  @Override
+  public long put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
+    return call("put").put(family, key, value, expiryMillis);
+  }
+
+  @Override
+  public long write(WriteBatch batch) {
+    return call("write").write(batch);
+  }
+
+  @Override
+  public Transaction begin(TransactionOptions options) {
+    return call("begin").begin(options);
+  }
+
+  @Override
+  public <T> T compute(Function<? super Transaction, ? extends T> work) {
+    return call("compute").compute(work);
   }
 }

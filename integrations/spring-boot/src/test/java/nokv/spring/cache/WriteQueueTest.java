@@ -8,21 +8,26 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.Reader;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.springframework.aop.support.AopUtils;
 import org.springframework.cache.Cache;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -35,11 +40,42 @@ final class WriteQueueTest {
   private final KvStore store = NoKV.options().vfs("mem").set("engine.memory_budget", "16MiB").open();
   private final Scheduler loop = Schedulers.newSingle("loop");
   private volatile Consumer<String> beforeCall = method -> {};
-  private final KvStore faulty = (KvStore) Proxy.newProxyInstance(getClass().getClassLoader(),
-      new Class<?>[] {KvStore.class}, (proxy, method, arguments) -> {
-        beforeCall.accept(method.getName());
-        return AopUtils.invokeJoinpointUsingReflection(store, method, arguments);
-      });
+  private final KvStore faulty = new ForwardingKvStore(store) {
+    private KvStore call(String method) {
+      beforeCall.accept(method);
+      return inner;
+    }
+
+    @Override
+    public byte[] get(ColumnFamily family, byte[] key) {
+      return call("get").get(family, key);
+    }
+
+    @Override
+    protected Reader reader(ColumnFamily family) {
+      return call("read");
+    }
+
+    @Override
+    public long now() {
+      return call("now").now();
+    }
+
+    @Override
+    public long write(WriteBatch batch) {
+      return call("write").write(batch);
+    }
+
+    @Override
+    public CompletionStage<Long> writeAsync(WriteBatch batch) {
+      return call("writeAsync").writeAsync(batch);
+    }
+
+    @Override
+    public Transaction begin(TransactionOptions options) {
+      return call("begin").begin(options);
+    }
+  };
   /** What another process sees, or this one after a crash. */
   private final Cache stored = new NoKVCacheManager(store, SETTINGS, new MetricRegistry(), Runnable::run).getCache("a");
 
