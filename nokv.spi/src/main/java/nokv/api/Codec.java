@@ -88,8 +88,7 @@ public interface Codec<T> {
    * is added later is null, 0, false or empty in older values; one that the record lacks is skipped.
    *
    * <p>A field can be a primitive or its box, {@code String}, an enum, {@code BigInteger}, {@code BigDecimal},
-   * {@code UUID}, {@code URI}, {@code Instant}, {@code Duration}, {@code Period}, {@code LocalDate}, {@code LocalTime},
-   * {@code LocalDateTime}, {@code OffsetDateTime}, {@code ZonedDateTime} or {@code ZoneId}; or a record, an array, a
+   * {@code UUID}, {@code URI}, or a date, time, amount or zone of {@code java.time}; or a record, an array, a
    * {@code List}, {@code Set}, {@code Optional}, or a {@code Map} whose keys have one of the simple types.
    *
    * <p>Preview: this method may change in any release.

@@ -63,8 +63,8 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Deletes a map with its entries, and frees its name. If the call fails or the process ends, the map is either whole
-   * or gone; the next drop, or the next process that opens a map, deletes the entries that are left.
+   * Deletes a map with its entries and feeds, and frees its name. If the call fails or the process ends, the map is
+   * either whole or gone; the next drop, or the next process that opens a map, deletes what is left.
    *
    * <p>A {@link NamedMap} of the dropped map throws {@link ClosedException}: at once if this object has opened it,
    * otherwise after at most a quarter of a second, unless it reads an entry that is not deleted yet. Its writes until

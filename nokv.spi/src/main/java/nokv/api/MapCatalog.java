@@ -2,7 +2,9 @@ package nokv.api;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -131,16 +133,23 @@ final class MapCatalog {
   static void purge(KvStore store) {
     List<Entry> due = store.stream(CATALOG, new KeyRange(PURGES, purgeKey(store.now()))).limit(PURGES_PER_CALL)
         .toList();
+    if (due.isEmpty()) return;
     var done = new WriteBatch();
+    var ranges = new HashSet<KeyRange>();
     for (Entry purge : due) {
       ByteBuffer key = ByteBuffer.wrap(purge.key()).position(PURGES.length);
       boolean last = key.getLong() != AT_ONCE;
       byte[] prefix = Arrays.copyOfRange(purge.key(), key.position(), key.limit());
       deleteEntries(store, KeyRange.prefix(prefix));
+      ranges.add(KeyRange.prefix(prefix));
       done.delete(CATALOG, purge.key());
       if (last) done.delete(CATALOG, concat(USED_PREFIXES, prefix));
     }
-    if (!done.isEmpty()) store.write(done);
+    // A feed would hold old versions of the whole store, and its name.
+    for (FeedStatus feed : store.feeds()) {
+      if (feed.family().id() == ColumnFamily.MAPS.id() && ranges.contains(feed.range())) store.dropFeed(feed.name());
+    }
+    store.write(done);
   }
 
   /** Spares an empty range the range delete, which invalidates the row cache of the whole store. */
@@ -156,7 +165,7 @@ final class MapCatalog {
   }
 
   static byte[] nameKey(String name) {
-    byte[] text = Codec.TEXT.encode(name);
+    byte[] text = Codec.TEXT.encode(Objects.requireNonNull(name, "the name of a map is null"));
     if (text.length == 0 || text.length > MAX_NAME_BYTES) {
       throw new InvalidArgumentException(
           "the name of a map has " + text.length + " bytes in UTF-8, expected 1 to " + MAX_NAME_BYTES);

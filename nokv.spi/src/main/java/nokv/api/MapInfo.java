@@ -35,4 +35,26 @@ public record MapInfo(String name, String keys, String values, KeyRange range) {
   public static Stream<MapInfo> stream(Reader reader, String prefix) {
     return MapCatalog.stream(reader, prefix);
   }
+
+  /**
+   * Encodes a key of a map whose keys are {@linkplain Codec#record records}.
+   *
+   * @param json an object with all fields, in any order
+   * @return the bytes that the program's codec writes for this key
+   * @throws InvalidArgumentException if the fields or their types are not those of the record
+   */
+  public byte[] encodeRecordKey(String json) {
+    return RecordSchema.encode(keys, json, true);
+  }
+
+  /**
+   * Checks a value for a map whose values are {@linkplain Codec#record records}. The name of the codec lacks the
+   * constants of enums, the sizes of whole numbers, and which fields take null, so these are not checked.
+   *
+   * @param json an object, which may lack fields
+   * @throws InvalidArgumentException if the record lacks one of the fields, or has another type for it
+   */
+  public void checkRecordValue(String json) {
+    RecordSchema.encode(values, json, false);
+  }
 }

@@ -27,8 +27,6 @@ import org.jspecify.annotations.Nullable;
  * have the stored keys, in ascending order also if the view descends.
  */
 final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigableMap<K, V> {
-  private static final ColumnFamily FAMILY = ColumnFamily.MAPS;
-
   private record Bound(byte[] key, boolean inclusive) {}
 
   private final NamedMap<K, V> source;
@@ -138,7 +136,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     Slot(Transaction transaction, byte[] key) {
       this.transaction = transaction;
       this.key = key;
-      nokv.api.Entry stored = transaction.getEntry(FAMILY, key);
+      nokv.api.Entry stored = transaction.getEntry(map.family, key);
       before = stored == null ? null : map.values.decode(stored.value());
       expiryMillis = stored == null ? 0 : stored.expiryMillis();
     }
@@ -150,8 +148,8 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     /** Writes a value, or deletes the key if it is null. Returns the value. */
     @Nullable
     V set(@Nullable V value) {
-      if (value != null) transaction.put(FAMILY, key, map.values.encode(value), expiryMillis);
-      else if (before != null) transaction.delete(FAMILY, key);
+      if (value != null) transaction.put(map.family, key, map.values.encode(value), expiryMillis);
+      else if (before != null) transaction.delete(map.family, key);
       return value;
     }
   }
@@ -279,7 +277,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
       nokv.api.Entry first = inTransaction.first(range, towards, Cursor::entry);
       if (first == null) return null;
       Map.Entry<K, V> decoded = source.decode(first);
-      transaction.delete(FAMILY, first.key());
+      transaction.delete(map.family, first.key());
       return decoded;
     });
   }

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * stock.put("apples", 10L);
  * store.transact(t -> stock.in(t).put("apples", stock.in(t).get("apples") - 1));
  * }</pre>
- * It is thread-safe and needs no closing. Each method throws like the one of the store that it uses. After
- * {@link KvStore#dropMap}, it throws {@link ClosedException}.
+ * It is thread-safe and needs no closing. Keys and values are never null. Each method throws like the one of the store
+ * that it uses. After {@link KvStore#dropMap}, it throws {@link ClosedException}.
  *
  * <p>Preview: this class may change in any release.
  *
@@ -28,7 +28,6 @@ import org.jspecify.annotations.Nullable;
  * @param <V> the type of the values
  */
 public final class NamedMap<K, V> {
-  private static final ColumnFamily FAMILY = ColumnFamily.MAPS;
   /** A long load looks for a drop of its map after this many entries. */
   private static final int ENTRIES_PER_CHECK = 1024;
   /**
@@ -62,8 +61,10 @@ public final class NamedMap<K, V> {
    *
    * @param transaction a transaction of the store that has opened this map
    * @return a map that ends with the transaction, and is not thread-safe
+   * @throws InvalidArgumentException if the transaction is of another store
    */
   public NamedMap<K, V> in(Transaction transaction) {
+    map.checkStoreOf(transaction);
     return new NamedMap<>(map, transaction, transaction);
   }
 
@@ -72,8 +73,10 @@ public final class NamedMap<K, V> {
    *
    * @param snapshot a snapshot of the store that has opened this map
    * @return a map that ends with the snapshot; its writes throw {@link ReadOnlyException}
+   * @throws InvalidArgumentException if the snapshot is of another store
    */
   public NamedMap<K, V> in(Snapshot snapshot) {
+    map.checkStoreOf(snapshot);
     return new NamedMap<>(map, snapshot, null);
   }
 
@@ -84,7 +87,7 @@ public final class NamedMap<K, V> {
    * @return the value; null if the key is absent, deleted or expired
    */
   public @Nullable V get(K key) {
-    byte[] value = reader.get(FAMILY, map.storedKey(key));
+    byte[] value = reader.get(map.family, map.storedKey(key));
     map.checkRead(reader, value != null);
     return value == null ? null : map.values.decode(value);
   }
@@ -96,7 +99,7 @@ public final class NamedMap<K, V> {
    * @return false if the key is absent, deleted or expired
    */
   public boolean contains(K key) {
-    boolean found = reader.contains(FAMILY, map.storedKey(key));
+    boolean found = reader.contains(map.family, map.storedKey(key));
     map.checkRead(reader, found);
     return found;
   }
@@ -109,8 +112,8 @@ public final class NamedMap<K, V> {
    */
   public void put(K key, V value) {
     checkWrite();
-    if (transaction == null) map.store.put(FAMILY, map.storedKey(key), map.values.encode(value));
-    else transaction.put(FAMILY, map.storedKey(key), map.values.encode(value));
+    if (transaction == null) map.store.put(map.family, map.storedKey(key), map.encodeValue(value));
+    else transaction.put(map.family, map.storedKey(key), map.encodeValue(value));
   }
 
   /**
@@ -122,8 +125,8 @@ public final class NamedMap<K, V> {
    */
   public void put(K key, V value, Duration ttl) {
     checkWrite();
-    if (transaction == null) map.store.put(FAMILY, map.storedKey(key), map.values.encode(value), ttl);
-    else transaction.put(FAMILY, map.storedKey(key), map.values.encode(value), ttl);
+    if (transaction == null) map.store.put(map.family, map.storedKey(key), map.encodeValue(value), ttl);
+    else transaction.put(map.family, map.storedKey(key), map.encodeValue(value), ttl);
   }
 
   /**
@@ -133,8 +136,8 @@ public final class NamedMap<K, V> {
    */
   public void delete(K key) {
     checkWrite();
-    if (transaction == null) map.store.delete(FAMILY, map.storedKey(key));
-    else transaction.delete(FAMILY, map.storedKey(key));
+    if (transaction == null) map.store.delete(map.family, map.storedKey(key));
+    else transaction.delete(map.family, map.storedKey(key));
   }
 
   /**
@@ -147,7 +150,7 @@ public final class NamedMap<K, V> {
    */
   public long increment(K key, long delta) {
     TypedMap.requireCounters(map.values);
-    return write(writer -> writer.increment(FAMILY, map.storedKey(key), delta));
+    return write(writer -> writer.increment(map.family, map.storedKey(key), delta));
   }
 
   /**
@@ -160,10 +163,10 @@ public final class NamedMap<K, V> {
     checkWrite();
     long[] count = {0};
     if (transaction == null) {
-      BulkLoad.run(map.store, FAMILY, entries, Codec.<K>of(key -> {
+      BulkLoad.run(map.store, map.family, entries, Codec.<K>of(key -> {
         if (++count[0] % ENTRIES_PER_CHECK == 0) map.checkExists();
         return map.storedKey(key);
-      }, map::key), map.values);
+      }, map::key), Codec.<V>of(map::encodeValue, map.values::decode));
       map.checkExists();
     } else {
       for (var entry : entries) {
@@ -182,7 +185,7 @@ public final class NamedMap<K, V> {
    * @return the range
    */
   public KeyRange range(K start, K end) {
-    return new KeyRange(map.keys.encode(start), map.keys.encode(end));
+    return new KeyRange(map.encodeKey(start), map.encodeKey(end));
   }
 
   /**
@@ -219,7 +222,7 @@ public final class NamedMap<K, V> {
 
   /**
    * Opens or creates a feed of this map, see {@link KvStore#feed}. Its changes have the keys and values as the codecs
-   * wrote them. If the map is dropped, the feed throws {@link ClosedException}; drop it too.
+   * wrote them. It is dropped with the map, and then throws {@link ClosedException}.
    *
    * @param name the feed's name, which is unique in the store
    * @param options what the feed returns
@@ -227,7 +230,7 @@ public final class NamedMap<K, V> {
    */
   public Feed feed(String name, ChangeOption... options) {
     map.checkExists();
-    return new MapFeed(map, map.store.feed(name, FAMILY, map.info.range(), options));
+    return new MapFeed(map, map.store.feed(name, ColumnFamily.MAPS, map.info.range(), options));
   }
 
   /**
@@ -248,7 +251,7 @@ public final class NamedMap<K, V> {
 
   @Override
   public String toString() {
-    return "map \"" + name() + "\"";
+    return map.family.name();
   }
 
   // For the view. Its ranges and entries have the stored keys.
@@ -258,13 +261,13 @@ public final class NamedMap<K, V> {
   }
 
   long countStored(KeyRange range) {
-    long count = reader.count(FAMILY, range);
+    long count = reader.count(map.family, range);
     map.checkRead(reader, false);
     return count;
   }
 
   <T> Iterator<T> iterate(KeyRange range, Direction direction, Function<Entry, T> convert) {
-    Iterator<Entry> entries = reader.entries(FAMILY, range, direction).iterator();
+    Iterator<Entry> entries = reader.entries(map.family, range, direction).iterator();
     return new Iterator<>() {
       @Override
       public boolean hasNext() {
@@ -282,7 +285,7 @@ public final class NamedMap<K, V> {
 
   /** Reads no page, because a serializable transaction conflicts with writes of all that it has read. */
   <T> @Nullable T first(KeyRange range, Direction direction, Function<Cursor, T> read) {
-    try (Cursor cursor = reader.scan(FAMILY, range, direction)) {
+    try (Cursor cursor = reader.scan(map.family, range, direction)) {
       boolean found = cursor.next();
       map.checkRead(reader, found);
       return found ? read.apply(cursor) : null;
@@ -292,7 +295,7 @@ public final class NamedMap<K, V> {
   void clear(KeyRange range) {
     checkWrite();
     if (transaction == null) MapCatalog.deleteEntries(map.store, range);
-    else for (Entry entry : transaction.entries(FAMILY, range)) transaction.delete(FAMILY, entry.key());
+    else for (Entry entry : transaction.entries(map.family, range)) transaction.delete(map.family, entry.key());
   }
 
   /** Runs work in the transaction of this map, or in one of its own. */

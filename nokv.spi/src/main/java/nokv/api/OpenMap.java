@@ -7,6 +7,8 @@ import org.jspecify.annotations.Nullable;
 final class OpenMap<K, V> {
   final KvStore store;
   final MapInfo info;
+  /** {@link ColumnFamily#MAPS} under the name of this map, for messages. */
+  final ColumnFamily family;
   final Codec<K> keys;
   final Codec<V> values;
   private final byte[] prefix;
@@ -23,19 +25,30 @@ final class OpenMap<K, V> {
     drops = MapDrops.of(store);
     existedAfter = drops.known();
     info = MapCatalog.open(store, name, NamedCodec.nameOf(keys), NamedCodec.nameOf(values));
+    family = new ColumnFamily(ColumnFamily.MAPS.id(), "map \"" + name + "\"");
     prefix = info.range().start();
     drops.resume(store);
   }
 
   byte[] storedKey(K key) {
     byte[] stored = textKeys && key instanceof String text ? storedAscii(text) : null;
-    if (stored == null) stored = MapCatalog.concat(prefix, keys.encode(key));
+    if (stored == null) stored = MapCatalog.concat(prefix, encodeKey(key));
     if (stored.length > KvStore.MAX_KEY_BYTES) {
       throw new InvalidArgumentException(
           "a key of " + (stored.length - prefix.length) + " bytes for map \"" + info.name()
               + "\"; the limit is " + (KvStore.MAX_KEY_BYTES - prefix.length));
     }
     return stored;
+  }
+
+  byte[] encodeKey(@Nullable K key) {
+    if (key == null) throw new NullPointerException("a key for " + family.name() + " is null");
+    return keys.encode(key);
+  }
+
+  byte[] encodeValue(@Nullable V value) {
+    if (value == null) throw new NullPointerException("a value for " + family.name() + " is null; delete the key");
+    return values.encode(value);
   }
 
   /** Encodes the most common keys in place, which pays for the prefix. Returns null if the text is not ASCII. */
@@ -61,6 +74,18 @@ final class OpenMap<K, V> {
 
   K key(byte[] storedKey) {
     return keys.decode(withoutPrefix(storedKey));
+  }
+
+  /** Refuses a transaction or snapshot of another store, where the prefix belongs to no map or to another one. */
+  @SuppressWarnings("ReferenceEquality")
+  void checkStoreOf(Reader reader) {
+    KvStore owner = reader.unwrap(KvStore.class).orElse(null);
+    if (owner == null || store.unwrap(owner.getClass()).orElse(null) == owner) return;
+    // It may be another client of the same cluster, or lie below a wrapper that does not show it.
+    if (isThis(MapCatalog.findNewest(owner, info.name()))) return;
+    checkExists();
+    throw new InvalidArgumentException(family.name() + " was opened in another store than this transaction or "
+        + "snapshot; open the map in that store");
   }
 
   /** Throws if the map was dropped. */

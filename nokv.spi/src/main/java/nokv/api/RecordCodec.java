@@ -96,7 +96,8 @@ final class RecordCodec {
     return isRecord(codec) && isRecord(other) && fields(codec).containsAll(fields(other));
   }
 
-  private static Set<String> fields(String codec) {
+  /** Returns each field as {@code path: type}. */
+  static Set<String> fields(String codec) {
     String list = codec.substring(NAME_START.length(), codec.length() - 1);
     return list.isEmpty() ? Set.of() : Set.copyOf(Arrays.asList(list.split(SEPARATOR, -1)));
   }
@@ -114,14 +115,18 @@ final class RecordCodec {
       Type[] arguments = generic.getActualTypeArguments();
       if (raw.equals(List.class)) return ofCollection(of(arguments[0], path + "[]"), ArrayList::new);
       if (raw.equals(Set.class)) return ofCollection(of(arguments[0], path + "{}"), LinkedHashSet::new);
-      if (raw.equals(Optional.class)) return ofOptional(of(arguments[0], path));
+      // Within another optional, an empty one would come back as absent.
+      if (raw.equals(Optional.class) && of(arguments[0], path) instanceof Form content && !content.optional) {
+        return ofOptional(content);
+      }
       if (raw.equals(Map.class) && arguments[0] instanceof Class<?> key
           && RecordScalar.of(key) instanceof RecordScalar keys) {
         return ofMap(keys, of(arguments[1], path + "{" + keys.name() + "}"));
       }
     }
     throw new InvalidArgumentException("field " + path + " of " + root.getName() + " is a " + type.getTypeName()
-        + ", which Codec.record cannot store; use one of the types that it lists, or a JSON library with Codec.of");
+        + ", which Codec.record cannot store; use text, numbers, enums, times of java.time, records, arrays, List, "
+        + "Set, Map or Optional, or a JSON library with Codec.of");
   }
 
   private Form ofScalar(Class<?> type, RecordScalar scalar, String path) {
@@ -226,7 +231,7 @@ final class RecordCodec {
     return form;
   }
 
-  private static <T> T as(Class<T> kind, @Nullable Object json) {
+  static <T> T as(Class<T> kind, @Nullable Object json) {
     if (kind.isInstance(json)) return kind.cast(json);
     throw new IllegalArgumentException(
         "expected " + (kind == Map.class ? "an object" : kind == List.class ? "an array" : "a single value"));

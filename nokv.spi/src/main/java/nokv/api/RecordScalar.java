@@ -9,9 +9,14 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.LocalTime;
+import java.time.MonthDay;
 import java.time.OffsetDateTime;
+import java.time.OffsetTime;
 import java.time.Period;
+import java.time.Year;
+import java.time.YearMonth;
 import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.util.Base64;
 import java.util.HashMap;
@@ -46,6 +51,13 @@ record RecordScalar(String name, boolean quoted, Function<Object, String> format
       Map.entry(Instant.class, string("Instant", Instant::parse)),
       Map.entry(Duration.class, string("Duration", Duration::parse)),
       Map.entry(Period.class, string("Period", Period::parse)),
+      // The parse methods of these two refuse the text of some years.
+      Map.entry(Year.class, string("Year", text -> Year.of(Integer.parseInt(text)))),
+      Map.entry(YearMonth.class, string("YearMonth", text -> YearMonth.from(LocalDate.parse(
+          (text.matches("\\d{5}.*") ? "+" : "") + text + "-01")))),
+      Map.entry(MonthDay.class, string("MonthDay", MonthDay::parse)),
+      Map.entry(OffsetTime.class, string("OffsetTime", OffsetTime::parse)),
+      Map.entry(ZoneOffset.class, string("ZoneOffset", ZoneOffset::of)),
       Map.entry(LocalDate.class, string("LocalDate", LocalDate::parse)),
       Map.entry(LocalTime.class, string("LocalTime", LocalTime::parse)),
       Map.entry(LocalDateTime.class, string("LocalDateTime", LocalDateTime::parse)),
@@ -63,6 +75,13 @@ record RecordScalar(String name, boolean quoted, Function<Object, String> format
       if (constant == null) throw new IllegalArgumentException(type.getSimpleName() + " has no constant " + name);
       return constant;
     });
+  }
+
+  /** Returns a scalar that takes the values of all types with this name; null if there is none. */
+  static @Nullable RecordScalar named(String name) {
+    if (name.equals("integer")) return KNOWN.get(BigInteger.class);
+    if (name.equals("enum")) return KNOWN.get(String.class);
+    return KNOWN.values().stream().filter(scalar -> scalar.name.equals(name)).findAny().orElse(null);
   }
 
   void write(Object value, RecordJson.Writer out) {

@@ -15,9 +15,14 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.LocalTime;
+import java.time.MonthDay;
 import java.time.OffsetDateTime;
+import java.time.OffsetTime;
 import java.time.Period;
+import java.time.Year;
+import java.time.YearMonth;
 import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -97,6 +102,8 @@ final class RecordCodecTest {
           Set.of(DayOfWeek.MONDAY), Map.of(id, List.of(Optional.empty(), Optional.of(real))),
           Optional.of(new Node(List.of(new Node(null)))));
       assertEquals(all, copy(All.class, all));
+      byte[] bytes = Codec.record(All.class).encode(all);
+      assertArrayEquals(bytes, RecordSchema.encode(name(All.class), Codec.TEXT.decode(bytes), true));
     }
     var nothing = new All(null, null, null, null, null, null, null, null, Optional.empty());
     assertEquals(nothing, copy(All.class, nothing));
@@ -104,6 +111,30 @@ final class RecordCodecTest {
     WithArrays arrays = copy(WithArrays.class, new WithArrays(new byte[] {0, -1}, new int[][] {{1}, {}, null}));
     assertArrayEquals(new byte[] {0, -1}, arrays.bytes);
     assertArrayEquals(new int[][] {{1}, {}, null}, arrays.matrix);
+  }
+
+  @Test
+  void partsOfDatesComeBackEqualForEveryYear() {
+    record Parts(Year year, YearMonth month, MonthDay day, OffsetTime time, ZoneOffset offset) {}
+    for (int year : new int[] {Year.MIN_VALUE, -12345, -5, 0, 5, 2026, 12345, Year.MAX_VALUE}) {
+      var parts = new Parts(Year.of(year), YearMonth.of(year, 12), MonthDay.of(2, 29), OffsetTime.MAX, ZoneOffset.UTC);
+      assertEquals(parts, copy(Parts.class, parts));
+    }
+  }
+
+  @Test
+  void aToolWritesTheBytesOfARecordFromTheNameOfItsCodec() {
+    record Key(double weight, Instant time, List<Address> stops) {}
+    var map = new MapInfo("m", name(Key.class), name(User.class), KeyRange.ALL);
+    assertArrayEquals(Codec.record(Key.class).encode(new Key(2, Instant.EPOCH, List.of(new Address("é")))),
+        map.encodeRecordKey("""
+            {"weight": 2, "time": "1970-01-01T01:00:00+01:00", "stops": [{"city": "\\u00e9"}]}"""));
+    assertRefused("stops[].city is missing", () -> map.encodeRecordKey("{\"stops\":[{}]}"));
+    map.checkRecordValue("{\"home\":{}}");
+    assertRefused("no field zip", () -> map.checkRecordValue("{\"home\":{\"zip\":1}}"));
+    assertRefused("field tags[] does not fit", () -> map.checkRecordValue("{\"tags\":[[]]}"));
+    assertRefused("field age does not fit", () -> map.checkRecordValue("{\"age\":1.5}"));
+    assertRefused("expected an object", () -> map.checkRecordValue("[]"));
   }
 
   @Test
@@ -127,6 +158,8 @@ final class RecordCodecTest {
     record Box<T>(T content) {}
     assertRefused("field inner.dates[] of", () -> Codec.record(Outer.class));
     assertRefused("field content of", () -> Codec.record(Box.class));
+    record Twice(Optional<Optional<String>> name) {}
+    assertRefused("field name of", () -> Codec.record(Twice.class));
     var cycle = new Node(new ArrayList<>());
     cycle.children.add(cycle);
     assertRefused("nested more than", () -> Codec.record(Node.class).encode(cycle));

@@ -1,5 +1,6 @@
 package nokv.txn.local;
 
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
@@ -27,6 +28,11 @@ final class LocalSnapshot extends AbstractLocalReader implements Snapshot {
     super(store.engine, store.io);
     this.store = store;
     this.point = point;
+  }
+
+  @Override
+  public <T> Optional<T> unwrap(Class<T> type) {
+    return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
   }
 
   @Override

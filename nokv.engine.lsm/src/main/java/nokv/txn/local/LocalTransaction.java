@@ -2,6 +2,7 @@ package nokv.txn.local;
 
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.ClosedException;
@@ -47,6 +48,12 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
     readWriteSet = new Footprint(options, store.maxTransactionBytes);
     writes = readWriteSet.writes();
     begunMillis = options.managed() ? Timestamp.physicalMillis(point.timestamp) : store.now();
+  }
+
+  @Override
+  public <T> Optional<T> unwrap(Class<T> type) {
+    if (type == WriteSet.class) return Optional.of(type.cast(writes));
+    return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
   }
 
   @Override

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +30,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.Direction;
 import nokv.api.Feed;
+import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -212,6 +214,35 @@ final class NamedMapTest {
     }
   }
 
+  @Test
+  void aTransactionOrSnapshotOfAnotherStoreIsRefused() {
+    try (KvStore other = NoKV.options().vfs("mem").open(); Snapshot snapshot = other.snapshot()) {
+      assertRefused("map \"users\" was opened in another store", () -> users.in(snapshot));
+      assertRefused("another store", () -> other.transact(transaction -> users.in(transaction).put("k", "v")));
+    }
+    var client = new OtherClient(store);
+    var wrapped = texts(client, "users");
+    client.beforeCall = method -> assertEquals("begin", method, "the check costs no request");
+    try (Transaction transaction = client.begin()) {
+      assertEquals("users", wrapped.in(transaction).name());
+    }
+  }
+
+  @Test
+  void mistakesAreNamedInTheTermsOfMaps() {
+    var lenient = store.map("m", Codec.LONG, Codec.<String>of("any", text -> new byte[0], bytes -> ""));
+    for (Executable use : List.<Executable>of(() -> texts(store, null), () -> users.get(null),
+        () -> users.range(null, "a"), () -> lenient.put(1L, null),
+        () -> lenient.load(Collections.<Long, String>singletonMap(1L, null).entrySet()))) {
+      String message = assertThrows(NullPointerException.class, use).getMessage();
+      assertTrue(message.matches(".* map .*is null.*"), message);
+    }
+    assertRefused("a function of a map's compute", () -> users.asMap().compute("k", (key, old) -> {
+      users.put(key, "direct");
+      return "returned";
+    }));
+  }
+
   private static Stream<Executable> uses(KvStore store, NamedMap<String, String> map) {
     return Stream.of(() -> map.put("k", "v"), () -> map.get("k"), () -> map.contains("k"), () -> map.delete("k"),
         () -> map.put("k", "v", Duration.ofDays(1)), () -> map.load(Map.of("k", "v").entrySet()),
@@ -337,6 +368,20 @@ final class NamedMapTest {
           () -> feed.nextAsync(Duration.ZERO).toCompletableFuture().join());
       assertInstanceOf(ClosedException.class, ended.getCause());
     }
+  }
+
+  @Test
+  void aDropTakesTheFeedsOfItsMapAndFreesTheirNames() {
+    users.feed("search").close();
+    texts(store, "orders").feed("billing").close();
+    assertRefused("feed \"billing\" follows map \"orders\"", () -> users.feed("billing"));
+    store.dropMap("users");
+    assertEquals(List.of("billing"), store.feeds().stream().map(FeedStatus::name).toList());
+    texts(store, "users").feed("search").close();
+    var later = new OtherClient(store);
+    later.millis += HOUR;
+    texts(later, "users");
+    assertEquals(2, store.feeds().size(), "the second purge spares the feed of the new map");
   }
 
   @Test

@@ -107,6 +107,11 @@ final class WriteChecks {
   }
 
   private static InvalidArgumentException selfConflict(FamilyKey key) {
+    if (key.family() == ColumnFamily.MAPS.id()) {
+      return new InvalidArgumentException("the work of transact, or a function of a map's compute or merge, writes a "
+          + "key of a map both within its transaction and directly, so it conflicts with itself on every attempt. Only "
+          + "the direct write took effect, once or twice. Write through map.in(transaction), or return the new value");
+    }
     return new InvalidArgumentException("the work of transact writes a key of column family " + key.family()
         + " both through its transaction and through the store, so it conflicts with itself on every attempt. The write "
         + "through the store took effect once or twice, the transaction did not. Write through the transaction only");

@@ -19,6 +19,7 @@ import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.MapInfo;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.Transaction;
@@ -69,8 +70,8 @@ public record Feeds(KvStore store, ChangeSource source, Environment environment)
             ? Position.at(range, begin)
             : Position.before(range, begin));
       } else if (stored.family() != family.id() || !stored.range().equals(range)) {
-        throw new InvalidArgumentException("feed \"" + name + "\" has column family " + stored.family() + " and keys "
-            + describe(stored.range()) + "; use another name, or drop it first");
+        throw new InvalidArgumentException("feed \"" + name + "\" " + describe(stored)
+            + "; use another name, or drop it first");
       }
       if (stored.oldest() != 0) throw endedException(name, stored);
       FeedRecord opened = stored.opened();
@@ -90,6 +91,14 @@ public record Feeds(KvStore store, ChangeSource source, Environment environment)
     Limits.checkFamily(family.id());
     Limits.checkRange(range);
     if (range.isEmpty()) throw new InvalidArgumentException("the range contains no key, so it has no changes");
+  }
+
+  private String describe(FeedRecord feed) {
+    if (feed.family() != ColumnFamily.MAPS.id()) {
+      return "has column family " + feed.family() + " and keys " + describe(feed.range());
+    }
+    return MapInfo.stream(store, "").filter(map -> map.range().contains(feed.range().start())).findFirst()
+        .map(map -> "follows map \"" + map.name() + "\"").orElse("follows other maps");
   }
 
   private static String describe(KeyRange range) {

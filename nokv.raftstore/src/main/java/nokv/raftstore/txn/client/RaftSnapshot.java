@@ -2,6 +2,7 @@ package nokv.raftstore.txn.client;
 
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongFunction;
@@ -47,6 +48,11 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
   @Override
   public Reader fromReplicas() {
     return new RaftSnapshot(store, timestamp, pin, store.clusterReader.fromReplicas(timestamp), closed);
+  }
+
+  @Override
+  public <T> Optional<T> unwrap(Class<T> type) {
+    return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
   }
 
   @Override

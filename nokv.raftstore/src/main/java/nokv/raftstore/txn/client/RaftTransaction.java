@@ -2,6 +2,7 @@ package nokv.raftstore.txn.client;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -51,6 +52,12 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
     prefetchedReads = new PrefetchedReads(clusterReader, start, KEPT_READ_BYTES);
     footprint = new Footprint(options, store.maxTransactionBytes);
     writes = footprint.writes();
+  }
+
+  @Override
+  public <T> Optional<T> unwrap(Class<T> type) {
+    if (type == WriteSet.class) return Optional.of(type.cast(writes));
+    return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
   }
 
   @Override

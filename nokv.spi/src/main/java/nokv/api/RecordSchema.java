@@ -1,0 +1,116 @@
+package nokv.api;
+
+import java.time.DateTimeException;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** A part of a record as the name of its {@link RecordCodec} describes it, for tools that lack the class. */
+final class RecordSchema {
+  /** One step of a path: a field, the elements of a list or set, or the values of a map. */
+  private static final Pattern STEP = Pattern.compile("[^.\\[{]+|\\[]|\\{\\w*}");
+
+  private final @Nullable RecordSchema parent;
+  private final String path;
+  private final NavigableMap<String, RecordSchema> parts = new TreeMap<>();
+  /** Null if there are parts. */
+  private @Nullable String type;
+
+  private RecordSchema(@Nullable RecordSchema parent, String path) {
+    this.parent = parent;
+    this.path = path;
+  }
+
+  /**
+   * Returns the bytes that a codec writes for the record that a JSON text describes.
+   *
+   * @param whole true = no field may be missing
+   */
+  static byte[] encode(String codec, String json, boolean whole) {
+    if (!RecordCodec.isRecord(codec)) throw new InvalidArgumentException("\"" + codec + "\" is no codec of a record");
+    var root = new RecordSchema(null, "");
+    for (String field : RecordCodec.fields(codec)) {
+      int colon = field.lastIndexOf(": ");
+      RecordSchema at = root;
+      for (MatchResult step : STEP.matcher(field).region(0, Math.max(0, colon)).results().toList()) {
+        var part = new RecordSchema(at, field.substring(0, step.end()));
+        at = at.parts.computeIfAbsent(step.group(), _ -> part);
+      }
+      at.type = field.substring(colon + 2);
+    }
+    var out = new RecordJson.Writer();
+    try {
+      root.writeRecord(RecordCodec.as(Map.class, RecordJson.parse(json)), whole, out);
+    } catch (IllegalArgumentException | InvalidArgumentException e) {
+      throw new InvalidArgumentException("expected a " + codec + " as JSON: " + e.getMessage(), e);
+    }
+    return out.toBytes();
+  }
+
+  private void write(@Nullable Object json, boolean whole, RecordJson.Writer out) {
+    String step = parts.isEmpty() ? "" : parts.firstKey();
+    try {
+      if (json == null) {
+        out.literal("null");
+      } else if (type != null && !type.equals("record")) {
+        scalar(type).write(scalar(type).parse().apply(RecordCodec.as(String.class, json)), out);
+      } else if (step.equals("[]") || step.equals("{}")) {
+        out.open('[');
+        for (Object each : RecordCodec.as(List.class, json)) parts.firstEntry().getValue().write(each, whole, out);
+        out.close(']');
+      } else if (step.startsWith("{")) {
+        RecordScalar keys = scalar(step.substring(1, step.length() - 1));
+        Map<?, ?> entries = RecordCodec.as(Map.class, json);
+        out.open('{');
+        entries.forEach((key, each) -> {
+          out.name(keys.format().apply(keys.parse().apply((String) key)));
+          parts.firstEntry().getValue().write(each, whole, out);
+        });
+        out.close('}');
+      } else {
+        Map<?, ?> members = RecordCodec.as(Map.class, json);
+        (type == null ? this : enclosingWith(members)).writeRecord(members, whole, out);
+      }
+    } catch (IllegalArgumentException | DateTimeException e) {
+      throw new InvalidArgumentException("the field " + path + " does not fit its type", e);
+    }
+  }
+
+  /** The name of the codec does not say which of the enclosing records contains itself. */
+  private RecordSchema enclosingWith(Map<?, ?> members) {
+    RecordSchema record = this;
+    while (record.parent != null && !(record.isRecord() && record.parts.keySet().containsAll(members.keySet()))) {
+      record = record.parent;
+    }
+    return record;
+  }
+
+  private boolean isRecord() {
+    return !parts.isEmpty() && Character.isJavaIdentifierStart(parts.firstKey().codePointAt(0));
+  }
+
+  private void writeRecord(Map<?, ?> members, boolean whole, RecordJson.Writer out) {
+    for (Object name : members.keySet()) {
+      if (!parts.containsKey((String) name)) throw new InvalidArgumentException("there is no field " + name);
+    }
+    out.open('{');
+    parts.forEach((name, part) -> {
+      if (members.containsKey(name)) {
+        out.name(name);
+        part.write(members.get(name), whole, out);
+      } else if (whole) {
+        throw new InvalidArgumentException("the field " + part.path + " is missing");
+      }
+    });
+    out.close('}');
+  }
+
+  private static RecordScalar scalar(String type) {
+    if (RecordScalar.named(type) instanceof RecordScalar known) return known;
+    throw new InvalidArgumentException("this release does not know the type " + type);
+  }
+}
