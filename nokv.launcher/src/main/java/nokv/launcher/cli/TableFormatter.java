@@ -2,14 +2,18 @@ package nokv.launcher.cli;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Formats a JSON tree as text: aligned names and values, indented blocks, and lists of blocks as tables. */
 public final class TableFormatter {
+  private static final Pattern CONTROL = Pattern.compile("\\p{Cc}");
+
   private final StringBuilder out = new StringBuilder();
 
   private TableFormatter() {}
@@ -45,7 +49,9 @@ public final class TableFormatter {
     for (Object row : list) columns.addAll(((Map<?, ?>) row).keySet());
     var rows = new ArrayList<List<String>>();
     rows.add(columns.stream().map(Object::toString).toList());
-    for (Object row : list) rows.add(columns.stream().map(column -> cell(((Map<?, ?>) row).get(column))).toList());
+    for (Object row : list) {
+      rows.add(columns.stream().map(column -> escape(cell(((Map<?, ?>) row).get(column)))).toList());
+    }
     var widths = new int[columns.size()];
     for (List<String> row : rows) Arrays.setAll(widths, i -> Math.max(widths[i], row.get(i).length()));
     for (List<String> row : rows) {
@@ -55,6 +61,11 @@ public final class TableFormatter {
       }
       out.append('\n');
     }
+  }
+
+  /** Names come from users, and must neither break a row nor control the terminal. */
+  private static String escape(String text) {
+    return CONTROL.matcher(text).replaceAll(found -> "\\\\u" + HexFormat.of().toHexDigits(found.group().charAt(0)));
   }
 
   private static boolean nested(@Nullable Object value) {

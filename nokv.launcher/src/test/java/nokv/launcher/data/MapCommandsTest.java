@@ -154,4 +154,24 @@ final class MapCommandsTest {
       }, text -> text.contains("was dropped"));
     }
   }
+
+  @Test
+  void recordsAreWrittenAsTheProgramWritesThem() {
+    Codec<User> users = Codec.record(User.class);
+    try (KvStore store = NoKV.open(directory.resolve("data"))) {
+      store.map("m", users, users).put(new User("Ada", 1), new User("Ada", 36));
+      store.map("two\nlines\33", Codec.TEXT, Codec.TEXT);
+    }
+    assertEquals("{\"age\":36,\"name\":\"Ada\"}\n", run("get", "--map", "m", "{\"name\": \"Ada\", \"age\": 1}"));
+    run("put", "--map", "m", "{\"name\": \"Bob\", \"age\": 2}", "{\"age\": 7}");
+    assertEquals("1\n", run("count", "--map", "m", "--prefix", "{\"age\":2,"));
+    assertFails(2, "the field age is missing", "put", "--map", "m", "{\"name\":\"Eve\"}", "{}");
+    assertFails(2, "could not find this key", "put", "--map", "m", "hex:7b7d", "{}");
+    assertFails(2, "no field nmae", "put", "--map", "m", "{\"name\":\"Eve\",\"age\":3}", "{\"nmae\":\"x\"}");
+    assertFails(2, "the field age does not fit", "put", "--map", "m", "{\"name\":\"Eve\",\"age\":3}", "{\"age\":\"x\"}");
+    assertTrue(run("map", "list").contains("two\\u000alines\\u001b"));
+    try (KvStore store = NoKV.open(directory.resolve("data"))) {
+      assertEquals(new User(null, 7), store.map("m", users, users).get(new User("Bob", 2)));
+    }
+  }
 }

@@ -3,6 +3,7 @@ package nokv.admin.text;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
@@ -48,8 +49,23 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
 
   public byte[] parseKey(String text) {
     if (map == null) return KeyValueText.parseKey(text);
+    CodecText keys = CodecText.of(map.keys());
+    boolean record = keys == CodecText.RECORD && !text.startsWith("hex:") && !text.startsWith("base64:");
+    return withPrefix(map, record ? map.encodeRecordKey(text) : keys.parse(text));
+  }
+
+  /** The bound of a range may also be the beginning of a record. */
+  private byte[] parseBound(String text) {
+    try {
+      return parseKey(text);
+    } catch (InvalidArgumentException e) {
+      if (map == null) throw e;
+      return withPrefix(map, CodecText.of(map.keys()).parse(text));
+    }
+  }
+
+  private static byte[] withPrefix(MapInfo map, byte[] key) {
     byte[] prefix = map.range().start();
-    byte[] key = CodecText.of(map.keys()).parse(text);
     byte[] stored = Arrays.copyOf(prefix, prefix.length + key.length);
     System.arraycopy(key, 0, stored, prefix.length, key.length);
     return stored;
@@ -59,7 +75,17 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
     if (map == null) return KeyValueText.formatKey(stored);
     byte[] key = withoutPrefix(map, stored);
     // In a range, an empty text is no condition.
-    return key.length == 0 ? KeyValueText.hex(key) : CodecText.of(map.keys()).format(key);
+    return key.length == 0 || isMalformedRecord(map, key) ? KeyValueText.hex(key) : CodecText.of(map.keys()).format(key);
+  }
+
+  /** Returns true if the keys are records, and the program writes none with these bytes. */
+  private static boolean isMalformedRecord(MapInfo map, byte[] key) {
+    try {
+      return CodecText.of(map.keys()) == CodecText.RECORD
+          && !Arrays.equals(key, map.encodeRecordKey(Codec.TEXT.decode(key)));
+    } catch (InvalidArgumentException _) {
+      return true;
+    }
   }
 
   private static byte[] withoutPrefix(MapInfo map, byte[] stored) {
@@ -80,7 +106,7 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
 
   /** Like {@link KeyValueText#parseRange}. */
   public KeyRange parseRange(String start, String end, String prefix) {
-    return KeyValueText.parseRange(map == null ? KeyRange.ALL : map.range(), this::parseKey, start, end, prefix);
+    return KeyValueText.parseRange(map == null ? KeyRange.ALL : map.range(), this::parseBound, start, end, prefix);
   }
 
   /** Fails if an operator must not write here, with the reason. */
@@ -92,6 +118,10 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
   public void checkEntry(byte[] key, byte[] value) {
     if (map == null) return;
     CodecText.of(map.keys()).check(withoutPrefix(map, key));
+    if (isMalformedRecord(map, withoutPrefix(map, key))) {
+      throw new InvalidArgumentException("a program could not find this key; give it as JSON of a " + map.keys());
+    }
     values().check(value);
+    if (values() == CodecText.RECORD) map.checkRecordValue(Codec.TEXT.decode(value));
   }
 }
