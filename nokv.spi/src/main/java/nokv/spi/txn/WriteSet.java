@@ -106,12 +106,26 @@ public final class WriteSet {
   public void set(FamilyKey key, Write write) {
     // A feed adds its position to the application's transaction.
     if (key.family() != ColumnFamily.FEED.id()) Limits.checkFamily(key.family());
-    if (openViews > 0) {
-      writes = new TreeMap<>(writes);
-      openViews = 0;
-    }
+    detachViews();
     Write replaced = writes.put(key, write);
     byteSize += write.bytes() + (replaced == null ? key.key().length : -replaced.bytes());
+  }
+
+  /**
+   * Takes back the write of a key, if there is one. {@link nokv.api.Reader#unwrap} finds the set of a transaction.
+   * Preview: this method may change in any release.
+   *
+   * @param key the key
+   */
+  public void remove(FamilyKey key) {
+    detachViews();
+    if (writes.remove(key) instanceof Write removed) byteSize -= removed.bytes() + key.key().length;
+  }
+
+  private void detachViews() {
+    if (openViews == 0) return;
+    writes = new TreeMap<>(writes);
+    openViews = 0;
   }
 
   /**

@@ -9,14 +9,18 @@ import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Entry;
 import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.txn.FamilyKey;
+import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
 import org.springframework.core.Ordered;
+import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.dao.TransientDataAccessResourceException;
 import org.springframework.transaction.TransactionDefinition;
-import org.springframework.transaction.UnexpectedRollbackException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -28,20 +32,27 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * the manager's own commit, so a conflict rolls both back. Without that listener it commits just after.
  *
  * A store has no savepoints. So all writes are logged, and a savepoint is a position in the log. Rolling back to it
- * writes each key's state at that position again.
+ * restores each key's state at that position.
  */
 
 /** The transaction of one store within one of Spring's transactions. Only the thread of that transaction uses it. */
 final class Participation implements TransactionSynchronization {
+  private static final int NAMED_MAPS = 10;
+
   private final KvStore store;
   private final Transaction transaction;
   private final List<Write> log = new ArrayList<>();
+  private final Map<FamilyKey, Write> latest = new HashMap<>();
   private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
   private @Nullable RuntimeException failedRollback;
   private boolean finished;
 
-  /** @param value null = a deletion */
-  private record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
+  /**
+   * @param value null = a deletion
+   * @param previous the write of this key that it replaces
+   */
+  private record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis,
+      @Nullable Write previous) {
     FamilyKey target() {
       return new FamilyKey(family.id(), key);
     }
@@ -76,7 +87,8 @@ final class Participation implements TransactionSynchronization {
 
   /** @param value null = delete the key */
   void write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
-    var write = new Write(family, key.clone(), value == null ? null : value.clone(), expiryMillis);
+    var write = new Write(family, key.clone(), value == null ? null : value.clone(), expiryMillis,
+        latest.get(new FamilyKey(family.id(), key)));
     apply(write);
     log.add(write);
   }
@@ -84,6 +96,7 @@ final class Participation implements TransactionSynchronization {
   private void apply(Write write) {
     if (write.value() == null) transaction.delete(write.family(), write.key());
     else transaction.put(write.family(), write.key(), write.value(), write.expiryMillis());
+    latest.put(write.target(), write);
   }
 
   /** Returns the number of writes so far. */
@@ -94,35 +107,57 @@ final class Participation implements TransactionSynchronization {
   /** Undoes the writes after a position. If that fails, the commit fails. */
   void rollbackTo(int position) {
     if (position >= log.size()) return;
-    List<Write> later = log.subList(position, log.size());
-    var undone = new HashMap<FamilyKey, Write>();
-    later.forEach(write -> undone.put(write.target(), write));
-    later.clear();
+    var firstUndone = new HashMap<FamilyKey, Write>();
+    for (Write write : log.subList(position, log.size())) firstUndone.putIfAbsent(write.target(), write);
+    log.subList(position, log.size()).clear();
     try {
-      for (Write earlier : log.reversed()) if (undone.remove(earlier.target()) != null) apply(earlier);
-      for (Write write : undone.values()) {
-        Entry stored = store.getAt(write.family(), write.key(), transaction.startTimestamp());
-        apply(stored == null
-            ? new Write(write.family(), write.key(), null, 0)
-            : new Write(write.family(), write.key(), stored.value(), stored.expiryMillis()));
-      }
+      firstUndone.values().forEach(this::undo);
     } catch (RuntimeException e) {
       failedRollback = e;
     }
   }
 
+  private void undo(Write write) {
+    if (write.previous() instanceof Write previous) {
+      apply(previous);
+      return;
+    }
+    // Writing the old state is right for every store and wrapper, but it would conflict and appear in feeds.
+    Entry stored = store.getAt(write.family(), write.key(), transaction.startTimestamp());
+    if (stored == null) transaction.delete(write.family(), write.key());
+    else transaction.put(write.family(), write.key(), stored.value(), stored.expiryMillis());
+    transaction.unwrap(WriteSet.class).ifPresent(writes -> writes.remove(write.target()));
+    latest.remove(write.target());
+  }
+
+  /** Throws no {@code TransactionException}: a manager would take it for its own, and not roll its database back. */
   void commit() {
     if (finished) return;
     finished = true;
     if (failedRollback != null) {
-      throw new UnexpectedRollbackException("NoKV could not undo a part of the transaction", failedRollback);
+      throw new DataAccessResourceFailureException("NoKV has committed nothing, because it could not undo a part of "
+          + "the transaction: " + failedRollback.getMessage(), failedRollback);
     }
     try {
-      // The transaction still has the writes that undid others.
       if (!log.isEmpty()) transaction.commit();
     } catch (ConflictException e) {
-      throw new OptimisticLockingFailureException(e.getMessage(), e);
+      throw new OptimisticLockingFailureException(e.getMessage() + writtenMaps(), e);
+    } catch (OutcomeUnknownException e) {
+      throw new DataAccessResourceFailureException("NoKV may or may not have committed the transaction; read its keys "
+          + "before you repeat it: " + e.getMessage(), e);
+    } catch (NoKVException e) {
+      String message = "NoKV has not committed the transaction: " + e.getMessage();
+      throw e.retryable()
+          ? new TransientDataAccessResourceException(message, e)
+          : new DataAccessResourceFailureException(message, e);
     }
+  }
+
+  /** The store knows a map only by the prefix of its keys. */
+  private String writtenMaps() {
+    List<String> maps = log.stream().map(Write::family).filter(family -> family.id() == ColumnFamily.MAPS.id())
+        .map(ColumnFamily::name).distinct().limit(NAMED_MAPS).toList();
+    return maps.isEmpty() ? "" : ". The transaction writes to " + String.join(", ", maps);
   }
 
   /** First, so that the callbacks of other synchronizations find this one finished. */

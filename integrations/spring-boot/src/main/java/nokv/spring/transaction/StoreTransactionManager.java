@@ -2,6 +2,7 @@ package nokv.spring.transaction;
 
 import java.io.Serial;
 import org.jspecify.annotations.Nullable;
+import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.SavepointManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
@@ -33,12 +34,15 @@ final class StoreTransactionManager extends AbstractPlatformTransactionManager {
 
     @Override
     public Object createSavepoint() {
-      return new Savepoint(isRollbackOnly());
+      if (isRollbackOnly()) {
+        throw new CannotCreateTransactionException("cannot create a savepoint in a transaction that is rollback-only");
+      }
+      return new Object();
     }
 
     @Override
     public void rollbackToSavepoint(Object savepoint) {
-      if (state != null && !((Savepoint) savepoint).rollbackOnly()) state.resetRollbackOnly();
+      if (state != null) state.resetRollbackOnly();
     }
 
     @Override
@@ -46,8 +50,6 @@ final class StoreTransactionManager extends AbstractPlatformTransactionManager {
       // A savepoint holds nothing.
     }
   }
-
-  private record Savepoint(boolean rollbackOnly) {}
 
   StoreTransactionManager() {
     setNestedTransactionAllowed(true);

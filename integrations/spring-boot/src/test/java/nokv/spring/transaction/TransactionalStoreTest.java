@@ -20,13 +20,21 @@ import java.util.function.Supplier;
 import javax.sql.DataSource;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
+import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NamedMap;
 import nokv.api.NoKV;
+import nokv.api.NoKVException;
+import nokv.api.OutcomeUnknownException;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.TypedMap;
+import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.ForwardingTransaction;
 import org.h2.jdbcx.JdbcDataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -37,9 +45,12 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.EnableCaching;
+import org.springframework.dao.DataAccessException;
 import org.springframework.dao.OptimisticLockingFailureException;
+import org.springframework.dao.TransientDataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionTimedOutException;
@@ -187,6 +198,77 @@ final class TransactionalStoreTest {
       }));
     }
     assertEquals(List.of(Map.of(), Map.of(1L, 7L, 2L, 7L)), List.of(rows(), entries()));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWriteThatWasRolledBackNeitherConflictsNorIsCommitted(boolean jdbc) {
+    long version = store.put(Codec.LONG.encode(3L), Codec.LONG.encode(3L));
+    new TransactionTemplate(manager(jdbc)).executeWithoutResult(status -> {
+      MAP.put(store, 1L, 1L);
+      Object savepoint = status.createSavepoint();
+      for (long key = 1; key <= 3; key++) MAP.put(store, key, 9L);
+      status.rollbackToSavepoint(savepoint);
+      MAP.put(store.target(), 2L, 7L);
+    });
+    assertEquals(Map.of(1L, 1L, 2L, 7L, 3L, 3L), entries());
+    assertEquals(version, store.getEntry(ColumnFamily.DEFAULT, Codec.LONG.encode(3L)).version());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aTransactionThatIsRollbackOnlyGetsNoSavepoint(boolean jdbc) {
+    var template = new TransactionTemplate(manager(jdbc));
+    assertThrows(CannotCreateTransactionException.class, () -> template.executeWithoutResult(outer -> {
+      template.executeWithoutResult(inner -> inner.setRollbackOnly());
+      outer.createSavepoint();
+    }));
+  }
+
+  @Test
+  void aConflictNamesTheMaps() {
+    NamedMap<Long, Long> stock = store.map("stock", Codec.LONG, Codec.LONG);
+    var conflict = assertThrows(OptimisticLockingFailureException.class,
+        () -> new TransactionTemplate(manager(false)).executeWithoutResult(_ -> {
+          stock.increment(1L, 1);
+          store.target().map("stock", Codec.LONG, Codec.LONG).put(1L, 7L);
+        }));
+    assertTrue(conflict.getMessage().endsWith("writes to map \"stock\""), conflict.getMessage());
+  }
+
+  /** Method: a store that fails the commit, or before that the rollback to a savepoint. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFailureOfTheStoreRollsTheDatabaseBackAndSaysIfARetryIsSafe(boolean savepoint) {
+    for (NoKVException failure : List.of(new OutcomeUnknownException("lost"), new UnavailableException("down"))) {
+      var failing = new TransactionalStore(new ForwardingKvStore(store.target()) {
+        @Override
+        public Entry getAt(ColumnFamily family, byte[] key, long version) {
+          throw failure;
+        }
+
+        @Override
+        public Transaction begin(TransactionOptions options) {
+          return new ForwardingTransaction(inner.begin(options)) {
+            @Override
+            public long commit() {
+              throw failure;
+            }
+          };
+        }
+      });
+      var thrown = assertThrows(DataAccessException.class,
+          () -> new TransactionTemplate(manager(true)).executeWithoutResult(status -> {
+            sql.update("insert into t values (1, 1)");
+            MAP.put(failing, 1L, 1L);
+            Object before = status.createSavepoint();
+            MAP.put(failing, 2L, 2L);
+            if (savepoint) status.rollbackToSavepoint(before);
+          }));
+      assertEquals(failure, thrown.getCause());
+      assertEquals(failure.retryable() && !savepoint, thrown instanceof TransientDataAccessException);
+      assertEquals(Map.of(), rows());
+    }
   }
 
   /** JPA executes its statements in the flush. */
