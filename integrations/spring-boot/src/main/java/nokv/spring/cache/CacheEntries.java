@@ -54,8 +54,8 @@ final class CacheEntries {
     return name;
   }
 
-  KvStore store() {
-    return store;
+  CacheRange range() {
+    return range;
   }
 
   @Nullable

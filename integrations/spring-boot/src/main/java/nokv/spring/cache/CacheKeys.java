@@ -12,6 +12,7 @@ import java.math.BigInteger;
 import java.net.URI;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Instant;
 import java.time.ZoneId;
 import java.util.Arrays;
 import java.util.Collection;
@@ -47,12 +48,13 @@ final class CacheKeys {
   static final KeyRange ALL = KeyRange.prefix(FORMAT.getBytes(UTF_8));
   private static final Pattern NAME_LENGTH = Pattern.compile(FORMAT + "([0-9]{1,5}):");
   private static final Pattern ESCAPE = Pattern.compile("\\\\([0-9a-f]{4})");
+  private static final Pattern URI_ESCAPE = Pattern.compile("%\\p{XDigit}{2}");
   /** Longer keys are replaced by their hash. */
   private static final int MAX_KEY_BYTES = 1024;
   private static final int MAX_DEPTH = 32;
   /** Classes whose text identifies a value, like those of {@code java.time}. */
   private static final Set<Class<?>> PRINTED = Set.of(Boolean.class, Character.class, Byte.class, Short.class,
-      Integer.class, Long.class, Float.class, Double.class, BigInteger.class, BigDecimal.class, UUID.class, URI.class,
+      Integer.class, Long.class, Float.class, Double.class, BigInteger.class, BigDecimal.class, UUID.class,
       Locale.class, Currency.class, File.class, Method.class, OptionalInt.class, OptionalLong.class,
       OptionalDouble.class);
   /** The same for Spring Data, which an application need not have. */
@@ -106,10 +108,14 @@ final class CacheKeys {
       case Enum<?> constant -> constant.getDeclaringClass().getName() + "=" + counted(constant.name());
       case Class<?> type -> "Class=" + counted(type.getName());
       case ZoneId zone -> "ZoneId=" + counted(zone.getId());
-      case Date date when date.getClass() == Date.class -> "Date=" + counted(date.toInstant().toString());
-      // The text of a timestamp has its nanoseconds, the number what the time zone would hide.
-      case Date date when date.getClass().getPackageName().equals("java.sql") ->
-        date.getClass().getName() + "=" + counted(date.getTime() + " " + date);
+      // Dates of all classes are equal if their times are. Those of java.sql but Timestamp refuse toInstant.
+      case Date date when date.getClass() == Date.class || date.getClass().getPackageName().equals("java.sql") ->
+        "Date=" + counted((date.getClass().getSimpleName().equals("Timestamp")
+            ? date.toInstant()
+            : Instant.ofEpochMilli(date.getTime())).toString());
+      case URI uri -> "URI=" + counted(canonical(uri));
+      case Locale locale when !isIdentifiedByText(locale) -> group("Locale", parts(cache,
+          List.of(locale.getLanguage(), locale.getCountry(), locale.getVariant(), locale.toLanguageTag()), depth));
       case byte[] bytes -> "bytes=" + counted(HexFormat.of().formatHex(bytes));
       case SimpleKey arguments ->
         group("", parts(cache, elements(ReflectionUtils.getField(ARGUMENTS, arguments)), depth));
@@ -136,6 +142,28 @@ final class CacheKeys {
         yield type.getSimpleName() + "=" + counted(key.toString());
       }
     };
+  }
+
+  /** Returns the same text for equal URIs, and for most of them their own. */
+  private static String canonical(URI uri) {
+    var text = new StringBuilder();
+    if (uri.getScheme() != null) text.append(uri.getScheme().toLowerCase(Locale.ROOT)).append(':');
+    if (uri.getHost() != null) {
+      text.append(uri.getRawUserInfo() == null ? "//" : "//" + uri.getRawUserInfo() + "@")
+          .append(uri.getHost().toLowerCase(Locale.ROOT)).append(uri.getPort() < 0 ? "" : ":" + uri.getPort());
+    } else if (uri.getRawAuthority() != null || (!uri.isOpaque() && uri.getRawPath().startsWith("//"))) {
+      text.append("//").append(Objects.requireNonNullElse(uri.getRawAuthority(), ""));
+    }
+    text.append(uri.isOpaque() ? uri.getRawSchemeSpecificPart() : uri.getRawPath());
+    if (uri.getRawQuery() != null) text.append('?').append(uri.getRawQuery());
+    if (uri.getRawFragment() != null) text.append('#').append(uri.getRawFragment());
+    return URI_ESCAPE.matcher(text).replaceAll(escape -> escape.group().toUpperCase(Locale.ROOT));
+  }
+
+  /** Without a language, or with parts that no language tag allows, several locales have the same text. */
+  private static boolean isIdentifiedByText(Locale locale) {
+    return locale.equals(Locale.ROOT)
+        || (!locale.getLanguage().isEmpty() && Locale.forLanguageTag(locale.toLanguageTag()).equals(locale));
   }
 
   private static @Nullable Object sortOf(Object unpaged) {

@@ -45,7 +45,7 @@ final class NoKVCache implements Cache {
     this.embedded = embedded;
     this.executor = executor;
     name = entries.name();
-    keys = new KeyEncoder(name, embedded);
+    keys = new KeyEncoder(name, entries.range().timeToLive(), embedded, System::nanoTime);
   }
 
   CacheEntries entries() {
@@ -59,7 +59,7 @@ final class NoKVCache implements Cache {
 
   @Override
   public Object getNativeCache() {
-    return entries.store();
+    return entries.range().store();
   }
 
   @Override
@@ -82,7 +82,7 @@ final class NoKVCache implements Cache {
   @Override
   @SuppressWarnings("unchecked")
   public <T> @Nullable T get(Object key, Callable<T> loader) {
-    Load load = getOrLoad(keys.forRead(key), () -> {
+    Load load = getOrLoad(keys.forLoad(key), () -> {
       try {
         return CompletableFuture.completedFuture(loader.call());
       } catch (Exception e) {
@@ -112,7 +112,7 @@ final class NoKVCache implements Cache {
   @Override
   @SuppressWarnings({"unchecked", "FutureReturnValueIgnored"})
   public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-    byte[] stored = keys.forRead(key);
+    byte[] stored = keys.forLoad(key);
     Supplier<CompletableFuture<@Nullable Object>> load = () -> getOrLoad(stored, loader, false).result.copy();
     return (CompletableFuture<T>) (mayRead()
         ? load.get()
@@ -162,25 +162,25 @@ final class NoKVCache implements Cache {
 
   @Override
   public void put(Object key, @Nullable Object value) {
-    if (beforeChange(key) instanceof byte[] stored) entries.put(stored, value, CallingThread.mayWait());
+    if (beforeChange(keys.forPut(key)) instanceof byte[] stored) entries.put(stored, value, CallingThread.mayWait());
   }
 
   /** Blocks on any thread, because only the store can decide between several processes. */
   @Override
   public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
-    byte[] stored = keys.forRead(key);
+    byte[] stored = keys.forLoad(key);
     outdate(ByteBuffer.wrap(stored));
     return entries.putIfAbsent(stored, value);
   }
 
   @Override
   public void evict(Object key) {
-    if (beforeChange(key) instanceof byte[] stored) entries.delete(stored, CallingThread.mayWait());
+    if (beforeChange(keys.forEvict(key)) instanceof byte[] stored) entries.delete(stored, CallingThread.mayWait());
   }
 
   @Override
   public boolean evictIfPresent(Object key) {
-    if (!(beforeChange(key) instanceof byte[] stored)) return false;
+    if (!(beforeChange(keys.forEvict(key)) instanceof byte[] stored)) return false;
     if (!CallingThread.isEventLoop()) return entries.deleteIfPresent(stored);
     // False also means that the presence is unknown.
     boolean present = embedded && entries.contains(stored);
@@ -190,20 +190,24 @@ final class NoKVCache implements Cache {
 
   @Override
   public void clear() {
-    loads.keySet().forEach(this::outdate);
+    beforeClear();
     entries.clear(CallingThread.mayWait());
   }
 
   @Override
   public boolean invalidate() {
-    loads.keySet().forEach(this::outdate);
+    beforeClear();
     if (!CallingThread.isEventLoop()) return entries.clearIfPresent();
     entries.clear(false);
     return false;
   }
 
-  private byte @Nullable [] beforeChange(Object key) {
-    byte[] stored = keys.forWrite(key);
+  private void beforeClear() {
+    loads.keySet().forEach(this::outdate);
+    keys.clear();
+  }
+
+  private byte @Nullable [] beforeChange(byte @Nullable [] stored) {
     if (stored != null) outdate(ByteBuffer.wrap(stored));
     return stored;
   }

@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.math.BigDecimal;
+import java.net.URI;
+import java.sql.Time;
 import java.sql.Timestamp;
 import java.time.DayOfWeek;
 import java.time.Instant;
@@ -18,9 +20,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.cache.interceptor.SimpleKey;
 
@@ -62,11 +66,27 @@ final class CacheKeysTest {
         new SimpleKey("a", "b,c"), new SimpleKey("a,1:b"), new SimpleKey("a", "b"), List.of("null"),
         Arrays.asList((Object) null), List.of(List.of(), List.of()), List.of(List.of(List.of())), "", "?", "\ud800",
         "\ud801", "\\d800", "x".repeat(2000), "x".repeat(2000) + "y", Map.of(1, 1).values(), new Date(1),
-        new java.sql.Date(1), new java.sql.Date(2), new Timestamp(1),
+        new java.sql.Date(2), new Timestamp(3),
         Timestamp.from(Instant.ofEpochSecond(0, 1_000_001)));
     var seen = new HashMap<String, Object>();
     for (Object key : keys) assertEquals(null, seen.put(stored(key), key), stored(key));
     assertFalse(new String(CacheKeys.encode("prices2", ""), UTF_8).startsWith("16:prices"));
+  }
+
+  @Test
+  void urisDatesAndLocalesHaveEqualBytesExactlyIfTheyAreEqual() {
+    var keys = new ArrayList<Object>(List.of(new Date(5), new java.sql.Date(5), new Time(5), new Time(6), Locale.ROOT,
+        Locale.of("", "", "x"), Locale.forLanguageTag("und-Latn"), Locale.forLanguageTag("x-a"), Locale.of("a", "1"),
+        Locale.of("a_1"), Locale.forLanguageTag("zh-Hant"), Locale.of("zh", "", "#Hant"), Locale.US));
+    Stream.of("http://a/%2f", "HTTP://A/%2F", "http://a:/%2F", "http://a:80/%2F", "http://a:080/%2F", "http://u@a/",
+        "http://U@a/", "http://a/B", "http://a/b", "http://a/b?", "http://a/b#", "http://a_b/", "http://A_b/",
+        "file:/a", "file:///a", "file://a", "file:////a", "mailto:a@b", "MAILTO:a@b", "mailto:A@b", "a", "")
+        .map(URI::create).forEach(keys::add);
+    for (Object one : keys) {
+      for (Object other : keys) assertEquals(one.equals(other), stored(one).equals(stored(other)), one + " " + other);
+    }
+    assertEquals("16:pricesList(URI=12:http://a/b?c,Locale=5:en_US,Date=20:1970-01-01T00:00:00Z)",
+        stored(List.of(URI.create("http://a/b?c"), Locale.US, new Timestamp(0))));
   }
 
   @Test
