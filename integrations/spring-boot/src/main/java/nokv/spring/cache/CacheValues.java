@@ -25,6 +25,9 @@ import java.util.LinkedHashSet;
 import java.util.LinkedList;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -64,7 +67,7 @@ final class CacheValues {
 
   /** Returns the end of the message for a value that cannot be encoded. */
   String advice() {
-    return serializer != null ? "" : "; make that class a record or Serializable, or declare a CacheSerializer";
+    return serializer != null ? "" : "; use a record or a Serializable class for it, or declare a CacheSerializer";
   }
 
   byte[] encode(@Nullable Object value) throws IOException {
@@ -114,6 +117,9 @@ final class CacheValues {
     protected Object replaceObject(Object object) throws NotSerializableException {
       return switch (object) {
         case Optional<?> optional -> new StoredOptional(optional.orElse(null));
+        case OptionalInt number -> new StoredNumber('I', number.isPresent() ? (Number) number.getAsInt() : null);
+        case OptionalLong number -> new StoredNumber('J', number.isPresent() ? (Number) number.getAsLong() : null);
+        case OptionalDouble number -> new StoredNumber('D', number.isPresent() ? (Number) number.getAsDouble() : null);
         // The records of the JDK and of other closed modules can only serialize themselves.
         case Record record when isOpen(record.getClass()) -> new StoredRecord(record);
         case Serializable _ -> object;
@@ -125,6 +131,9 @@ final class CacheValues {
         case Set<?> view when isOfJdk(view) -> new LinkedHashSet<>(view);
         case Collection<?> view when isOfJdk(view) -> new ArrayList<>(view);
         case Map.Entry<?, ?> entry when isOfJdk(entry) -> new AbstractMap.SimpleImmutableEntry<>(entry);
+        // Its class has no name by which a reader could find it.
+        case Object lambda when lambda.getClass().isHidden() -> throw new NotSerializableException(
+            "a lambda of " + lambda.getClass().getNestHost().getName() + ", such as the comparator of a sorted set");
         default -> isOpen(object.getClass()) && StoredJson.isAvailable() ? new StoredJson(object) : object;
       };
     }
@@ -195,6 +204,18 @@ final class CacheValues {
     @Serial
     private Object readResolve() {
       return Optional.ofNullable(content);
+    }
+  }
+
+  /** @param kind the descriptor of the primitive type */
+  private record StoredNumber(char kind, @Nullable Number content) implements Serializable {
+    @Serial
+    private Object readResolve() {
+      return switch (kind) {
+        case 'I' -> content == null ? OptionalInt.empty() : OptionalInt.of(content.intValue());
+        case 'J' -> content == null ? OptionalLong.empty() : OptionalLong.of(content.longValue());
+        default -> content == null ? OptionalDouble.empty() : OptionalDouble.of(content.doubleValue());
+      };
     }
   }
 }

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.Iterator;
@@ -19,6 +20,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedCollection;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.ReflectionUtils;
 
@@ -54,6 +57,7 @@ final class CopyCheck {
 
   /** @throws IOException if the copy differs; the message has the name of the field */
   void compare(String name, @Nullable Object original, @Nullable Object copy) throws IOException {
+    require(name, Objects.equals(comparator(original), comparator(copy)));
     if (original instanceof Optional<?> one && copy instanceof Optional<?> other) {
       compare(name, one.orElse(null), other.orElse(null));
     } else if (original instanceof Map<?, ?> one && copy instanceof Map<?, ?> other) {
@@ -63,19 +67,25 @@ final class CopyCheck {
       compareElements(name, one, other);
     } else if (original instanceof Object[] one && copy instanceof Object[] other) {
       compareElements(name, Arrays.asList(one), Arrays.asList(other));
-    } else
-      if (original == null || copy == null || original instanceof Enum<?>
-          || !CacheValues.isOpen(original.getClass())) {
-            require(name, Objects.deepEquals(original, copy));
-          } else {
-            require(name, original.getClass() == copy.getClass());
-            if (!visited.add(original)) return;
-            classes.add(original.getClass());
-            for (Field field : FIELDS.get(original.getClass())) {
-              compare(field.getName(), ReflectionUtils.getField(field, original),
-                  ReflectionUtils.getField(field, copy));
-            }
-          }
+    } else if (original != null && copy != null && hasFields(original)) {
+      require(name, original.getClass() == copy.getClass());
+      if (!visited.add(original)) return;
+      classes.add(original.getClass());
+      for (Field field : FIELDS.get(original.getClass())) {
+        compare(field.getName(), ReflectionUtils.getField(field, original), ReflectionUtils.getField(field, copy));
+      }
+    } else {
+      require(name, Objects.deepEquals(original, copy));
+    }
+  }
+
+  private static boolean hasFields(Object object) {
+    return !(object instanceof Enum<?>) && CacheValues.isOpen(object.getClass());
+  }
+
+  private static @Nullable Comparator<?> comparator(@Nullable Object object) {
+    if (object instanceof SortedMap<?, ?> map) return map.comparator();
+    return object instanceof SortedSet<?> set ? set.comparator() : null;
   }
 
   private void compareElements(String name, Collection<?> original, Collection<?> copy) throws IOException {

@@ -4,9 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import java.io.NotSerializableException;
+import java.io.Serializable;
 import java.math.BigDecimal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -18,9 +20,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.OptionalDouble;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 final class CacheValuesTest {
@@ -84,7 +90,28 @@ final class CacheValuesTest {
     number.content = 1L;
     var cycle = new Box<Object>();
     cycle.content = cycle;
-    for (Object value : List.of(secret, number, cycle)) assertThrows(NotSerializableException.class, () -> copy(value));
+    var sorted = new Basket();
+    sorted.tags = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+    for (Object value : List.of(secret, number, cycle, sorted)) {
+      assertThrows(NotSerializableException.class, () -> copy(value));
+    }
+  }
+
+  @Test
+  void aLambdaIsRefusedUnlessItIsSerializable() throws Exception {
+    var refusal = assertThrows(NotSerializableException.class,
+        () -> values.encode(new TreeSet<>(Comparator.comparing(Line::article))));
+    assertTrue(refusal.getMessage().startsWith("a lambda of " + getClass().getName()), refusal.getMessage());
+    var byLength = new TreeSet<>((Comparator<String> & Serializable) (one, other) -> one.length() - other.length());
+    byLength.add("a");
+    assertTrue(((Set<?>) copy(byLength)).contains("b"));
+  }
+
+  @Test
+  void optionalNumbersAreCached() throws Exception {
+    var numbers = List.of(OptionalInt.of(1), OptionalInt.empty(), OptionalLong.of(Long.MAX_VALUE), OptionalLong.empty(),
+        OptionalDouble.of(-0.0), OptionalDouble.empty());
+    assertEquals(numbers, copy(numbers));
   }
 
   static class TextSerializer implements CacheSerializer {

@@ -115,7 +115,7 @@ final class NoKVCacheTest {
     assertThrows(IllegalStateException.class, () -> cache.get(1, String.class));
     var refusal = assertThrows(IllegalArgumentException.class, () -> cache.put(1, List.of(new Object())));
     assertNull(cache.get(1));
-    assertTrue(refusal.getMessage().contains("java.lang.Object; make that class a record or Serializable"));
+    assertTrue(refusal.getMessage().contains("java.lang.Object; use a record or a Serializable class"));
   }
 
   @Test
