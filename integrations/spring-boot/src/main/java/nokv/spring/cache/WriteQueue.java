@@ -38,6 +38,8 @@ final class WriteQueue {
   private static final Logger LOG = LoggerFactory.getLogger(WriteQueue.class);
   /** Beyond this, puts that do not wait become deletions; beyond twice as much, a clearing. */
   static final long MAX_BYTES = 32 << 20;
+  /** While the store fails, each further write queues all of these again. */
+  static final int MAX_FAILED_KEYS = 10_000;
   private static final long MAX_BATCH_BYTES = 1 << 20;
   /** The heap that a queued write takes besides its key and value. */
   private static final int OVERHEAD_BYTES = 160;
@@ -265,7 +267,14 @@ final class WriteQueue {
     List<Write> repeated = failure instanceof ClosedException
         ? List.of()
         : batch.stream().filter(this::isLatest).toList();
-    for (Write write : repeated) add(new Write(write.key, null, false));
+    if (repeated.size() > MAX_FAILED_KEYS) {
+      LOG.warn("cache \"{}\" is cleared, because more than {} of its writes have failed", range.name(), MAX_FAILED_KEYS);
+    }
+    if (repeated.size() > MAX_FAILED_KEYS || repeated.stream().anyMatch(write -> write.key == null)) {
+      add(new Write(null, null, false));
+    } else {
+      for (Write write : repeated) add(new Write(write.key, null, false));
+    }
     for (Write write : batch) {
       write.failure = failure;
       finish(write);

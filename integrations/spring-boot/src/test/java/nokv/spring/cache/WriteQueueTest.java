@@ -204,6 +204,26 @@ final class WriteQueueTest {
   }
 
   @Test
+  void failedWritesDoNotPileUpWhileTheStoreIsDown() {
+    stored.put("other", "old");
+    NoKVCacheManager manager = manager(task -> {}, true);
+    Cache cache = manager.getCache("a");
+    beforeCall = method -> {
+      if (!method.equals("get")) throw new UnavailableException("down");
+    };
+    onLoop(() -> {
+      for (int key = 1; key < WriteQueue.MAX_FAILED_KEYS; key++) cache.evict(key);
+    });
+    assertThrows(UnavailableException.class, () -> cache.evict("last"));
+    assertNotNull(cache.get("other"));
+    assertThrows(UnavailableException.class, () -> cache.evict("one more"));
+    assertNull(cache.get("other"));
+    beforeCall = method -> {};
+    manager.destroy();
+    assertFalse(stored.invalidate());
+  }
+
+  @Test
   void namesFailWithTheStoreExceptWhileTheApplicationStarts() {
     beforeCall = method -> {
       throw new UnavailableException("down");
