@@ -165,6 +165,8 @@ final class NoKVAutoConfigurationTest {
       context.getBean(CacheManager.class).getCache("created later").put(1, 1);
       assertEquals(1, context.getBean(MeterRegistry.class).get("cache.puts").tag("cache", "created later")
           .functionCounter().count());
+      Await.until("the entries are counted",
+          () -> context.getBean(MeterRegistry.class).get("cache.size").tag("name", "prices").gauge().value() == 3);
       prices.forget();
       useAll.accept(prices);
       assertEquals(3, prices.calls());

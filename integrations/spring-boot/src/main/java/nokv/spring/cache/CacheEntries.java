@@ -24,6 +24,7 @@ final class CacheEntries {
   final Counter misses;
   final Counter puts;
   final Counter evictions;
+  final EntryCount count;
   private final Counter unreadable;
   private final String name;
   private final KvStore store;
@@ -46,6 +47,7 @@ final class CacheEntries {
     evictions = metrics.counter("spring_cache.evictions", "cache", name);
     unreadable = metrics.counter("spring_cache.unreadable", "cache", name);
     range = new CacheRange(name, store, settings.timesToLive().getOrDefault(name, settings.timeToLive()));
+    count = new EntryCount(range, executor, System::nanoTime);
     limit = new SizeLimit(range, settings.maxSizes().getOrDefault(name, settings.maxSize()), evictions, executor);
     writes = new WriteQueue(range, limit, evictions, executor);
   }
@@ -158,6 +160,7 @@ final class CacheEntries {
   void close() {
     writes.close();
     limit.close();
+    count.close();
   }
 
   private byte[] encode(@Nullable Object value) {

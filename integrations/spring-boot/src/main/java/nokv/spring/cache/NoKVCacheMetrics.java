@@ -1,5 +1,6 @@
 package nokv.spring.cache;
 
+import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
@@ -10,8 +11,8 @@ import nokv.spi.LabelledMetrics;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds the meters {@code cache.gets}, {@code cache.puts} and {@code cache.evictions} with the tags of Spring Boot,
- * also for caches that are created later.
+ * Binds the meters {@code cache.size}, {@code cache.gets}, {@code cache.puts} and {@code cache.evictions} with the
+ * tags of Spring Boot, also for caches that are created later.
  *
  * <p>Preview: this class may change in a later release.
  */
@@ -50,7 +51,7 @@ public final class NoKVCacheMetrics implements MeterBinder {
       this.cache = cache;
     }
 
-    /** Counting would read the whole cache at each scrape. */
+    /** The superclass would count while it binds, and report an unknown size as 0. */
     @Override
     protected @Nullable Long size() {
       return null;
@@ -78,7 +79,10 @@ public final class NoKVCacheMetrics implements MeterBinder {
 
     @Override
     protected void bindImplementationSpecificMetrics(MeterRegistry registry) {
-      // They are among the store's metrics.
+      Gauge.builder("cache.size", cache.count, EntryCount::get).tags(getTagsWithCacheName())
+          .description("The number of entries in this cache. This may be an approximation, depending on the type of "
+              + "cache.")
+          .register(registry);
     }
   }
 }
