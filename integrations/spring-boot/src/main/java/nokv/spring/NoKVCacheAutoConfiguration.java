@@ -31,8 +31,8 @@ import org.springframework.util.ClassUtils;
 @ConditionalOnBean({CacheAspectSupport.class, StoreOwner.class})
 @ConditionalOnSingleCandidate(KvStore.class)
 @ConditionalOnMissingBean(value = CacheManager.class, name = "cacheResolver")
-// Any value but false: one that is no boolean is reported when the properties are read.
-@ConditionalOnExpression("'${nokv.cache.enabled:}' != 'false'")
+// A value that is no boolean, or false beside the choice of NoKV, is reported when the properties are read.
+@ConditionalOnExpression("'${nokv.cache.enabled:}' != 'false' or '${spring.cache.type:}'.equalsIgnoreCase('nokv')")
 public final class NoKVCacheAutoConfiguration {
   NoKVCacheAutoConfiguration() {}
 

@@ -7,6 +7,8 @@ import static nokv.spring.DeclaredProperties.TIMES_TO_LIVE;
 
 import com.codahale.metrics.MetricRegistry;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
+import java.util.regex.Pattern;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -24,20 +27,27 @@ import nokv.spring.cache.CacheSettings;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.PropertySourcesPlaceholdersResolver;
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.context.properties.source.IterableConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.PropertySource;
 
 /** Reads the properties {@code nokv.*} of an application. A mistake causes a {@link ConfigException}. */
 final class NoKVProperties {
+  private final Environment environment;
   private final Binder binder;
   private final Iterable<ConfigurationPropertySource> sources;
 
   NoKVProperties(Environment environment) {
+    this.environment = environment;
     binder = Binder.get(environment);
     sources = ConfigurationPropertySources.get(environment);
     rejectUnknownNames();
@@ -77,6 +87,10 @@ final class NoKVProperties {
 
   CacheSettings cacheSettings() {
     Options cache = Options.parse(CACHE_PREFIX, DeclaredProperties.CACHE, read(CACHE_PREFIX, DeclaredProperties.CACHE));
+    if (!cache.bool("enabled")) {
+      throw new ConfigException("spring.cache.type is nokv, but nokv.cache.enabled is false; to switch the caches off "
+          + "or move them, set spring.cache.type to none or to another provider");
+    }
     return new CacheSettings(cache.duration("time_to_live"), byCache(TIMES_TO_LIVE, Options::duration),
         cache.bool("null_values"), cache.has("version") ? cache.text("version") : "", cache.size("max_size"),
         byCache(MAX_SIZES, Options::size));
@@ -85,11 +99,32 @@ final class NoKVProperties {
   private <T> Map<String, T> byCache(Option map, BiFunction<Options, String, T> getter) {
     String prefix = DeclaredProperties.name(CACHE_PREFIX, map);
     var values = new HashMap<String, T>();
-    binder.bind(prefix, Bindable.mapOf(String.class, String.class)).orElseGet(Map::of).forEach((name, text) -> {
+    binderOf(map).bind(prefix, Bindable.mapOf(String.class, String.class)).orElseGet(Map::of).forEach((name, text) -> {
       Options parsed = Options.parse(prefix, List.of(Option.of(name, map.type(), "", map.doc())), Map.of(name, text));
       values.put(name, getter.apply(parsed, name));
     });
     return values;
+  }
+
+  /** Spring drops unusual characters from the name of a cache unless it is in brackets, so this adds them. */
+  private Binder binderOf(Option map) {
+    if (!(environment instanceof ConfigurableEnvironment configurable)) return binder;
+    Pattern unusual = Pattern.compile("(?i)^(nokv\\.cache\\." + map.name().replace("_", "[-_]?")
+        + ")\\.(?=.*[^\\w.-])([^\\[]+)$");
+    var all = new ArrayList<PropertySource<?>>();
+    for (PropertySource<?> source : configurable.getPropertySources()) {
+      if (source instanceof EnumerablePropertySource<?> listed
+          && Arrays.stream(listed.getPropertyNames()).anyMatch(unusual.asPredicate())) {
+        var renamed = new HashMap<String, Object>();
+        for (String name : listed.getPropertyNames()) {
+          renamed.put(unusual.matcher(name).replaceFirst("$1[$2]"), listed.getProperty(name));
+        }
+        all.add(new MapPropertySource(source.getName(), renamed));
+      } else {
+        all.add(source);
+      }
+    }
+    return new Binder(ConfigurationPropertySources.from(all), new PropertySourcesPlaceholdersResolver(environment));
   }
 
   /** Returns the values that are set, by name of their option. */

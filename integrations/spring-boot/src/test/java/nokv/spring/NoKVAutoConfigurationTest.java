@@ -52,6 +52,8 @@ import org.springframework.cache.annotation.Cacheable;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.ApplicationContext;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.test.util.ReflectionTestUtils;
 
@@ -219,6 +221,23 @@ final class NoKVAutoConfigurationTest {
         application("nokv.directory=" + work).withPropertyValues(property).withUserConfiguration(Caching.class))
         .getDescription();
     assertTrue(description.contains(expected), description);
+  }
+
+  @Test
+  void choosingNoKVAndDisablingItIsExplained() {
+    assertTrue(analysis(inMemory("spring.cache.type=nokv", "nokv.cache.enabled=false")
+        .withUserConfiguration(Caching.class)).getDescription().contains("but nokv.cache.enabled is false"));
+  }
+
+  @Test
+  void theNameOfACacheInAPropertyIsAnyText() {
+    var environment = new StandardEnvironment();
+    environment.getPropertySources().addFirst(new MapPropertySource("file", Map.of("size", "2",
+        "nokv.cache.max-sizes.Ünï", "1", "nokv.cache.max-sizes.用户", "${size}", "nokv.cache.maxSizes.users:byId", "3",
+        "nokv.cache.max-sizes[a b]", "4", "nokv.cache.max-sizes.a.b", "5")));
+    environment.getPropertySources().addFirst(new MapPropertySource("first", Map.of("nokv.cache.max-sizes[Ünï]", "6")));
+    assertEquals(Map.of("Ünï", 6L, "用户", 2L, "users:byId", 3L, "a b", 4L, "a.b", 5L),
+        new NoKVProperties(environment).cacheSettings().maxSizes());
   }
 
   @Test
