@@ -39,7 +39,7 @@ final class LogRecycler {
   private final CommitQueue queue;
   private final ReplicatorLog replicatorLog;
   private final Counter backlogWarnings;
-  /** Log size that the memtables alone explain. */
+  /** Log size that the memtables explain, and that the log frees only whole segments. */
   private final long usualBytes;
   private long warningBytes;
   private long bytesAtLastCall;
@@ -57,7 +57,7 @@ final class LogRecycler {
     this.state = state;
     this.wal = wal;
     this.queue = queue;
-    usualBytes = 2 * options.memtableBudget();
+    usualBytes = 2 * Math.max(options.memtableBudget(), options.walSegmentBytes());
     backlogWarnings = environment.metrics().counter("wal.backlog_warnings");
     replicatorLog = new ReplicatorLog(wal, queue, replicatorRecords, this::firstNeededByMemtables,
         this::releaseSegments);
@@ -97,8 +97,8 @@ final class LogRecycler {
   }
 
   /**
-   * Recycles the segments that the manifest no longer needs. Logs a warning if the rest exceeds twice the memtables'
-   * size, and again each time it has doubled.
+   * Recycles the segments that the manifest no longer needs. Logs a warning if the rest exceeds twice the size of the
+   * memtables or of a segment, and again each time it has doubled.
    */
   void recycle() {
     wal.recycleBelow(manifest.walSegment());

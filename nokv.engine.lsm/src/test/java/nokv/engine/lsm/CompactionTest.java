@@ -299,6 +299,15 @@ class CompactionTest {
   }
 
   @Test
+  void aSegmentThatIsLargerThanTheMemtablesCausesNoWarning() {
+    try (var node = new SingleThreadedNode(MemVfs.plain(), 1, Map.of("wal_segment_size", "16MiB"))) {
+      for (int i = 1; i <= 20_000; i++) put(node, i, i, 0);
+      node.runTasks();
+      assertEquals(0, node.environment.metrics().counter("wal.backlog_warnings").getCount());
+    }
+  }
+
+  @Test
   void aPinnedLogCausesAWarning() {
     try (var node = new SingleThreadedNode(MemVfs.plain(), 1, Map.of())) {
       node.await(node.engine.log()
