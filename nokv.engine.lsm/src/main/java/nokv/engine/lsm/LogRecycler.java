@@ -39,7 +39,7 @@ final class LogRecycler {
   private final CommitQueue queue;
   private final ReplicatorLog replicatorLog;
   private final Counter backlogWarnings;
-  /** Log size that the memtables explain, and that the log frees only whole segments. */
+  /** Log size without a backlog. Only whole segments are recycled, however small the memtables are. */
   private final long usualBytes;
   private long warningBytes;
   private long bytesAtLastCall;

@@ -34,8 +34,9 @@ final class NoKVCache implements Cache {
   private final Map<ByteBuffer, Load> loads = new ConcurrentHashMap<>();
 
   private static final class Load {
-    /** The thread that is in the loader; null when the loader has returned its future. */
-    volatile @Nullable Thread thread = Thread.currentThread();
+    final Thread caller = Thread.currentThread();
+    /** False when the loader has returned its future. Only the caller uses it. */
+    boolean inLoader = true;
     final CompletableFuture<@Nullable Object> result = new CompletableFuture<>();
     volatile boolean outdated;
   }
@@ -82,18 +83,23 @@ final class NoKVCache implements Cache {
   @Override
   @SuppressWarnings("unchecked")
   public <T> @Nullable T get(Object key, Callable<T> loader) {
-    Load load = getOrLoad(keys.forLoad(key), () -> {
+    byte[] stored = keys.forLoad(key);
+    while (true) {
+      Load load = getOrLoad(stored, () -> {
+        try {
+          return CompletableFuture.completedFuture(loader.call());
+        } catch (Exception e) {
+          throw new ValueRetrievalException(key, loader, e);
+        }
+      }, !CallingThread.isEventLoop());
       try {
-        return CompletableFuture.completedFuture(loader.call());
-      } catch (Exception e) {
-        throw new ValueRetrievalException(key, loader, e);
+        return (T) load.result.join();
+      } catch (CompletionException e) {
+        // As in Spring's own cache, a failure stays with its caller, which may have been interrupted.
+        if (!Thread.currentThread().equals(load.caller)) continue;
+        if (e.getCause() instanceof Error error) throw error;
+        throw e.getCause() instanceof RuntimeException cause ? cause : e;
       }
-    }, !CallingThread.isEventLoop());
-    try {
-      return (T) load.result.join();
-    } catch (CompletionException e) {
-      if (e.getCause() instanceof Error error) throw error;
-      throw e.getCause() instanceof RuntimeException cause ? cause : e;
     }
   }
 
@@ -133,7 +139,7 @@ final class NoKVCache implements Cache {
     }
     Load running = loads.putIfAbsent(ByteBuffer.wrap(key), load);
     if (running != null) {
-      if (!Thread.currentThread().equals(running.thread)) return running;
+      if (!Thread.currentThread().equals(running.caller) || !running.inLoader) return running;
       throw new IllegalStateException("a loader of cache \"" + name + "\" asks for its own key and would wait forever");
     }
     CompletableFuture<?> loaded;
@@ -144,7 +150,7 @@ final class NoKVCache implements Cache {
     } catch (Throwable e) {
       loaded = CompletableFuture.failedFuture(e);
     }
-    load.thread = null;
+    load.inLoader = false;
     loaded.whenComplete((value, failure) -> {
       loads.remove(ByteBuffer.wrap(key), load);
       if (failure == null) load.result.complete(value);

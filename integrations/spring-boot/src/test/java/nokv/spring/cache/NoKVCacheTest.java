@@ -212,6 +212,24 @@ final class NoKVCacheTest {
   }
 
   @Test
+  void callersThatWaitForAnInterruptedLoadRunTheirOwnLoaderOnce() throws Exception {
+    var loads = new AtomicInteger();
+    var entered = new CompletableFuture<>();
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      Future<Object> first = threads.submit(() -> cache.get(1, () -> {
+        entered.complete(null);
+        return new CompletableFuture<>().get();
+      }));
+      entered.join();
+      var others = new ArrayList<Future<Integer>>();
+      for (int caller = 0; caller < 3; caller++) others.add(threads.submit(() -> cache.get(1, loads::incrementAndGet)));
+      Await.until("all have missed", () -> count("misses").equals(4L));
+      first.cancel(true);
+      for (Future<Integer> other : others) assertEquals(1, other.get());
+    }
+  }
+
+  @Test
   void exactlyOneOfManyPutsIfAbsentWins() throws Exception {
     var results = new ArrayList<Future<ValueWrapper>>();
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
