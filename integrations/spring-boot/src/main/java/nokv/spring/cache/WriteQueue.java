@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  *
  * All writes of a cache pass one queue and reach the store in its order, a batch at a time. A caller that may wait
  * writes the batches up to its own write itself; for the others a task does. Reads look at the queued writes first, so
- * a write is visible in this process as soon as it is queued.
+ * a write is visible in this process as soon as it is queued. A clearing replaces all writes that are queued.
  *
  * A cache may lose a value, but must never show one that was replaced. So no write is dropped, only weakened: a put
  * that fails or finds no room becomes a deletion, and too many deletions become one clearing of the cache. A deletion
@@ -71,6 +71,8 @@ final class WriteQueue {
     @Nullable
     RuntimeException failure;
     volatile boolean done;
+    /** The clearing that has taken it out of the queue. */
+    volatile @Nullable Write replacedBy;
 
     Write(byte @Nullable [] key, byte @Nullable [] value, boolean awaited) {
       this.key = key;
@@ -116,21 +118,19 @@ final class WriteQueue {
     if (value != null) evictions.inc();
     if (queuedBytes <= 2 * MAX_BYTES) return add(new Write(key, null, false));
     LOG.warn("cache \"{}\" is cleared, because the store does not keep up with its writes", range.name());
-    queue.forEach(write -> write.done = !write.awaited);
-    queue.removeIf(write -> write.done);
-    queuedBytes = queue.stream().mapToLong(write -> write.bytes() + OVERHEAD_BYTES).sum();
     return add(new Write(null, null, false));
   }
 
   private synchronized Write add(Write write) {
-    queue.add(write);
-    queuedBytes += write.bytes() + OVERHEAD_BYTES;
     if (write.key != null) {
       latest.put(ByteBuffer.wrap(write.key), write);
     } else {
       clearing = write;
       latest.clear();
+      while (!queue.isEmpty()) remove().replacedBy = write;
     }
+    queue.add(write);
+    queuedBytes += write.bytes() + OVERHEAD_BYTES;
     return write;
   }
 
@@ -160,11 +160,13 @@ final class WriteQueue {
     return queue.peekLast();
   }
 
-  private void await(Write write) {
+  private void await(Write queued) {
+    Write write = queued;
     writing.lock();
     try {
       while (!write.done) {
-        if (!writeBatch()) startDraining(afterPause);
+        if (write.replacedBy instanceof Write later) write = later;
+        else if (!writeBatch()) startDraining(afterPause);
       }
     } finally {
       writing.unlock();
@@ -223,13 +225,13 @@ final class WriteQueue {
     return true;
   }
 
-  /** A clearing, and a put that is larger than a batch, go alone. */
+  /** A clearing, which is always the first, and a put that is larger than a batch, go alone. */
   private synchronized List<Write> takeBatch() {
     var batch = new ArrayList<Write>();
     long room = Math.min(MAX_BATCH_BYTES, limit.maxBatchBytes());
     for (Write next; (next = queue.peek()) != null;) {
       room -= next.bytes();
-      if (!batch.isEmpty() && (room < 0 || next.key == null)) break;
+      if (!batch.isEmpty() && room < 0) break;
       batch.add(remove());
       if (next.key == null) break;
     }
@@ -263,12 +265,11 @@ final class WriteQueue {
       LOG.warn("cache \"{}\" cannot write; the keys count as absent until they are deleted: {}", range.name(),
           failure.toString());
     }
-    // All are chosen before the first is added, because a new clearing hides the writes after the failed one.
     List<Write> repeated = failure instanceof ClosedException
         ? List.of()
         : batch.stream().filter(this::isLatest).toList();
     if (repeated.size() > MAX_FAILED_KEYS) {
-      LOG.warn("cache \"{}\" is cleared, because more than {} of its writes have failed", range.name(), MAX_FAILED_KEYS);
+      LOG.warn("cache \"{}\" is cleared, because {} of its writes have failed", range.name(), repeated.size());
     }
     if (repeated.size() > MAX_FAILED_KEYS || repeated.stream().anyMatch(write -> write.key == null)) {
       add(new Write(null, null, false));

@@ -15,8 +15,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import nokv.api.ColumnFamily;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Reader;
@@ -201,6 +203,25 @@ final class WriteQueueTest {
     assertNull(cache.get("other"));
     manager.destroy();
     assertFalse(stored.invalidate());
+  }
+
+  @Test
+  void aClearingReplacesTheWritesThatAreQueued() {
+    stored.put("old", "old");
+    Cache cache = manager(task -> {}, true).getCache("a");
+    onLoop(() -> {
+      for (int key = 0; key < 100; key++) {
+        if (key % 10 == 0) cache.clear();
+        cache.put(key, "queued");
+      }
+    });
+    var writes = new AtomicInteger();
+    beforeCall = method -> {
+      if (method.equals("write")) writes.incrementAndGet();
+    };
+    cache.put("last", "awaited");
+    assertEquals(2, writes.get());
+    assertEquals(11, store.count(ColumnFamily.CACHE, KeyRange.ALL));
   }
 
   @Test
