@@ -4,9 +4,11 @@ import com.codahale.metrics.Counter;
 import java.io.IOException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.KvStore;
+import nokv.api.Transaction;
 import nokv.spi.OwnMetrics;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -25,6 +27,7 @@ final class CacheEntries {
   final Counter puts;
   final Counter evictions;
   final EntryCount count;
+  final Load.Running loads = new Load.Running();
   private final Counter unreadable;
   private final String name;
   private final KvStore store;
@@ -49,7 +52,7 @@ final class CacheEntries {
     range = new CacheRange(name, store, settings.timesToLive().getOrDefault(name, settings.timeToLive()));
     count = new EntryCount(range, executor, System::nanoTime);
     limit = new SizeLimit(range, settings.maxSizes().getOrDefault(name, settings.maxSize()), evictions, executor);
-    writes = new WriteQueue(range, limit, evictions, executor);
+    writes = new WriteQueue(range, limit, loads, evictions, executor);
   }
 
   String name() {
@@ -77,9 +80,10 @@ final class CacheEntries {
     return writes.read(key) != null;
   }
 
-  void put(byte[] key, @Nullable Object value, boolean wait) {
+  /** @param source the load that has computed the value, if any */
+  void put(byte[] key, @Nullable Object value, boolean wait, @Nullable Load source) {
     if (value == null && !nullValues) {
-      delete(key, wait);
+      writes.write(key, null, wait, source);
       return;
     }
     byte[] encoded;
@@ -87,11 +91,10 @@ final class CacheEntries {
       encoded = encode(value);
     } catch (RuntimeException e) {
       // The application may only log this, and must not get the value that it has replaced.
-      delete(key, false);
+      writes.write(key, null, false, source);
       throw e;
     }
-    writes.write(key, encoded, wait);
-    puts.inc();
+    if (writes.write(key, encoded, wait, source)) puts.inc();
   }
 
   @Nullable
@@ -100,13 +103,12 @@ final class CacheEntries {
     if (present != null || (value == null && !nullValues)) return present;
     byte[] encoded = encode(value);
     long bytes = (long) key.length + encoded.length;
-    writes.flush(key);
     if (!limit.reserve(bytes)) {
       evictions.inc();
       return null;
     }
     try {
-      ValueWrapper existing = store.<@Nullable ValueWrapper>compute(transaction -> {
+      ValueWrapper existing = this.<@Nullable ValueWrapper>change(key, transaction -> {
         ValueWrapper found = decode(transaction.get(ColumnFamily.CACHE, key));
         if (found == null) transaction.put(ColumnFamily.CACHE, key, encoded, range.expiry());
         return found;
@@ -119,14 +121,13 @@ final class CacheEntries {
   }
 
   void delete(byte[] key, boolean wait) {
-    writes.write(key, null, wait);
+    writes.write(key, null, wait, null);
   }
 
   /** Of several callers, one gets true. */
   boolean deleteIfPresent(byte[] key) {
     try {
-      writes.flush(key);
-      return store.compute(transaction -> {
+      return change(key, transaction -> {
         boolean present = transaction.contains(ColumnFamily.CACHE, key);
         if (present) transaction.delete(ColumnFamily.CACHE, key);
         return present;
@@ -134,6 +135,17 @@ final class CacheEntries {
     } catch (RuntimeException e) {
       delete(key, false);
       throw e;
+    }
+  }
+
+  /** Changes a key past the queue. A load that begins meanwhile may read the earlier value. */
+  private <T extends @Nullable Object> T change(byte[] key, Function<Transaction, T> work) {
+    loads.outdate(key);
+    try {
+      writes.flush(key);
+      return store.compute(work);
+    } finally {
+      loads.outdate(key);
     }
   }
 
@@ -154,7 +166,7 @@ final class CacheEntries {
   }
 
   void clear(boolean wait) {
-    writes.write(null, null, wait);
+    writes.write(null, null, wait, null);
   }
 
   void close() {

@@ -1,11 +1,8 @@
 package nokv.spring.cache;
 
-import java.nio.ByteBuffer;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -18,9 +15,9 @@ import org.springframework.cache.Cache;
  * finished since its miss, then runs the loader and writes the result. The others wait for it. No lock is held
  * meanwhile, so other keys never wait.
  *
- * A loader may have read data that were changed before it ends. So each write, eviction or clearing first marks the
- * running loads as outdated. A load checks the mark before its write, and again after it, when it deletes what it
- * wrote.
+ * A loader may have read data that were changed before it ends. So each write, eviction or clearing marks the running
+ * loads of its keys as outdated, and an outdated load writes nothing. Both happen under the lock of the queue of writes:
+ * a load either comes before the change, or is outdated by it, or begins when the change is visible.
  */
 
 /** One of Spring's caches. Thread-safe. */
@@ -30,16 +27,6 @@ final class NoKVCache implements Cache {
   private final KeyEncoder keys;
   private final boolean embedded;
   private final Executor executor;
-  /** Has at most one entry for each call in progress. */
-  private final Map<ByteBuffer, Load> loads = new ConcurrentHashMap<>();
-
-  private static final class Load {
-    final Thread caller = Thread.currentThread();
-    /** False when the loader has returned its future. Only the caller uses it. */
-    boolean inLoader = true;
-    final CompletableFuture<@Nullable Object> result = new CompletableFuture<>();
-    volatile boolean outdated;
-  }
 
   NoKVCache(CacheEntries entries, boolean embedded, Executor executor) {
     this.entries = entries;
@@ -137,7 +124,7 @@ final class NoKVCache implements Cache {
       load.result.complete(found.get());
       return load;
     }
-    Load running = loads.putIfAbsent(ByteBuffer.wrap(key), load);
+    Load running = entries.loads.add(key, load);
     if (running != null) {
       if (!Thread.currentThread().equals(running.caller) || !running.inLoader) return running;
       throw new IllegalStateException("a loader of cache \"" + name + "\" asks for its own key and would wait forever");
@@ -146,47 +133,41 @@ final class NoKVCache implements Cache {
     try {
       loaded = entries.peek(key) instanceof ValueWrapper found
           ? CompletableFuture.completedFuture(found.get())
-          : loader.get().thenApply(value -> store(key, load, value, wait));
+          : loader.get().thenApply(value -> {
+            if (!load.isOutdated()) entries.put(key, value, wait, load);
+            return value;
+          });
     } catch (Throwable e) {
       loaded = CompletableFuture.failedFuture(e);
     }
     load.inLoader = false;
     loaded.whenComplete((value, failure) -> {
-      loads.remove(ByteBuffer.wrap(key), load);
+      entries.loads.remove(key, load);
       if (failure == null) load.result.complete(value);
       else load.result.completeExceptionally(failure);
     });
     return load;
   }
 
-  private @Nullable Object store(byte[] key, Load load, @Nullable Object value, boolean wait) {
-    if (load.outdated) return value;
-    entries.put(key, value, wait);
-    if (load.outdated) entries.delete(key, wait);
-    return value;
-  }
-
   @Override
   public void put(Object key, @Nullable Object value) {
-    if (beforeChange(keys.forPut(key)) instanceof byte[] stored) entries.put(stored, value, CallingThread.mayWait());
+    if (keys.forPut(key) instanceof byte[] stored) entries.put(stored, value, CallingThread.mayWait(), null);
   }
 
   /** Blocks on any thread, because only the store can decide between several processes. */
   @Override
   public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
-    byte[] stored = keys.forLoad(key);
-    outdate(ByteBuffer.wrap(stored));
-    return entries.putIfAbsent(stored, value);
+    return entries.putIfAbsent(keys.forLoad(key), value);
   }
 
   @Override
   public void evict(Object key) {
-    if (beforeChange(keys.forEvict(key)) instanceof byte[] stored) entries.delete(stored, CallingThread.mayWait());
+    if (keys.forEvict(key) instanceof byte[] stored) entries.delete(stored, CallingThread.mayWait());
   }
 
   @Override
   public boolean evictIfPresent(Object key) {
-    if (!(beforeChange(keys.forEvict(key)) instanceof byte[] stored)) return false;
+    if (!(keys.forEvict(key) instanceof byte[] stored)) return false;
     if (!CallingThread.isEventLoop()) return entries.deleteIfPresent(stored);
     // False also means that the presence is unknown.
     boolean present = embedded && entries.contains(stored);
@@ -196,33 +177,15 @@ final class NoKVCache implements Cache {
 
   @Override
   public void clear() {
-    beforeClear();
+    keys.clear();
     entries.clear(CallingThread.mayWait());
   }
 
   @Override
   public boolean invalidate() {
-    beforeClear();
+    keys.clear();
     if (!CallingThread.isEventLoop()) return entries.clearIfPresent();
     entries.clear(false);
     return false;
-  }
-
-  private void beforeClear() {
-    loads.keySet().forEach(this::outdate);
-    keys.clear();
-  }
-
-  private byte @Nullable [] beforeChange(byte @Nullable [] stored) {
-    if (stored != null) outdate(ByteBuffer.wrap(stored));
-    return stored;
-  }
-
-  /** Also removes the load, so that later callers do not share its result. */
-  private void outdate(ByteBuffer key) {
-    loads.computeIfPresent(key, (same, running) -> {
-      running.outdated = true;
-      return null;
-    });
   }
 }

@@ -47,6 +47,7 @@ final class WriteQueue {
 
   private final CacheRange range;
   private final SizeLimit limit;
+  private final Load.Running loads;
   private final Counter evictions;
   private final Executor executor;
   private final Executor afterPause;
@@ -85,9 +86,10 @@ final class WriteQueue {
     }
   }
 
-  WriteQueue(CacheRange range, SizeLimit limit, Counter evictions, Executor executor) {
+  WriteQueue(CacheRange range, SizeLimit limit, Load.Running loads, Counter evictions, Executor executor) {
     this.range = range;
     this.limit = limit;
+    this.loads = loads;
     this.evictions = evictions;
     this.executor = executor;
     afterPause = CompletableFuture.delayedExecutor(RETRY_PAUSE.toMillis(), TimeUnit.MILLISECONDS, executor);
@@ -106,11 +108,19 @@ final class WriteQueue {
    * @param key null = clear the cache
    * @param value null = delete the key
    * @param wait true = returns when the store has acknowledged the write, and throws its failure
+   * @param source the load whose result this is; null = a change, which outdates the loads of its keys
+   * @return false if that load is outdated, and nothing was queued
    */
-  void write(byte @Nullable [] key, byte @Nullable [] value, boolean wait) {
-    Write write = enqueue(key, value, wait);
+  boolean write(byte @Nullable [] key, byte @Nullable [] value, boolean wait, @Nullable Load source) {
+    Write write;
+    synchronized (this) {
+      if (source != null && source.isOutdated()) return false;
+      write = enqueue(key, value, wait);
+      if (source == null) loads.outdate(key);
+    }
     if (write.awaited) await(write);
     else startDraining(executor);
+    return true;
   }
 
   private synchronized Write enqueue(byte @Nullable [] key, byte @Nullable [] value, boolean wait) {

@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
+import java.io.ObjectOutputStream;
+import java.io.Serializable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -203,6 +205,41 @@ final class WriteQueueTest {
     assertNull(cache.get("other"));
     manager.destroy();
     assertFalse(stored.invalidate());
+  }
+
+  /** Runs an action while it is serialized, which is the last step before its write is queued. */
+  private static final class Hook implements Serializable {
+    private final transient Runnable action;
+
+    Hook(Runnable action) {
+      this.action = action;
+    }
+
+    private void writeObject(ObjectOutputStream out) {
+      action.run();
+    }
+  }
+
+  @Test
+  void aLoadThatIsOutdatedJustBeforeItsWriteNeverShowsItsValue() {
+    Cache cache = manager(task -> {}, true).getCache("a");
+    beforeCall = method -> {
+      if (method.equals("write")) assertNull(cache.get(1));
+    };
+    cache.get(1, () -> new Hook(() -> cache.evict(1)));
+    beforeCall = method -> {};
+    cache.get(2, () -> new Hook(() -> cache.put(2, "new")));
+    assertEquals("new", cache.get(2, String.class));
+  }
+
+  @Test
+  void aLoadThatBeginsDuringAnEvictionIsNotSharedAfterIt() {
+    Cache cache = manager(task -> {}, true).getCache("a");
+    beforeCall = method -> {
+      if (method.equals("begin")) assertFalse(cache.retrieve(1, CompletableFuture::new).isDone());
+    };
+    cache.evictIfPresent(1);
+    assertEquals("new", cache.retrieve(1, () -> CompletableFuture.completedFuture("new")).getNow(null));
   }
 
   @Test
