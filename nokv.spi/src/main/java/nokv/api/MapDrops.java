@@ -18,6 +18,8 @@ final class MapDrops {
 
   private final AtomicLong count = new AtomicLong();
   private final AtomicBoolean resumed = new AtomicBoolean();
+  /** Without it, each of several threads would also do the purges of all others. */
+  private final Object purging = new Object();
   private volatile long lastDrop;
   private volatile long readMillis;
 
@@ -38,7 +40,9 @@ final class MapDrops {
         count.incrementAndGet();
       }
     }
-    MapCatalog.purge(store);
+    synchronized (purging) {
+      MapCatalog.purge(store);
+    }
     return dropped;
   }
 

@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.api.Change;
@@ -347,6 +348,23 @@ final class NamedMapTest {
     assertEquals(50, dropped.get());
     for (int i = 0; i < 50; i++) assertEquals(4, store.map("new" + i, Codec.TEXT, Codec.LONG).get("k"));
     assertEquals(50, storedEntries());
+  }
+
+  @Test
+  void threadsThatDropAtOnceDoNotRepeatEachOthersPurges() {
+    for (int i = 0; i < 40; i++) texts(store, "m" + i).put("k", "v");
+    var client = new OtherClient(store);
+    var writes = new AtomicInteger();
+    client.beforeCall = method -> {
+      if (!method.equals("write")) return;
+      writes.incrementAndGet();
+      LockSupport.parkNanos(1_000_000);
+    };
+    try (var threads = Executors.newFixedThreadPool(8)) {
+      IntStream.range(0, 40).forEach(i -> threads.execute(() -> client.dropMap("m" + i)));
+    }
+    assertEquals(0, storedEntries());
+    assertTrue(writes.get() <= 2 * 40, writes + " writes");
   }
 
   @Test
