@@ -7,6 +7,7 @@ import java.io.File;
 import java.lang.reflect.Array;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.net.URI;
@@ -14,10 +15,13 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Currency;
 import java.util.Date;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -68,7 +72,23 @@ final class CacheKeys {
     ReflectionUtils.makeAccessible(ARGUMENTS);
   }
 
-  private CacheKeys() {}
+  /** True for a class of the application or a library that defines what is equal. A record's implicit one is final. */
+  private static final ClassValue<Boolean> OWN_EQUALS = new ClassValue<>() {
+    @Override
+    protected Boolean computeValue(Class<?> type) {
+      Method equals = ClassUtils.getMethod(type, "equals", Object.class);
+      return !equals.getDeclaringClass().getName().startsWith("java.")
+          && !(type.isRecord() && Modifier.isFinal(equals.getModifiers()));
+    }
+  };
+
+  private final String cache;
+  private final boolean anyRecord;
+
+  private CacheKeys(String cache, boolean anyRecord) {
+    this.cache = cache;
+    this.anyRecord = anyRecord;
+  }
 
   /** Returns the bytes with which the keys of this cache begin, and those of no other. */
   static byte[] prefix(String cache) {
@@ -86,23 +106,32 @@ final class CacheKeys {
     return KeyRange.prefix(prefix(name)).contains(stored) ? name : null;
   }
 
-  /** Returns the stored key that stands for a key which {@link #encode} refuses. */
+  /** Returns the stored key that stands for a key which {@link #encode(String, Object)} refuses. */
   static byte[] encodeToken(String cache, UUID token) {
     return (FORMAT + counted(cache) + "@" + token).getBytes(UTF_8);
   }
 
   /** @throws IllegalArgumentException if the key has a part of an unsupported class */
   static byte[] encode(String cache, Object key) {
-    byte[] text = text(cache, key, 0).getBytes(UTF_8);
+    return new CacheKeys(cache, false).encode(key);
+  }
+
+  /** Like {@link #encode(String, Object)}, but takes a record by its components even if it has its own equals. */
+  static byte[] encodeAnyRecord(String cache, Object key) {
+    return new CacheKeys(cache, true).encode(key);
+  }
+
+  private byte[] encode(Object key) {
+    byte[] text = text(key, 0).getBytes(UTF_8);
     var stored = new ByteArrayOutputStream();
     stored.writeBytes(prefix(cache));
     stored.writeBytes(text.length <= MAX_KEY_BYTES ? text : ("#" + sha256(text)).getBytes(UTF_8));
     return stored.toByteArray();
   }
 
-  private static String text(String cache, @Nullable Object key, int depth) {
-    if (depth > MAX_DEPTH) throw unsupported(cache, "is nested more than " + MAX_DEPTH + " times");
-    return switch (key) {
+  private String text(@Nullable Object key, int depth) {
+    if (depth > MAX_DEPTH) throw unsupported("is nested more than " + MAX_DEPTH + " times");
+    String part = switch (key) {
       case null -> "null";
       case String text -> counted(text);
       case Enum<?> constant -> constant.getDeclaringClass().getName() + "=" + counted(constant.name());
@@ -114,33 +143,49 @@ final class CacheKeys {
             ? date.toInstant()
             : Instant.ofEpochMilli(date.getTime())).toString());
       case URI uri -> "URI=" + counted(canonical(uri));
-      case Locale locale when !isIdentifiedByText(locale) -> group("Locale", parts(cache,
+      case Locale locale when !isIdentifiedByText(locale) -> group("Locale", parts(
           List.of(locale.getLanguage(), locale.getCountry(), locale.getVariant(), locale.toLanguageTag()), depth));
       case byte[] bytes -> "bytes=" + counted(HexFormat.of().formatHex(bytes));
       case SimpleKey arguments ->
-        group("", parts(cache, elements(ReflectionUtils.getField(ARGUMENTS, arguments)), depth));
-      case Optional<?> optional -> group("Optional", parts(cache, optional.stream().toList(), depth));
-      case List<?> list -> group("List", parts(cache, list, depth));
-      case Set<?> set -> group("Set", parts(cache, set, depth).stream().sorted().toList());
-      case Collection<?> other -> group("Collection", parts(cache, other, depth));
+        group("", parts(elements(ReflectionUtils.getField(ARGUMENTS, arguments)), depth));
+      case Optional<?> optional -> group("Optional", parts(optional.stream().toList(), depth));
+      case List<?> list -> group("List", parts(list, depth));
+      case Set<?> set -> group("Set", parts(set, depth).stream().sorted().toList());
+      case Collection<?> other -> group("Collection", parts(other, depth));
       case Map<?, ?> map -> group("Map", map.entrySet().stream()
-          .map(entry -> group("", parts(cache, Arrays.asList(entry.getKey(), entry.getValue()), depth))).sorted()
+          .map(entry -> group("", parts(Arrays.asList(entry.getKey(), entry.getValue()), depth))).sorted()
           .toList());
       case Record record -> {
         RecordShape shape = RecordShape.of(record.getClass());
         yield group(record.getClass().getName() + shape.names(),
-            parts(cache, Arrays.asList(shape.components(record)), depth));
+            parts(Arrays.asList(shape.components(record)), depth));
       }
       default -> {
         Class<?> type = key.getClass();
-        if (type.isArray()) yield group("Array", parts(cache, elements(key), depth));
-        if (type.getName().equals(UNPAGED)) yield group("Unpaged", List.of(text(cache, sortOf(key), depth + 1)));
+        if (type.isArray()) yield group("Array", parts(elements(key), depth));
+        if (type.getName().equals(UNPAGED)) yield group("Unpaged", List.of(text(sortOf(key), depth + 1)));
         if (!PRINTED.contains(type) && !PRINTED_NAMES.contains(type.getName())
             && !type.getPackageName().equals("java.time")) {
-          throw unsupported(cache, "contains a " + type.getName());
+          throw unsupported("contains a " + type.getName());
         }
         yield type.getSimpleName() + "=" + counted(key.toString());
       }
+    };
+    // Last, because comparing a key that contains itself would not end.
+    if (key != null && !isIdentifiedByParts(key)) {
+      throw unsupported("contains a " + key.getClass().getName() + " with an equals method of its own");
+    }
+    return part;
+  }
+
+  private boolean isIdentifiedByParts(Object key) {
+    if (!OWN_EQUALS.get(key.getClass())) return true;
+    return switch (key) {
+      case Set<?> set -> key.equals(new HashSet<>(set));
+      case Collection<?> collection -> key.equals(new ArrayList<>(collection));
+      case Map<?, ?> map -> key.equals(new HashMap<>(map));
+      case Record _ -> anyRecord;
+      default -> true;
     };
   }
 
@@ -172,8 +217,8 @@ final class CacheKeys {
     return ReflectionUtils.invokeMethod(getter, unpaged);
   }
 
-  private static List<String> parts(String cache, Collection<?> elements, int depth) {
-    return elements.stream().map(element -> text(cache, element, depth + 1)).toList();
+  private List<String> parts(Collection<?> elements, int depth) {
+    return elements.stream().map(element -> text(element, depth + 1)).toList();
   }
 
   private static List<?> elements(@Nullable Object array) {
@@ -203,7 +248,7 @@ final class CacheKeys {
     }
   }
 
-  private static IllegalArgumentException unsupported(String cache, String reason) {
+  private IllegalArgumentException unsupported(String reason) {
     return new IllegalArgumentException("a key of cache \"" + cache + "\" " + reason + ", so it cannot be recognized "
         + "after a restart or by another process; use text, numbers, enums, times or records, such "
         + "as @Cacheable(key = \"#user.id\")");
