@@ -57,7 +57,7 @@ final class CopyCheck {
 
   /** @throws IOException if the copy differs; the message has the name of the field */
   void compare(String name, @Nullable Object original, @Nullable Object copy) throws IOException {
-    require(name, Objects.equals(comparator(original), comparator(copy)));
+    require(name, findsAlike(original, copy));
     if (original instanceof Optional<?> one && copy instanceof Optional<?> other) {
       compare(name, one.orElse(null), other.orElse(null));
     } else if (original instanceof Map<?, ?> one && copy instanceof Map<?, ?> other) {
@@ -81,6 +81,16 @@ final class CopyCheck {
 
   private static boolean hasFields(Object object) {
     return !(object instanceof Enum<?>) && CacheValues.isOpen(object.getClass());
+  }
+
+  /** A set or map may find its keys otherwise than by {@code equals}, such as ignoring their case. */
+  private static boolean findsAlike(@Nullable Object original, @Nullable Object copy) {
+    boolean hasKeys = original instanceof Set<?> set ? !set.isEmpty() : original instanceof Map<?, ?> map && !map.isEmpty();
+    if (hasKeys && original != null && copy != null && original.getClass() != copy.getClass()
+        && (original instanceof IdentityHashMap<?, ?> || !original.getClass().getName().startsWith("java."))) {
+      return false;
+    }
+    return Objects.equals(comparator(original), comparator(copy));
   }
 
   private static @Nullable Comparator<?> comparator(@Nullable Object object) {

@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
+import org.springframework.util.LinkedCaseInsensitiveMap;
 
 final class CacheValuesTest {
   private final CacheValues values = new CacheValues("", getClass().getClassLoader());
@@ -92,7 +93,10 @@ final class CacheValuesTest {
     cycle.content = cycle;
     var sorted = new Basket();
     sorted.tags = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
-    for (Object value : List.of(secret, number, cycle, sorted)) {
+    var row = new Box<Map<String, String>>();
+    row.content = new LinkedCaseInsensitiveMap<>();
+    row.content.put("Name", "tea");
+    for (Object value : List.of(secret, number, cycle, sorted, row)) {
       assertThrows(NotSerializableException.class, () -> copy(value));
     }
   }
