@@ -12,14 +12,17 @@ import java.io.Serializable;
 import java.math.BigDecimal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -62,6 +65,7 @@ final class CacheValuesTest {
     private final List<Line> lines = new ArrayList<>();
     private Set<String> tags = Set.of("a", "b", "c");
     private Map<Long, Basket> saved = Map.of();
+    private Optional<String> note;
   }
 
   static class WithSecret {
@@ -81,6 +85,18 @@ final class CacheValuesTest {
     var copied = (Basket) ((Map<?, ?>) copy(Map.of(1L, basket))).get(1L);
     assertEquals(List.of(basket.lines, basket.tags, Set.of(7L)),
         List.of(copied.lines, copied.tags, copied.saved.keySet()));
+  }
+
+  @Test
+  void theCopyKeepsTheOrderOfASetAndAnOptionalThatIsNullOrEmpty() throws Exception {
+    var basket = new Basket();
+    basket.tags = new LinkedHashSet<>(List.of("z", "a", "m"));
+    for (Optional<String> note : Arrays.asList(null, Optional.<String>empty(), Optional.of("gift"))) {
+      basket.note = note;
+      var copied = (Basket) copy(basket);
+      assertEquals(List.of("z", "a", "m"), List.copyOf(copied.tags));
+      assertEquals(note, copied.note);
+    }
   }
 
   @Test
