@@ -16,6 +16,7 @@ final class NoKVFailureAnalyzer extends AbstractFailureAnalyzer<NoKVException> {
   protected @Nullable FailureAnalysis analyze(Throwable failure, NoKVException cause) {
     if (!(cause instanceof ConfigException) && !happenedWhileOpening(failure)) return null;
     String action = switch (cause) {
+      case ConfigException _ when cause.getCause() instanceof LinkageError -> "Correct the dependencies.";
       case ConfigException _ -> "Correct the properties nokv.*, or the file that they name.";
       case LockedException _ -> "Stop the other application, or set another nokv.directory. In tests, set none or "
           + "use @AutoConfigureInMemoryNoKV: Spring keeps several contexts open at a time.";

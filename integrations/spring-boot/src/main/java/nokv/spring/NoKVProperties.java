@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
@@ -73,7 +74,18 @@ final class NoKVProperties {
       throw new ConfigException("nokv." + ignored + " does not apply together with nokv.config; set it in "
           + store.text("config") + " instead");
     }
-    return NoKV.fromConfig(path(store, "config"), metrics);
+    return withNetty(() -> NoKV.fromConfig(path(store, "config"), metrics));
+  }
+
+  /** Spring Boot 3 replaces the Netty of a cluster's client by an older one. */
+  static KvStore withNetty(Supplier<KvStore> opening) {
+    try {
+      return opening.get();
+    } catch (LinkageError e) {
+      if (!String.valueOf(e.getMessage()).matches("(?s).*io.netty.*")) throw e;
+      throw new ConfigException("the client of a cluster needs Netty 4.2, but the application has an older one, which "
+          + "lacks " + e.getMessage() + "; set the property netty.version of the build to a release of 4.2", e);
+    }
   }
 
   /** An empty path would be the working directory. */

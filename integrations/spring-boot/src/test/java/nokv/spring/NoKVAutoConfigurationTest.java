@@ -224,6 +224,15 @@ final class NoKVAutoConfigurationTest {
   }
 
   @Test
+  void anOlderNettyIsExplained() {
+    FailureAnalysis analysis = analysis(application().withBean(KvStore.class, () -> NoKVProperties.withNetty(() -> {
+      throw new NoClassDefFoundError("io/netty/channel/MultiThreadIoEventLoopGroup");
+    })));
+    assertTrue(analysis.getDescription().contains("needs Netty 4.2"), analysis.getDescription());
+    assertEquals("Correct the dependencies.", analysis.getAction());
+  }
+
+  @Test
   void choosingNoKVAndDisablingItIsExplained() {
     assertTrue(analysis(inMemory("spring.cache.type=nokv", "nokv.cache.enabled=false")
         .withUserConfiguration(Caching.class)).getDescription().contains("but nokv.cache.enabled is false"));

@@ -4,8 +4,10 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 
 /*
@@ -27,6 +29,7 @@ final class NoKVCache implements Cache {
   private final KeyEncoder keys;
   private final boolean embedded;
   private final Executor executor;
+  private final AtomicBoolean warned = new AtomicBoolean();
 
   NoKVCache(CacheEntries entries, boolean embedded, Executor executor) {
     this.entries = entries;
@@ -113,7 +116,13 @@ final class NoKVCache implements Cache {
   }
 
   private boolean mayRead() {
-    return embedded || !CallingThread.isEventLoop();
+    if (embedded || !CallingThread.isEventLoop()) return true;
+    if (!warned.get() && !warned.getAndSet(true)) {
+      LoggerFactory.getLogger(NoKVCache.class).warn("an event loop does not wait for the cluster, so after a miss in "
+          + "cache \"{}\" the method runs on another thread. If it needs thread-locals, such as a tenant, add "
+          + "io.micrometer:context-propagation and register them there", name);
+    }
+    return false;
   }
 
   /** @param wait true = the loader completes its future itself, and waits until the store has the value */
