@@ -137,7 +137,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
       this.transaction = transaction;
       this.key = key;
       nokv.api.Entry stored = transaction.getEntry(map.family, key);
-      before = stored == null ? null : map.values.decode(stored.value());
+      before = stored == null ? null : map.value(key, stored.value());
       expiryMillis = stored == null ? 0 : stored.expiryMillis();
     }
 

@@ -87,9 +87,10 @@ public final class NamedMap<K, V> {
    * @return the value; null if the key is absent, deleted or expired
    */
   public @Nullable V get(K key) {
-    byte[] value = reader.get(map.family, map.storedKey(key));
+    byte[] storedKey = map.storedKey(key);
+    byte[] value = reader.get(map.family, storedKey);
     map.checkRead(reader, value != null);
-    return value == null ? null : map.values.decode(value);
+    return value == null ? null : map.value(storedKey, value);
   }
 
   /**
@@ -257,7 +258,7 @@ public final class NamedMap<K, V> {
   // For the view. Its ranges and entries have the stored keys.
 
   Map.Entry<K, V> decode(Entry entry) {
-    return Map.entry(map.key(entry.key()), map.values.decode(entry.value()));
+    return Map.entry(map.key(entry.key()), map.value(entry.key(), entry.value()));
   }
 
   long countStored(KeyRange range) {

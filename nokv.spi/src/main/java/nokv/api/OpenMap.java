@@ -1,6 +1,7 @@
 package nokv.api;
 
 import java.util.Arrays;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** What a {@link NamedMap} shares with its views: the place and form of its entries, and whether it still exists. */
@@ -74,6 +75,15 @@ final class OpenMap<K, V> {
 
   K key(byte[] storedKey) {
     return keys.decode(withoutPrefix(storedKey));
+  }
+
+  V value(byte[] storedKey, byte[] value) {
+    try {
+      return values.decode(value);
+    } catch (InvalidArgumentException e) {
+      throw new InvalidArgumentException(String.format(Locale.ROOT, "%s cannot read the value of key %.100s, which only "
+          + "NamedMap.put and delete can replace: %s", family.name(), key(storedKey), e.getMessage()), e);
+    }
   }
 
   /** Refuses a transaction or snapshot of another store, where the prefix belongs to no map or to another one. */

@@ -28,6 +28,7 @@ import nokv.api.ChangeBatch;
 import nokv.api.ClosedException;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
 import nokv.api.CorruptException;
 import nokv.api.Direction;
 import nokv.api.Feed;
@@ -173,6 +174,8 @@ final class NamedMapTest {
     }));
     map.put("k", "v");
     assertRefused("codec \"json\" cannot decode 1 bytes: java.io.IOException: unexpected end", () -> map.get("k"));
+    assertRefused("map \"m\" cannot read the value of key k,", () -> map.asMap().put("k", "new"));
+    assertRefused("map \"m\" cannot read the value of key k,", () -> map.asMap().firstEntry());
   }
 
   @Test
@@ -242,6 +245,12 @@ final class NamedMapTest {
       users.put(key, "direct");
       return "returned";
     }));
+    try (Transaction transaction = store.begin()) {
+      users.in(transaction).delete("k");
+      users.put("k", "first");
+      String message = assertThrows(ConflictException.class, transaction::commit).getMessage();
+      assertTrue(message.endsWith("writes to map \"users\""), message);
+    }
   }
 
   private static Stream<Executable> uses(KvStore store, NamedMap<String, String> map) {

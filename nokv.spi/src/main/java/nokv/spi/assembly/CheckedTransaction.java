@@ -1,9 +1,12 @@
 package nokv.spi.assembly;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
 import nokv.api.NoKVException;
 import nokv.api.Transaction;
 import nokv.spi.ForwardingTransaction;
@@ -12,7 +15,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The transaction of an application: its writes pass the {@link WriteChecks}. */
 final class CheckedTransaction extends ForwardingTransaction {
+  private static final int NAMED_MAPS = 10;
+
   private final WriteChecks checks;
+  /** The first maps that it writes to, for the message of a conflict: the store knows only their prefixes. */
+  private final List<String> maps = new ArrayList<>();
   private boolean inWork;
   /** The outcome of the first commit by the work of {@code transact}; null = the work has not committed. */
   private @Nullable CompletionStage<Long> commitOfWork;
@@ -42,20 +49,27 @@ final class CheckedTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
-    checks.checkWrite(this, family, key, expiryMillis);
+    beforeWrite(family, key, expiryMillis);
     inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    checks.checkWrite(this, family, key, 0);
+    beforeWrite(family, key, 0);
     inner.put(family, key, value, ttl);
   }
 
   @Override
   public void delete(ColumnFamily family, byte[] key) {
-    checks.checkWrite(this, family, key, 0);
+    beforeWrite(family, key, 0);
     inner.delete(family, key);
+  }
+
+  private void beforeWrite(ColumnFamily family, byte[] key, long expiryMillis) {
+    checks.checkWrite(this, family, key, expiryMillis);
+    if (family.id() == ColumnFamily.MAPS.id() && maps.size() < NAMED_MAPS && !maps.contains(family.name())) {
+      maps.add(family.name());
+    }
   }
 
   @Override
@@ -63,7 +77,12 @@ final class CheckedTransaction extends ForwardingTransaction {
     if (inWork) return Stages.await(commitAsync());
     if (commitOfWork != null) return Stages.await(commitOfWork);
     checks.checkCommit(this);
-    return inner.commit();
+    try {
+      return inner.commit();
+    } catch (ConflictException e) {
+      if (maps.isEmpty()) throw e;
+      throw new ConflictException(e.getMessage() + ". The transaction writes to " + String.join(", ", maps), e);
+    }
   }
 
   @Override

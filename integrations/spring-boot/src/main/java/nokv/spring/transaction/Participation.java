@@ -37,8 +37,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** The transaction of one store within one of Spring's transactions. Only the thread of that transaction uses it. */
 final class Participation implements TransactionSynchronization {
-  private static final int NAMED_MAPS = 10;
-
   private final KvStore store;
   private final Transaction transaction;
   private final List<Write> log = new ArrayList<>();
@@ -141,7 +139,7 @@ final class Participation implements TransactionSynchronization {
     try {
       if (!log.isEmpty()) transaction.commit();
     } catch (ConflictException e) {
-      throw new OptimisticLockingFailureException(e.getMessage() + writtenMaps(), e);
+      throw new OptimisticLockingFailureException(e.getMessage(), e);
     } catch (OutcomeUnknownException e) {
       throw new DataAccessResourceFailureException("NoKV may or may not have committed the transaction; read its keys "
           + "before you repeat it: " + e.getMessage(), e);
@@ -151,13 +149,6 @@ final class Participation implements TransactionSynchronization {
           ? new TransientDataAccessResourceException(message, e)
           : new DataAccessResourceFailureException(message, e);
     }
-  }
-
-  /** The store knows a map only by the prefix of its keys. */
-  private String writtenMaps() {
-    List<String> maps = log.stream().map(Write::family).filter(family -> family.id() == ColumnFamily.MAPS.id())
-        .map(ColumnFamily::name).distinct().limit(NAMED_MAPS).toList();
-    return maps.isEmpty() ? "" : ". The transaction writes to " + String.join(", ", maps);
   }
 
   /** First, so that the callbacks of other synchronizations find this one finished. */
