@@ -1,5 +1,7 @@
 package nokv.spring;
 
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -9,11 +11,14 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.ConfigurationPropertyState;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.core.ResolvableType;
+import org.springframework.core.io.Resource;
+import org.springframework.core.io.ResourceLoader;
 import org.springframework.util.ClassUtils;
 
 /**
  * One of Spring Boot's providers of caches, and the signs that an application has configured it. A sign is a prefix of
- * properties, a file on the class path, or the type of a bean; {@code ~} stands for Boot's package of caches.
+ * properties, a file on the class path with a word in it after {@code #}, or the type of a bean; {@code ~} stands for
+ * Boot's package of caches.
  *
  * @param type its value of {@code spring.cache.type}
  * @param manager its cache manager
@@ -29,7 +34,8 @@ record CacheProvider(String type, String manager, @Nullable String library, List
       new CacheProvider("jcache", "org.springframework.cache.jcache.JCacheCacheManager",
           "META-INF/services/javax.cache.spi.CachingProvider",
           List.of("spring.cache.jcache", "javax.cache.CacheManager", "javax.cache.configuration.Configuration",
-              "~.JCacheManagerCustomizer", "~.JCachePropertiesCustomizer"),
+              "~.JCacheManagerCustomizer", "~.JCachePropertiesCustomizer", "/application.conf#jcache",
+              "/cache2k.xml", "/redisson-jcache.yaml", "/redisson-jcache.json"),
           List.of()),
       new CacheProvider("hazelcast", "com.hazelcast.spring.cache.HazelcastCacheManager",
           "com/hazelcast/core/HazelcastInstance.class", List.of(),
@@ -50,7 +56,7 @@ record CacheProvider(String type, String manager, @Nullable String library, List
               "~.RedisCacheManagerBuilderCustomizer"),
           List.of("spring.data.redis", "org.springframework.data.redis.connection.RedisConnectionFactory")),
       new CacheProvider("cache2k", "org.cache2k.extra.spring.SpringCache2kCacheManager",
-          "org/cache2k/Cache2kBuilder.class", List.of("~.Cache2kBuilderCustomizer"), List.of()),
+          "org/cache2k/Cache2kBuilder.class", List.of("~.Cache2kBuilderCustomizer", "/cache2k.xml"), List.of()),
       new CacheProvider("caffeine", "org.springframework.cache.caffeine.CaffeineCacheManager",
           "com/github/benmanes/caffeine/cache/Caffeine.class",
           List.of("spring.cache.caffeine", "com.github.benmanes.caffeine.cache.Caffeine",
@@ -80,9 +86,20 @@ record CacheProvider(String type, String manager, @Nullable String library, List
 
   private static @Nullable String find(String sign, ConditionContext context) {
     if (sign.startsWith("spring.")) return hasProperties(sign, context) ? sign + ".*" : null;
-    if (sign.startsWith("/"))
-      return context.getResourceLoader().getResource("classpath:" + sign).exists() ? sign : null;
+    if (sign.startsWith("/")) return file(sign, context.getResourceLoader());
     return load(sign, context) instanceof Class<?> type ? bean(ResolvableType.forRawClass(type), context) : null;
+  }
+
+  static @Nullable String file(String sign, ResourceLoader files) {
+    String[] nameAndWord = sign.split("#", 2);
+    Resource file = files.getResource("classpath:" + nameAndWord[0]);
+    try {
+      return file.exists() && (nameAndWord.length == 1
+          || file.getContentAsString(StandardCharsets.UTF_8).contains(nameAndWord[1])) ? nameAndWord[0] : null;
+    } catch (IOException e) {
+      // In doubt, the application's provider stays.
+      return nameAndWord[0];
+    }
   }
 
   static boolean hasProperties(String prefix, ConditionContext context) {

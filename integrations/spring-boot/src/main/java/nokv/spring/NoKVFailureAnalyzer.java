@@ -30,7 +30,8 @@ final class NoKVFailureAnalyzer extends AbstractFailureAnalyzer<NoKVException> {
 
   private static boolean happenedWhileOpening(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      if (cause instanceof BeanCreationException bean && StoreConfiguration.STORE_BEAN.equals(bean.getBeanName())) {
+      if (cause instanceof BeanCreationException bean && (StoreConfiguration.STORE_BEAN.equals(bean.getBeanName())
+          || StoreConfiguration.OTHER_NAME.equals(bean.getBeanName()))) {
         return true;
       }
     }

@@ -2,6 +2,7 @@ package nokv.spring;
 
 import nokv.api.KvStore;
 import nokv.spring.transaction.TransactionalStore;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -13,6 +14,8 @@ import org.springframework.core.env.Environment;
 @Configuration(proxyBeanMethods = false)
 final class StoreConfiguration {
   static final String STORE_BEAN = "kvStore";
+  /** The name of the store if the application has given the first to another bean. */
+  static final String OTHER_NAME = "nokvStore";
 
   @Bean
   static StoreOwner nokvStoreOwner() {
@@ -25,15 +28,29 @@ final class StoreConfiguration {
   @ConditionalOnExpression("!'${nokv.transactional:}'.equalsIgnoreCase('false')")
   static final class WithTransactions {
     @Bean(name = STORE_BEAN, destroyMethod = "")
-    @ConditionalOnMissingBean(KvStore.class)
+    @ConditionalOnMissingBean(value = KvStore.class, name = STORE_BEAN)
     TransactionalStore transactionalStore(StoreOwner owner, Environment environment) {
       return new TransactionalStore(owner.open(environment));
+    }
+
+    @Bean(name = OTHER_NAME, destroyMethod = "")
+    @ConditionalOnBean(name = STORE_BEAN)
+    @ConditionalOnMissingBean(KvStore.class)
+    TransactionalStore renamedTransactionalStore(StoreOwner owner, Environment environment) {
+      return transactionalStore(owner, environment);
     }
   }
 
   @Bean(name = STORE_BEAN, destroyMethod = "")
-  @ConditionalOnMissingBean
+  @ConditionalOnMissingBean(value = KvStore.class, name = STORE_BEAN)
   KvStore kvStore(StoreOwner owner, Environment environment) {
+    return owner.open(environment);
+  }
+
+  @Bean(name = OTHER_NAME, destroyMethod = "")
+  @ConditionalOnBean(name = STORE_BEAN)
+  @ConditionalOnMissingBean
+  KvStore renamedStore(StoreOwner owner, Environment environment) {
     return owner.open(environment);
   }
 }

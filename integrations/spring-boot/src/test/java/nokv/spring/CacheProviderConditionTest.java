@@ -1,12 +1,19 @@
 package nokv.spring;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.github.benmanes.caffeine.cache.Caffeine;
+import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import nokv.spring.cache.NoKVCacheManager;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
@@ -17,6 +24,7 @@ import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.caffeine.CaffeineCacheManager;
 import org.springframework.cache.concurrent.ConcurrentMapCache;
 import org.springframework.cache.support.SimpleCacheManager;
+import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.util.ClassUtils;
 
 /** Goal: adding the starter displaces no provider that an application has configured. Caffeine is on the class path. */
@@ -52,6 +60,20 @@ final class CacheProviderConditionTest {
         application.withPropertyValues(SPEC).withClassLoader(new FilteredClassLoader(CaffeineCacheManager.class)));
     application.withPropertyValues("spring.cache.cache-names=b,a", "spring.cache.redis.time-to-live=1s").run(
         context -> assertEquals(List.of("a", "b"), context.getBean(NoKVCacheManager.class).getCacheNames()));
+  }
+
+  @Test
+  void aFileOfManyLibrariesCountsOnlyIfItConfiguresJCache(@TempDir Path classes) throws IOException {
+    String sign = CacheProvider.ALL.stream().flatMap(provider -> provider.settings().stream())
+        .filter(each -> each.startsWith("/application.conf")).findFirst().orElseThrow();
+    try (var loader = new URLClassLoader(new URL[] {classes.toUri().toURL()}, null)) {
+      var files = new DefaultResourceLoader(loader);
+      assertNull(CacheProvider.file(sign, files));
+      Files.writeString(classes.resolve("application.conf"), "pekko.loglevel = INFO");
+      assertNull(CacheProvider.file(sign, files));
+      Files.writeString(classes.resolve("application.conf"), "caffeine.jcache.default.policy.maximum.size = 500");
+      assertEquals("/application.conf", CacheProvider.file(sign, files));
+    }
   }
 
   @Test

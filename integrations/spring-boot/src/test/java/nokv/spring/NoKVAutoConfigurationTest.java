@@ -32,6 +32,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.spi.OwnMetrics;
 import nokv.spring.cache.NoKVCacheManager;
+import nokv.spring.transaction.TransactionalStore;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -221,6 +222,15 @@ final class NoKVAutoConfigurationTest {
         application("nokv.directory=" + work).withPropertyValues(property).withUserConfiguration(Caching.class))
         .getDescription();
     assertTrue(description.contains(expected), description);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anotherBeanWithTheNameOfTheStoreStays(boolean transactional) {
+    inMemory("nokv.transactional=" + transactional).withBean("kvStore", String.class, () -> "own").run(context -> {
+      assertEquals("own", context.getBean("kvStore"));
+      assertEquals(transactional, context.getBean(KvStore.class) instanceof TransactionalStore);
+    });
   }
 
   @Test
