@@ -15,6 +15,8 @@ import java.io.ObjectStreamException;
 import java.io.OutputStream;
 import java.io.Serial;
 import java.io.Serializable;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
 import java.util.AbstractMap;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -48,6 +50,24 @@ import org.springframework.util.ClassUtils;
 final class CacheValues {
   private static final int JAVA_FORMAT = 1;
   private static final int SERIALIZER_FORMAT = 2;
+  /** Marks the annotation of a class in the stream. */
+  private static final int HAS_SHAPE = 1;
+  /** A hash of what the stream's description of a class lacks: arguments of generic types, and added superclasses. */
+  private static final ClassValue<Integer> SHAPES = new ClassValue<>() {
+    @Override
+    protected Integer computeValue(Class<?> type) {
+      var parts = new TreeSet<String>();
+      for (Class<?> at = type; at != null && Serializable.class.isAssignableFrom(at); at = at.getSuperclass()) {
+        if (!isOpen(at)) continue;
+        parts.add(String.valueOf(at.getGenericSuperclass()));
+        for (Field field : at.getDeclaredFields()) {
+          if ((field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) != 0) continue;
+          parts.add(field.getGenericType().getTypeName() + " " + field.getName());
+        }
+      }
+      return String.join(",", parts).hashCode();
+    }
+  };
 
   private final String version;
   private final @Nullable ClassLoader classes;
@@ -114,6 +134,13 @@ final class CacheValues {
     }
 
     @Override
+    protected void annotateClass(Class<?> type) throws IOException {
+      if (type.isArray() || type.isEnum() || type.isRecord() || !isOpen(type)) return;
+      writeByte(HAS_SHAPE);
+      writeInt(SHAPES.get(type));
+    }
+
+    @Override
     protected Object replaceObject(Object object) throws NotSerializableException {
       return switch (object) {
         case Optional<?> optional -> new StoredOptional(optional.orElse(null));
@@ -154,6 +181,9 @@ final class CacheValues {
       String before = Arrays.toString(stored.getFields());
       String now = Arrays.toString(ObjectStreamClass.lookupAny(type).getFields());
       if (!before.equals(now)) throw changed(type, before, now);
+      if (read() == HAS_SHAPE && readInt() != SHAPES.get(type)) {
+        throw new InvalidClassException(type.getName(), "has another superclass, or a field of another generic type");
+      }
       return type;
     }
   }

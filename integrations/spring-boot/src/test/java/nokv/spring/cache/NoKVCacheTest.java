@@ -147,7 +147,8 @@ final class NoKVCacheTest {
         record Removed() {}
         class Plain { Inner a = new Inner(); }
         class Inner { int a; }
-        class Bean""" + serializable + "int a; }"); URLClassLoader second = compile(work.resolve("2"), """
+        class Bean""" + serializable + "int a; } class Child" + serializable + "} class Numbers" + serializable
+        + "java.util.List<Integer> a; } class Moved" + serializable + "int a; int b; }"); URLClassLoader second = compile(work.resolve("2"), """
         record Same(int a) { int twice() { return 2 * a; } }
         record Added(int a, String b) {}
         record Swapped(int b, int a) {}
@@ -155,16 +156,20 @@ final class NoKVCacheTest {
         record Stricter(int a) { Stricter { if (a > 1) throw new IllegalArgumentException(); } }
         class Plain { Inner a; }
         class Inner { int a; int b; }
-        class Bean""" + serializable + "int a; String b; }")) {
-      List<String> changed = List.of("Added", "Swapped", "Generic", "Stricter", "Removed", "Plain", "Bean");
+        class Bean""" + serializable + "int a; String b; } class Child extends Bean" + serializable + "} class Numbers"
+            + serializable + "java.util.List<Long> a; } class Moved" + serializable + "int b; int a; }")) {
+      List<String> changed = List.of("Added", "Swapped", "Generic", "Stricter", "Removed", "Plain", "Bean",
+          "Child", "Numbers");
       Cache before = cacheWithClassesOf(first);
       for (String name : changed) {
         before.put(name, create(first, name));
         assertNotNull(before.get(name), name);
       }
       before.put("Same", create(first, "Same"));
+      before.put("Moved", create(first, "Moved"));
       Cache after = cacheWithClassesOf(second);
       assertEquals("Same[a=7]", after.get("Same", second.loadClass("Same")).toString());
+      assertNotNull(after.get("Moved"));
       for (String name : changed) assertNull(after.get(name), name);
       assertEquals((long) changed.size(), count("unreadable"));
       assertEquals("again", after.get("Added", () -> "again"));
