@@ -163,7 +163,7 @@ public final class HoconTopologyReader implements TopologyReader {
       topLevel.addAll(List.of("plugins", "workdir"));
       topLevel.addAll(plugins.blocks());
       var root = new ConfigSection(errors, "", merged, topLevel);
-      Topology topology = TopologyParser.read(root, tsoKeys());
+      Topology topology = TopologyParser.read(root, tsoKeys(merged));
       String directory = directory(root);
       ConfigSection chosen = root.section("plugins", PLUGIN_KEYS);
       var config = new NodeConfig(errors.source(), directory, plugins(chosen, topology), topology, blocks(merged), null,
@@ -259,9 +259,13 @@ public final class HoconTopologyReader implements TopologyReader {
       return read;
     }
 
-    private Set<String> tsoKeys() {
+    private Set<String> tsoKeys(ConfigObject merged) {
       var keys = new LinkedHashSet<>(TopologyParser.TSO);
       for (Option option : blocks.getOrDefault("tso", List.of())) keys.add(option.name());
+      // Without the plugin its options are unknown, and assembling a node names the missing artifact.
+      if (!blocks.containsKey("tso") && merged.get("tso") instanceof ConfigObject given) {
+        given.keySet().stream().filter(key -> Nearest.to(key, TopologyParser.TSO) == null).forEach(keys::add);
+      }
       return keys;
     }
 

@@ -3,8 +3,15 @@ package nokv.launcher;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
 import nokv.api.ConfigException;
+import nokv.api.NoKV;
+import nokv.config.HoconTopologyReader;
 import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
@@ -14,6 +21,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The message about a missing plugin names the artifact that has it. */
 final class ArtifactNamesTest {
@@ -37,12 +45,35 @@ final class ArtifactNamesTest {
     }
   }
 
+  @Test
+  void aFileOfAClusterIsValidWithoutItsPlugins(@TempDir Path directory) throws IOException {
+    Path file = Files.writeString(directory.resolve("a.conf"), "tso { standby_port_offset = 20, listen_adr = x }");
+    List<String> errors = new HoconTopologyReader().validate(file, Map.of(), withoutPlugins());
+    assertTrue(errors.stream().noneMatch(error -> error.contains("standby_port_offset")), errors.toString());
+    assertTrue(errors.stream().anyMatch(error -> error.contains("listen_adr is not a key")), errors.toString());
+  }
+
+  @Test
+  void aThreadWhoseLoaderDoesNotSeeNoKvOpensAStore(@TempDir Path directory) throws IOException {
+    Path file = Files.writeString(directory.resolve("a.conf"), "plugins.vfs = mem");
+    withLoader(ClassLoader.getPlatformClassLoader(), () -> NoKV.fromConfig(file)).close();
+  }
+
   private static PluginRegistry withoutPlugins() {
+    return withLoader(new ClassLoader(ClassLoader.getPlatformClassLoader()) {
+      @Override
+      protected Class<?> findClass(String name) throws ClassNotFoundException {
+        return Class.forName(name);
+      }
+    }, PluginRegistry::installed);
+  }
+
+  private static <T> T withLoader(ClassLoader loader, Supplier<T> work) {
     Thread thread = Thread.currentThread();
     ClassLoader before = thread.getContextClassLoader();
-    thread.setContextClassLoader(ClassLoader.getPlatformClassLoader());
+    thread.setContextClassLoader(loader);
     try {
-      return PluginRegistry.installed();
+      return work.get();
     } finally {
       thread.setContextClassLoader(before);
     }

@@ -72,7 +72,18 @@ public final class PluginRegistry {
    * @throws ConfigException if two providers of one kind have the same name; the message names the location of both
    */
   public static PluginRegistry withLayers(Collection<ModuleLayer> layers) {
-    return new PluginRegistry(List.copyOf(layers), Thread.currentThread().getContextClassLoader(), List.of());
+    return new PluginRegistry(List.copyOf(layers), applicationLoader(), List.of());
+  }
+
+  /** The threads of the common pool have the system's loader, which does not see the jars within an executable one. */
+  private static @Nullable ClassLoader applicationLoader() {
+    ClassLoader context = Thread.currentThread().getContextClassLoader();
+    try {
+      if (Class.forName(PluginRegistry.class.getName(), false, context) == PluginRegistry.class) return context;
+    } catch (ClassNotFoundException _) {
+      // It could not load a plugin either.
+    }
+    return PluginRegistry.class.getClassLoader();
   }
 
   /**

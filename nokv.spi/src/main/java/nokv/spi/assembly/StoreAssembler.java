@@ -49,8 +49,9 @@ public final class StoreAssembler {
    */
   public static KvStore openTopology(Path file, @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory) {
     PluginRegistry plugins = PluginRegistry.installed();
-    var reader = ServiceLoader.load(TopologyReader.class).findFirst().orElseThrow(() -> new ConfigException(
-        "no config reader found for " + file
+    var reader = ServiceLoader.load(TopologyReader.class).findFirst()
+        .or(() -> ServiceLoader.load(TopologyReader.class, TopologyReader.class.getClassLoader()).findFirst())
+        .orElseThrow(() -> new ConfigException("no config reader found for " + file
             + ": add the artifact nokv:nokv.config to the module path or class path"));
     return open(reader.read(file, Map.of(), plugins), plugins, metrics, memory);
   }
