@@ -16,6 +16,7 @@ import nokv.api.TransactionOptions;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import org.springframework.core.Ordered;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.dao.OptimisticLockingFailureException;
@@ -44,6 +45,7 @@ final class Participation implements TransactionSynchronization {
   private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
   private @Nullable RuntimeException failedRollback;
   private boolean finished;
+  private boolean committed;
 
   /**
    * @param value null = a deletion
@@ -137,7 +139,9 @@ final class Participation implements TransactionSynchronization {
           + "the transaction: " + failedRollback.getMessage(), failedRollback);
     }
     try {
-      if (!log.isEmpty()) transaction.commit();
+      if (log.isEmpty()) return;
+      transaction.commit();
+      committed = true;
     } catch (ConflictException e) {
       throw new OptimisticLockingFailureException(e.getMessage(), e);
     } catch (OutcomeUnknownException e) {
@@ -187,6 +191,11 @@ final class Participation implements TransactionSynchronization {
   @Override
   public void afterCompletion(int status) {
     suspend();
+    if (committed && status != STATUS_COMMITTED) {
+      LoggerFactory.getLogger(Participation.class).error("NoKV has committed {} writes of the transaction {}, whose own "
+          + "commit then failed; they stay, and a retry would repeat them", log.size(),
+          TransactionSynchronizationManager.getCurrentTransactionName());
+    }
     try (transaction) {
       if (status == STATUS_COMMITTED) commit();
     }
