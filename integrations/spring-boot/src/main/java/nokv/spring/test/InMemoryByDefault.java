@@ -9,6 +9,7 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
 import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.boot.origin.Origin;
+import org.springframework.boot.origin.OriginTrackedResource;
 import org.springframework.boot.origin.PropertySourceOrigin;
 import org.springframework.boot.origin.TextResourceOrigin;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -83,6 +84,7 @@ final class InMemoryByDefault implements ContextCustomizerFactory {
     private boolean isOfTests(@Nullable Origin origin) {
       if (origin instanceof PropertySourceOrigin wrapper) return isOfTests(wrapper.getOrigin());
       Resource file = origin instanceof TextResourceOrigin text ? text.getResource() : null;
+      if (file instanceof OriginTrackedResource tracked) file = tracked.getResource();
       if (file == null) return false;
       String name = String.valueOf(file.getFilename());
       if (profiles.stream().anyMatch(profile -> name.contains("-" + profile + "."))) return true;

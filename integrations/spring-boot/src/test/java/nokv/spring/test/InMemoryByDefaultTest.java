@@ -14,12 +14,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.context.config.ConfigDataEnvironmentPostProcessor;
 import org.springframework.boot.context.properties.bind.Binder;
-import org.springframework.boot.env.PropertiesPropertySourceLoader;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.support.GenericApplicationContext;
-import org.springframework.core.io.ClassPathResource;
 import org.springframework.test.context.MergedContextConfiguration;
 
 /** Goal: a test uses only a directory that it names itself. */
@@ -46,14 +45,18 @@ final class InMemoryByDefaultTest {
   void onlyTheTestsOwnPropertiesNameADirectory(String root, String file, String inFile, String inTest, boolean inMemory,
       @TempDir Path work) throws IOException {
     Files.writeString(Files.createDirectories(work.resolve(root)).resolve(file), inFile);
-    try (var classes = new URLClassLoader(new URL[] {work.resolve(root).toUri().toURL()}, null);
+    ClassLoader before = Thread.currentThread().getContextClassLoader();
+    try (var classes = new URLClassLoader(new URL[] {work.resolve(root).toUri().toURL()}, before);
         var context = new GenericApplicationContext()) {
-      new PropertiesPropertySourceLoader().load(file, new ClassPathResource(file, classes))
-          .forEach(context.getEnvironment().getPropertySources()::addLast);
+      Thread.currentThread().setContextClassLoader(classes);
+      context.getEnvironment().setActiveProfiles("it", "prod");
+      ConfigDataEnvironmentPostProcessor.applyTo(context.getEnvironment());
       new InMemoryByDefault().createContextCustomizer(getClass(), null).customizeContext(context,
           new MergedContextConfiguration(getClass(), null, null, new String[] {"it"}, null));
       TestPropertyValues.of(inTest).applyTo(context);
       assertEquals(inMemory, Binder.get(context.getEnvironment()).bind("nokv.in-memory", Boolean.class).orElse(false));
+    } finally {
+      Thread.currentThread().setContextClassLoader(before);
     }
   }
 }
