@@ -81,8 +81,10 @@ final class OpenMap<K, V> {
     try {
       return values.decode(value);
     } catch (InvalidArgumentException e) {
-      throw new InvalidArgumentException(String.format(Locale.ROOT, "%s cannot read the value of key %.100s, which only "
-          + "NamedMap.put and delete can replace: %s", family.name(), key(storedKey), e.getMessage()), e);
+      throw new InvalidArgumentException(
+          String.format(Locale.ROOT, "%s cannot read the value of key %.100s, which only "
+              + "NamedMap.put and delete can replace: %s", family.name(), key(storedKey), e.getMessage()),
+          e);
     }
   }
 

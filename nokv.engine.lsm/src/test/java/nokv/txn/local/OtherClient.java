@@ -48,6 +48,11 @@ final class OtherClient extends ForwardingKvStore {
   }
 
   @Override
+  public Entry getAt(ColumnFamily family, byte[] key, long version) {
+    return call("getAt").getAt(family, key, version);
+  }
+
+  @Override
   public long put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     return call("put").put(family, key, value, expiryMillis);
   }

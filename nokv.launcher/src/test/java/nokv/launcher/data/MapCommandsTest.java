@@ -168,7 +168,8 @@ final class MapCommandsTest {
     assertFails(2, "the field age is missing", "put", "--map", "m", "{\"name\":\"Eve\"}", "{}");
     assertFails(2, "could not find this key", "put", "--map", "m", "hex:7b7d", "{}");
     assertFails(2, "no field nmae", "put", "--map", "m", "{\"name\":\"Eve\",\"age\":3}", "{\"nmae\":\"x\"}");
-    assertFails(2, "the field age does not fit", "put", "--map", "m", "{\"name\":\"Eve\",\"age\":3}", "{\"age\":\"x\"}");
+    assertFails(2, "the field age does not fit", "put", "--map", "m", "{\"name\":\"Eve\",\"age\":3}",
+        "{\"age\":\"x\"}");
     assertTrue(run("map", "list").contains("two\\u000alines\\u001b"));
     try (KvStore store = NoKV.open(directory.resolve("data"))) {
       assertEquals(new User(null, 7), store.map("m", users, users).get(new User("Bob", 2)));

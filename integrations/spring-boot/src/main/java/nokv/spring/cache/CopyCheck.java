@@ -85,7 +85,9 @@ final class CopyCheck {
 
   /** A set or map may find its keys otherwise than by {@code equals}, such as ignoring their case. */
   private static boolean findsAlike(@Nullable Object original, @Nullable Object copy) {
-    boolean hasKeys = original instanceof Set<?> set ? !set.isEmpty() : original instanceof Map<?, ?> map && !map.isEmpty();
+    boolean hasKeys = original instanceof Set<?> set
+        ? !set.isEmpty()
+        : original instanceof Map<?, ?> map && !map.isEmpty();
     if (hasKeys && original != null && copy != null && original.getClass() != copy.getClass()
         && (original instanceof IdentityHashMap<?, ?> || !original.getClass().getName().startsWith("java."))) {
       return false;

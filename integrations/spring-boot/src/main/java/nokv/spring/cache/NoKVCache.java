@@ -18,7 +18,7 @@ import org.springframework.cache.Cache;
  * meanwhile, so other keys never wait.
  *
  * A loader may have read data that were changed before it ends. So each write, eviction or clearing marks the running
- * loads of its keys as outdated, and an outdated load writes nothing. Both happen under the lock of the queue of writes:
+ * loads of its keys as outdated, and an outdated load writes nothing. Both happen under the lock of the write queue:
  * a load either comes before the change, or is outdated by it, or begins when the change is visible.
  */
 

@@ -192,9 +192,10 @@ final class Participation implements TransactionSynchronization {
   public void afterCompletion(int status) {
     suspend();
     if (committed && status != STATUS_COMMITTED) {
-      LoggerFactory.getLogger(Participation.class).error("NoKV has committed {} writes of the transaction {}, whose own "
-          + "commit then failed; they stay, and a retry would repeat them", log.size(),
-          TransactionSynchronizationManager.getCurrentTransactionName());
+      LoggerFactory.getLogger(Participation.class)
+          .error("NoKV has committed {} writes of the transaction {}, whose own "
+              + "commit then failed; they stay, and a retry would repeat them", log.size(),
+              TransactionSynchronizationManager.getCurrentTransactionName());
     }
     try (transaction) {
       if (status == STATUS_COMMITTED) commit();

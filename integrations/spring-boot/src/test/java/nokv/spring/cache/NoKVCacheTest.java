@@ -148,16 +148,19 @@ final class NoKVCacheTest {
         class Plain { Inner a = new Inner(); }
         class Inner { int a; }
         class Bean""" + serializable + "int a; } class Child" + serializable + "} class Numbers" + serializable
-        + "java.util.List<Integer> a; } class Moved" + serializable + "int a; int b; }"); URLClassLoader second = compile(work.resolve("2"), """
-        record Same(int a) { int twice() { return 2 * a; } }
-        record Added(int a, String b) {}
-        record Swapped(int b, int a) {}
-        record Generic(java.util.List<Long> a) {}
-        record Stricter(int a) { Stricter { if (a > 1) throw new IllegalArgumentException(); } }
-        class Plain { Inner a; }
-        class Inner { int a; int b; }
-        class Bean""" + serializable + "int a; String b; } class Child extends Bean" + serializable + "} class Numbers"
-            + serializable + "java.util.List<Long> a; } class Moved" + serializable + "int b; int a; }")) {
+        + "java.util.List<Integer> a; } class Moved" + serializable + "int a; int b; }");
+        URLClassLoader second = compile(work.resolve("2"),
+            """
+                record Same(int a) { int twice() { return 2 * a; } }
+                record Added(int a, String b) {}
+                record Swapped(int b, int a) {}
+                record Generic(java.util.List<Long> a) {}
+                record Stricter(int a) { Stricter { if (a > 1) throw new IllegalArgumentException(); } }
+                class Plain { Inner a; }
+                class Inner { int a; int b; }
+                class Bean""" + serializable + "int a; String b; } class Child extends Bean" + serializable
+                + "} class Numbers"
+                + serializable + "java.util.List<Long> a; } class Moved" + serializable + "int b; int a; }")) {
       List<String> changed = List.of("Added", "Swapped", "Generic", "Stricter", "Removed", "Plain", "Bean",
           "Child", "Numbers");
       Cache before = cacheWithClassesOf(first);

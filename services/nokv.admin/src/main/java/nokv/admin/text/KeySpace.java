@@ -75,7 +75,9 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
     if (map == null) return KeyValueText.formatKey(stored);
     byte[] key = withoutPrefix(map, stored);
     // In a range, an empty text is no condition.
-    return key.length == 0 || isMalformedRecord(map, key) ? KeyValueText.hex(key) : CodecText.of(map.keys()).format(key);
+    return key.length == 0 || isMalformedRecord(map, key)
+        ? KeyValueText.hex(key)
+        : CodecText.of(map.keys()).format(key);
   }
 
   /** Returns true if the keys are records, and the program writes none with these bytes. */
