@@ -130,7 +130,7 @@ final class Participation implements TransactionSynchronization {
     latest.remove(write.target());
   }
 
-  /** Throws no {@code TransactionException}: a manager would take it for its own, and not roll its database back. */
+  /** Throws only exceptions of data access. After one about transactions, a manager does not roll its database back. */
   void commit() {
     if (finished) return;
     finished = true;
