@@ -1,6 +1,6 @@
 package nokv.service.host;
 
-/** Version of this build, read from its module descriptor. */
+/** Version of this build, read from its module descriptor or, on the class path, its manifest. */
 public final class BuildVersion {
   public static final String TEXT = text();
 
@@ -8,6 +8,9 @@ public final class BuildVersion {
 
   private static String text() {
     var descriptor = BuildVersion.class.getModule().getDescriptor();
-    return descriptor == null ? "(development)" : descriptor.rawVersion().orElse("(development)");
+    String version = descriptor == null
+        ? BuildVersion.class.getPackage().getImplementationVersion()
+        : descriptor.rawVersion().orElse(null);
+    return version == null ? "(development)" : version;
   }
 }
