@@ -30,6 +30,7 @@
     <module>nokv.vfs.fault</module>
     <module>nokv.vlog</module>
     <module>nokv.engine.lsm</module>
+    <module>nokv.changes</module>
     <module>nokv.tso</module>
     <module>testing/nokv.history</module>
     <module>nokv.raftstore</module>
@@ -128,6 +129,7 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.vfs.fault</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.tso</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><version>${project.version}</version></dependency>

@@ -8,6 +8,7 @@
   <description>The launcher: reads the topology file, assembles a node and runs it</description>
 
   <dependencies>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>

@@ -13,6 +13,7 @@
   </properties>
 
   <dependencies>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-netty</artifactId></dependency>

@@ -1,6 +1,7 @@
 /** The launcher: reads the topology file, assembles a node and runs it. */
 module nokv.launcher {
   requires nokv.admin;
+  requires nokv.changes;
   requires nokv.config;
   requires nokv.metrics;
   requires nokv.service;

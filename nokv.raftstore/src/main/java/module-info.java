@@ -1,5 +1,6 @@
 /** Regions replicated by raft, and transactions across them. */
 module nokv.raftstore {
+  requires nokv.changes;
   requires nokv.spi;
   requires com.google.protobuf;
   requires com.google.common;

@@ -9,7 +9,7 @@ module nokv.spi {
   exports nokv.spi;
   exports nokv.spi.assembly to nokv.service;
   exports nokv.spi.feed;
-  exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;
+  exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.service;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
   exports nokv.spi.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;

@@ -1,5 +1,6 @@
 /** The timestamp service. */
 module nokv.tso {
+  requires nokv.changes;
   requires nokv.spi;
   requires com.google.protobuf;
   requires com.google.common;

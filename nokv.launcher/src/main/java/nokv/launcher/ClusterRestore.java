@@ -24,12 +24,10 @@ import nokv.api.WriteBatch;
 import nokv.spi.Backup;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
+import nokv.spi.RestoredRecords;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
-import nokv.spi.feed.FeedRecord;
-import nokv.spi.history.RestoredRecords;
-import nokv.spi.standby.StandbyRecord;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 
@@ -148,13 +146,8 @@ final class ClusterRestore {
     if (batch.byteSize() >= BATCH_BYTES || batch.size() >= BATCH_ENTRIES) send();
   }
 
-  /** As in the restore of an embedded store, feeds and the roles as a standby and as a replica end. */
   private static byte[] restoredValue(EngineBatch.Entry put) {
-    if (put.family() == ColumnFamily.FEED.id()) return FeedRecord.decode(put.value()).ended(put.version()).encode();
-    if (put.family() == ColumnFamily.REDIS_SYSTEM.id()) return RestoredRecords.redisValue(put.key(), put.value());
-    return put.family() == ColumnFamily.STANDBY.id()
-        ? StandbyRecord.restoredValue(put.key(), put.value())
-        : put.value();
+    return RestoredRecords.value(put.family(), put.key(), put.value(), put.version());
   }
 
   private void send() {

@@ -13,6 +13,7 @@ import java.util.stream.LongStream;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.Timestamp;
+import nokv.changes.ClusterHistory;
 import nokv.raftstore.admin.ClusterId;
 import nokv.raftstore.admin.RegionIdAllocator;
 import nokv.raftstore.proto.Epoch;
@@ -30,7 +31,6 @@ import nokv.spi.NodeConfig;
 import nokv.spi.StorageEngine;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Version;
-import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 

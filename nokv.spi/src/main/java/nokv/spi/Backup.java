@@ -26,7 +26,6 @@ import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
 import nokv.spi.UnfinishedMark.Operation;
 import nokv.spi.feed.FeedRecord;
-import nokv.spi.history.RestoredRecords;
 import nokv.spi.standby.StandbyRecord;
 
 /**

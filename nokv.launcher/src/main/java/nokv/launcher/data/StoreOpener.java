@@ -4,6 +4,7 @@ import java.util.function.LongConsumer;
 import nokv.admin.client.AdminStore;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
+import nokv.changes.ClusterHistory;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.StoreAccess;
@@ -11,7 +12,6 @@ import nokv.launcher.cli.StoreSource;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
-import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.Stages;
 
 /**

@@ -2,12 +2,7 @@ package nokv.launcher.standby;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import nokv.api.Change;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
@@ -19,8 +14,9 @@ import nokv.api.Snapshot;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.changes.ChangeRound;
 import nokv.spi.Environment;
-import nokv.spi.feed.WrittenFamilies;
+import nokv.spi.feed.ChangeFollower;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.standby.StandbyRecord;
@@ -52,9 +48,9 @@ final class Sender implements Source {
   private final KvStore store;
   private final Environment environment;
   private final long pageBytes;
-  /** For the families that are known to be written: completes with a write after the last round, or in vain. */
-  private final Map<Integer, CompletableFuture<?>> written = new HashMap<>();
-  private volatile @Nullable Round round;
+  /** Watches the families that are known to be written. It has no snapshot between requests: the feed keeps history. */
+  private final ChangeFollower follower;
+  private volatile @Nullable ChangeRound round;
   /** The version of the last round, if that has reached the present. */
   private long current;
   private long pausedUntilNanos;
@@ -64,12 +60,8 @@ final class Sender implements Source {
     this.store = store;
     this.environment = environment;
     this.pageBytes = pageBytes;
-    watch(ColumnFamily.DEFAULT);
-    watch(ColumnFamily.REDIS);
-  }
-
-  private void watch(ColumnFamily family) {
-    written.computeIfAbsent(family.id(), id -> CompletableFuture.completedFuture(null));
+    follower = new ChangeFollower(store, environment.timer(), ColumnFamily.DEFAULT, KeyRange.ALL);
+    follower.watch(ColumnFamily.REDIS);
   }
 
   @Override
@@ -109,7 +101,7 @@ final class Sender implements Source {
             if (!CopiedData.contains(family, key)) continue;
             byte[] value = cursor.value();
             writes.add(new WriteBatch.Put(family, key, value, cursor.expiryMillis()));
-            bytes += Round.CHANGE_BYTES + key.length + (long) value.length;
+            bytes += ChangeRound.CHANGE_BYTES + key.length + (long) value.length;
           }
         }
       }
@@ -123,8 +115,8 @@ final class Sender implements Source {
 
   private Page readChanges(Request request, SourceFeed feed, long held) {
     Position from = request.standby().position();
-    Round reading = request.page() == 0 ? beginRound(from.version(), request.waits()) : round;
-    if (reading == null || reading.after != from.version() || reading.pages() != request.page()) {
+    ChangeRound reading = request.page() == 0 ? beginRound(from.version(), request.waits()) : round;
+    if (reading == null || reading.after() != from.version() || reading.pages() != request.page()) {
       throw new UnavailableException("the transfer of changes was interrupted, and begins anew");
     }
     long began = environment.clock().nanos();
@@ -133,51 +125,49 @@ final class Sender implements Source {
       byte[] value = change.value();
       if (value == null) batch.delete(change.family(), change.key());
       else batch.put(change.family(), change.key(), value, change.expiryMillis());
-      watch(change.family());
+      follower.watch(change.family());
     }
-    if (reading.kind() == Page.Kind.CURRENT && reading.pages() == 1 && batch.byteSize() < pageBytes / 16) {
+    Page.Kind kind = reading.hasNext() ? Page.Kind.PART : reading.reachesPresent() ? Page.Kind.CURRENT : Page.Kind.LAST;
+    if (kind == Page.Kind.CURRENT && reading.pages() == 1 && batch.byteSize() < pageBytes / 16) {
       long now = environment.clock().nanos();
       current = reading.until();
       pausedUntilNanos = now + Math.clamp(PAUSE * (now - began), MIN_PAUSE_NANOS, MAX_PAUSE_NANOS);
     }
-    boolean confirms = reading.kind() != Page.Kind.PART
+    boolean confirms = kind != Page.Kind.PART
         && (!batch.isEmpty() || reading.pages() > 1 || request.acknowledged() > held);
     long confirmed = confirms ? feed.confirm(request.acknowledged()) : from.confirmed();
-    return new Page(at(from, reading.until(), confirmed), reading.kind(), store.now(), batch.writes());
+    return new Page(at(from, reading.until(), confirmed), kind, store.now(), batch.writes());
   }
 
-  private Round beginRound(long after, boolean waits) {
+  private ChangeRound beginRound(long after, boolean waits) {
     endRound();
-    if (waits && after == current) awaitWrite();
-    try (Snapshot present = store.snapshot()) {
-      written.replaceAll((family, wait) -> wait.isDone()
-          ? present.awaitWriteAsync(CopiedData.family(family), KeyRange.ALL).toCompletableFuture()
-          : wait);
-      var begun = new Round(store, families(after, present), after, Math.max(after, present.timestamp()), pageBytes);
+    Duration pause = Duration.ZERO;
+    if (waits && after == current) {
+      awaitWrite();
+      pause = Duration.ofNanos(pausedUntilNanos - environment.clock().nanos());
+    }
+    try {
+      Snapshot present = Stages.await(follower.nextTarget(pause));
+      var _ = follower.awaitWrite(); // begins the wait of the next round
+      var begun = new ChangeRound(store, CopiedData.FAMILIES,
+          change -> CopiedData.contains(change.family(), change.key()), after, present, pageBytes);
       round = begun;
       return begun;
+    } finally {
+      follower.release();
     }
-  }
-
-  private static List<ColumnFamily> families(long after, Snapshot present) {
-    if (!(present instanceof WrittenFamilies cluster) || after >= present.timestamp()) return CopiedData.FAMILIES;
-    BitSet written = Stages.await(cluster.familiesWrittenAfter(after));
-    return CopiedData.FAMILIES.stream().filter(family -> written.get(family.id())).toList();
   }
 
   /** Only a hint: the writes of other families are found by the next round, at most a second later. */
   private void awaitWrite() {
-    var over = new CompletableFuture<@Nullable Void>();
-    var limit = environment.timer().schedule(Duration.ofNanos(MAX_PAUSE_NANOS), () -> over.complete(null));
-    for (CompletionStage<?> wait : written.values()) wait.whenComplete((done, error) -> over.complete(null));
+    var over = follower.awaitWrite().handle((written, error) -> true).toCompletableFuture();
+    var limit = environment.timer().schedule(Duration.ofNanos(MAX_PAUSE_NANOS), () -> over.complete(false));
     Stages.await(over);
     limit.cancel();
-    long rest = pausedUntilNanos - environment.clock().nanos();
-    if (rest > 0) Stages.await(environment.timer().completeAfter(Duration.ofNanos(rest)));
   }
 
   private void endRound() {
-    Round ended = round;
+    ChangeRound ended = round;
     round = null;
     if (ended != null) ended.close();
   }
@@ -190,6 +180,6 @@ final class Sender implements Source {
   @Override
   public void close() {
     closed = true;
-    if (round instanceof Round reading) reading.close();
+    if (round instanceof ChangeRound reading) reading.close();
   }
 }

@@ -2,32 +2,25 @@ package nokv.launcher.standby;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import nokv.api.ColumnFamily;
-import nokv.api.Entry;
 import nokv.api.FeedEndedException;
 import nokv.api.InvalidArgumentException;
-import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Reader;
-import nokv.spi.feed.FeedRecord;
+import nokv.changes.HistoryHold;
 import nokv.spi.standby.StandbyRecord.Position;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 
 /**
- * The records of a source for one standby: the source's ID, and a feed. The feed only keeps old versions, which it does
- * for all column families; the standby has the position.
+ * The records of a source for one standby: the source's ID, and a feed. The feed is only a hold on old versions; the
+ * standby has the position.
  */
 record SourceFeed(KvStore store, StandbyRecord standby) {
   private static final byte[] SOURCE_ID = {1};
 
-  private byte[] key() {
-    return standby.feed().getBytes(StandardCharsets.UTF_8);
-  }
-
-  private static byte[] keeping(long version) {
-    return FeedRecord.keeping(ColumnFamily.DEFAULT, KeyRange.ALL, version).encode();
+  private HistoryHold hold() {
+    return new HistoryHold(standby.feed());
   }
 
   /**
@@ -46,10 +39,9 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
     byte[] existing = store.putIfAbsent(ColumnFamily.STANDBY, SOURCE_ID, id);
     long sourceId = decode(existing == null ? id : existing);
     try (var transaction = store.begin()) {
-      byte[] feed = transaction.get(ColumnFamily.FEED, key());
-      long held = feed == null ? 0 : FeedRecord.decode(feed).held();
+      long held = hold().read(transaction) instanceof HistoryHold.State feed ? feed.held() : 0;
       long version = held == 0 ? transaction.startTimestamp() : held;
-      transaction.put(ColumnFamily.FEED, key(), keeping(version));
+      hold().keep(transaction, version);
       return new Position(sourceId, version, transaction.commit(), CopiedData.FAMILIES.getFirst().id(), new byte[0]);
     }
   }
@@ -76,15 +68,14 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
   }
 
   private long held(Reader reader) {
-    Entry entry = reader.getEntry(ColumnFamily.FEED, key());
-    if (entry == null) throw ended("was dropped", 0);
-    FeedRecord feed = FeedRecord.decode(entry.value());
+    HistoryHold.State feed = hold().read(reader);
+    if (feed == null) throw ended("was dropped", 0);
     if (feed.oldest() != 0) {
       throw ended("has ended, because it exceeded feed_history or feed_history_size, or the source was restored from "
           + "a backup", feed.oldest());
     }
     if (feed.held() > standby.position().version()) throw ended("is ahead of this copy of its data", feed.held());
-    if (entry.version() < standby.position().confirmed()) {
+    if (feed.written() < standby.position().confirmed()) {
       throw ended("is older than this standby, so the source may have lost writes that the standby has", 0);
     }
     return feed.held();
@@ -103,17 +94,15 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
    */
   long confirm(long acknowledged) {
     try (var transaction = store.begin()) {
-      transaction.put(ColumnFamily.FEED, key(), keeping(Math.max(held(transaction), acknowledged)));
+      hold().keep(transaction, Math.max(held(transaction), acknowledged));
       return transaction.commit();
     }
   }
 
   void drop() {
     if (standby.position().version() != 0) checkSource();
-    byte[] feed = store.get(ColumnFamily.FEED, key());
-    if (feed != null && FeedRecord.decode(feed).held() > standby.position().version()) {
-      throw new InvalidArgumentException(
-          "another copy of this standby has read the feed further");
+    if (hold().read(store) instanceof HistoryHold.State feed && feed.held() > standby.position().version()) {
+      throw new InvalidArgumentException("another copy of this standby has read the feed further");
     }
     store.dropFeed(standby.feed());
   }

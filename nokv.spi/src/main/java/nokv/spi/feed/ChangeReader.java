@@ -22,15 +22,12 @@ import org.jspecify.annotations.Nullable;
 /*
  * How a stream is read
  *
- * The reader opens a snapshot, the target, and reads the changes from its position up to there, in pages. Every commit
- * at or below the target is visible by then, and every later commit gets a higher version. So the version of the target
- * is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
+ * The reader reads the changes from its position up to the target of its ChangeFollower, in pages. The version of the
+ * target is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
  *
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
  * target is opened only some milliseconds after the last: the changes in between share its cost. Where a target costs
  * requests, the interval grows with the number of changes in the last one. A write after a pause never waits.
- *
- * The old target stays open until the new one is reached, because it keeps the versions in between.
  */
 
 /** Reads the changes of a range. */
@@ -45,17 +42,15 @@ class ChangeReader implements ChangeStream {
   private final Clock clock;
   private final ColumnFamily family;
   private final ChangeSource.Detail detail;
+  private final ChangeFollower follower;
 
   /** Null = begin with the entries of the first target. */
   private @Nullable Position position;
   /** True if the position has passed {@link #checkHistory}. */
   private boolean checked;
-  private @Nullable Snapshot target;
   private long targetNanos;
   /** Changes that were read since the target was opened. */
   private long targetChanges;
-  /** Keeps the versions between the position and the target; null = they are kept elsewhere. */
-  private @Nullable Snapshot held;
   /** The call in progress. */
   private @Nullable CompletableFuture<ChangeBatch> pending;
   private volatile boolean closed;
@@ -72,7 +67,8 @@ class ChangeReader implements ChangeStream {
         : ChangeSource.Detail.VERSIONS;
     this.position = position;
     checked = position == null;
-    this.held = held;
+    follower = new ChangeFollower(feeds.store(), feeds.environment().timer(), family, range);
+    follower.setBase(held);
     clock = feeds.environment().clock();
   }
 
@@ -110,7 +106,7 @@ class ChangeReader implements ChangeStream {
     read.whenComplete((batch, error) -> {
       synchronized (this) {
         pending = null;
-        if (closed) releaseSnapshots();
+        if (closed) follower.release();
       }
       if (error == null) result.complete(batch);
       else result.completeExceptionally(Stages.cause(error));
@@ -126,8 +122,8 @@ class ChangeReader implements ChangeStream {
   /** @param isPresent true if the target was opened by this call */
   private CompletionStage<ChangeBatch> read(long waitEndNanos, boolean isPresent) {
     if (closed) return CompletableFuture.failedFuture(closedException());
-    Snapshot until = target;
-    if (until == null) return openTarget(null).thenCompose(opened -> read(waitEndNanos, true));
+    Snapshot until = follower.target();
+    if (until == null) return openTarget(Duration.ZERO).thenCompose(opened -> read(waitEndNanos, true));
     Position reached = position == null ? Position.before(range, until.timestamp()) : position;
     Position.Unread unread = reached.next(until.timestamp());
     if (unread == null) {
@@ -137,7 +133,7 @@ class ChangeReader implements ChangeStream {
       }
       boolean waits = clock.nanos() - waitEndNanos < 0;
       if (!waits && isPresent) return CompletableFuture.completedFuture(batch(reached, List.of()));
-      return (waits ? awaitWrite(until) : openTarget(until)).thenCompose(opened -> read(waitEndNanos, true));
+      return (waits ? awaitWrite() : openTarget(Duration.ZERO)).thenCompose(opened -> read(waitEndNanos, true));
     }
     Snapshot seen = unread.until() == until.timestamp() ? until : snapshotAt(unread.until());
     return feeds.source().read(family, unread.range(), unread.after(), seen, detail).thenCompose(page -> {
@@ -152,11 +148,10 @@ class ChangeReader implements ChangeStream {
 
   /** Returns the snapshot whose entries are copied. The position keeps its version. */
   private Snapshot snapshotAt(long version) {
-    Snapshot known = held;
+    Snapshot known = follower.base();
     if (known != null && known.timestamp() == version) return known;
     Snapshot opened = feeds.source().snapshotAt(version);
-    held = opened;
-    if (known != null) known.close();
+    follower.setBase(opened);
     return opened;
   }
 
@@ -165,37 +160,22 @@ class ChangeReader implements ChangeStream {
   }
 
   /** Completes when the next target is open. */
-  private CompletionStage<@Nullable Void> awaitWrite(Snapshot reached) {
+  private CompletionStage<Void> awaitWrite() {
     long interval = INTERVAL_STEP.toNanos() * Math.max(1, targetChanges);
     long earliest = targetNanos + Math.min(interval, feeds.source().maxInterval().toNanos());
-    CompletionStage<Void> written = reached.awaitWriteAsync(family, range);
-    CompletionStage<@Nullable Void> ready = written.thenCompose(done -> {
-      long rest = earliest - clock.nanos();
-      return rest <= 0
-          ? CompletableFuture.completedFuture(null)
-          : feeds.environment().timer().completeAfter(Duration.ofNanos(rest));
-    });
-    return ready.thenCompose(done -> openTarget(reached));
+    return follower.awaitWrite().thenCompose(written -> openTarget(Duration.ofNanos(earliest - clock.nanos())));
   }
 
-  /** @param reached the target until now; null = there was none */
-  private CompletionStage<@Nullable Void> openTarget(@Nullable Snapshot reached) {
-    return feeds.store().snapshotAsync().thenApply(opened -> {
-      Snapshot released = held;
-      if (reached != null) held = reached;
-      target = opened;
+  private CompletionStage<Void> openTarget(Duration pause) {
+    return follower.nextTarget(pause).thenAccept(opened -> {
       targetNanos = clock.nanos();
       targetChanges = 0;
-      if (reached != null && released != null) released.close();
-      return null;
     });
   }
 
   /** Continues at the same position with new snapshots. */
   final synchronized void forgetSnapshots() {
-    releaseSnapshots();
-    held = null;
-    target = null;
+    follower.release();
   }
 
   /** Continues at another position. */
@@ -218,13 +198,8 @@ class ChangeReader implements ChangeStream {
       closed = true;
       waiting = pending;
       // The call in progress uses the snapshots until its current step ends.
-      if (waiting == null) releaseSnapshots();
+      if (waiting == null) follower.release();
     }
     if (waiting != null) waiting.completeExceptionally(closedException());
-  }
-
-  private void releaseSnapshots() {
-    if (held != null) held.close();
-    if (target != null) target.close();
   }
 }

@@ -1,4 +1,4 @@
-/** Breaks in a store's history: versions of another history, interrupted imports, and what a restore ends. */
+/** The record of interrupted imports. */
 @NullMarked
 package nokv.spi.history;
 

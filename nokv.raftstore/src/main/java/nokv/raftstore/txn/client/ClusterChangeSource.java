@@ -14,10 +14,10 @@ import nokv.api.Change;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
+import nokv.changes.ClusterHistory;
 import nokv.raftstore.client.UnchangedRegions;
 import nokv.raftstore.store.RecentWrites;
 import nokv.spi.feed.ChangeSource;
-import nokv.spi.history.ClusterHistory;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -33,6 +34,8 @@ import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.commands.data.WrittenRecords;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
+import nokv.spi.feed.ChangeFollower;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,31 +81,7 @@ final class ChangeFeed {
   private static final int MAX_SKIPPED = 1000;
   static final KeyRange NO_KEYS = new KeyRange(new byte[0], new byte[0]);
 
-  /** A snapshot that is closed when neither the feed nor a file for a replica needs it. */
-  private static final class SharedSnapshot {
-    private final Snapshot state;
-    private int users = 1;
-
-    private SharedSnapshot(Snapshot state) {
-      this.state = state;
-    }
-
-    private synchronized SharedSnapshot share() {
-      users++;
-      return this;
-    }
-
-    private synchronized void release() {
-      if (--users == 0) state.close();
-    }
-
-    private long millis() {
-      return Timestamp.physicalMillis(state.timestamp());
-    }
-  }
-
   private final ReplicationServer server;
-  private final KvStore store;
   private final Supplier<Keyspace> keyspaces;
   private final Environment environment;
   private final long maxKeyBytes;
@@ -123,10 +102,9 @@ final class ChangeFeed {
 
   private final WrittenRecords records = new WrittenRecords();
   private final CommitEncoder encoder = new CommitEncoder();
-  /** The state at the end of the stream; null = there are no replicas. */
-  private @Nullable SharedSnapshot reached;
-  /** The state that an unfinished step leads to, and the keys whose changes it has not sent yet. */
-  private @Nullable SharedSnapshot target;
+  /** Has a target while there are replicas, and a base while a step is unfinished. */
+  private final ChangeFollower follower;
+  /** The keys whose changes an unfinished step has not sent yet. */
   private KeyRange unsent = KeyRange.ALL;
   /** The databases of which this step has sent everything, after a FLUSHDB. */
   private final BitSet flushed = new BitSet();
@@ -141,10 +119,10 @@ final class ChangeFeed {
   ChangeFeed(ReplicationServer server, KvStore store, Supplier<Keyspace> keyspaces, Environment environment,
       long maxKeyBytes) {
     this.server = server;
-    this.store = store;
     this.keyspaces = keyspaces;
     this.environment = environment;
     this.maxKeyBytes = maxKeyBytes;
+    follower = new ChangeFollower(store, environment.timer(), ColumnFamily.REDIS, KeyRange.ALL);
   }
 
   /** Adds a replica, which gets a copy of the state after the next step. */
@@ -212,11 +190,10 @@ final class ChangeFeed {
   private synchronized void scheduleNext(Duration pause) {
     stepping = false;
     if (closed) return;
-    SharedSnapshot state = reached;
     if (!pause.isZero()) wakeAfter(pause, steps);
     else if (again) wake();
     else if (changing) wakeAfter(MIN_INTERVAL, steps); // more changes are likely
-    else if (state != null) wakeAfterChange(state, steps);
+    else if (follower.target() instanceof Snapshot reached) wakeAfterChange(reached, steps);
   }
 
   private synchronized void wakeAfter(Duration pause, long step) {
@@ -225,10 +202,10 @@ final class ChangeFeed {
     timer = environment.timer().schedule(pause, this::wake);
   }
 
-  private void wakeAfterChange(SharedSnapshot state, long step) {
-    long untilExpiry = expiries.nextMillis() - state.millis();
+  private void wakeAfterChange(Snapshot state, long step) {
+    long untilExpiry = expiries.nextMillis() - millis(state);
     wakeAfter(Duration.ofMillis(Math.clamp(untilExpiry, MIN_INTERVAL.toMillis(), MAX_INTERVAL.toMillis())), step);
-    state.state.awaitWriteAsync(ColumnFamily.REDIS, KeyRange.ALL)
+    follower.awaitWrite()
         .whenComplete((written, error) -> wakeAfter(error == null ? MIN_INTERVAL : RETRY_INTERVAL, step));
   }
 
@@ -241,48 +218,43 @@ final class ChangeFeed {
     synchronized (this) {
       added = List.copyOf(joining);
     }
-    SharedSnapshot from = reached;
-    if (added.isEmpty() && (from == null || !server.isStreaming())) {
+    if (added.isEmpty() && (follower.target() == null || !server.isStreaming())) {
       releaseSnapshots();
       return;
     }
-    SharedSnapshot to = target;
-    if (to == null) {
-      to = new SharedSnapshot(store.snapshot());
-      target = to;
+    if (follower.base() == null) {
+      Stages.await(follower.nextTarget(Duration.ZERO));
       unsent = KeyRange.ALL;
       flushed.clear();
     }
-    if (from != null) {
+    Snapshot to = Objects.requireNonNull(follower.target());
+    if (follower.base() instanceof Snapshot from) {
       Keyspace keys = view(to);
       if (!sendChanges(from, to, keys)) {
-        to.release();
-        target = null;
+        follower.stepBack();
         changing = true;
         return;
       }
       sendExpiries(from, to, keys);
-      from.release();
+      follower.setBase(null);
     }
-    reached = to;
-    target = null;
     synchronized (this) {
       joining.removeAll(added);
     }
     Consumer<Keyspace> next = takeTask();
     if (next != null) next.accept(view(to));
-    for (Replica replica : added) sendFile(replica, to.share());
+    for (Replica replica : added) sendFile(replica, to);
   }
 
-  private Keyspace view(SharedSnapshot state) {
+  private Keyspace view(Snapshot state) {
     Keyspace keys = keyspaces.get();
-    keys.view.useSnapshot(state.state);
+    keys.view.useSnapshot(state);
     return keys;
   }
 
-  private void sendFile(Replica replica, SharedSnapshot state) {
+  private void sendFile(Replica replica, Snapshot state) {
     server.start(replica, view(state), (database, key, expiry, fieldExpiry) -> expiries.putOlder(
-        RedisKey.metadata(key, database), earlier(expiry, fieldExpiry)), state::release);
+        RedisKey.metadata(key, database), earlier(expiry, fieldExpiry)), follower.share(state));
   }
 
   /** Disconnects all replicas, so that they get a new copy. */
@@ -293,24 +265,21 @@ final class ChangeFeed {
   }
 
   private void releaseSnapshots() {
-    if (reached != null) reached.release();
-    if (target != null) target.release();
-    reached = null;
-    target = null;
+    follower.release();
     expiries.clear();
   }
 
   // ---- written keys
 
   /** Returns false if the step has to wait for the end of a FLUSHDB, and has sent nothing. */
-  private boolean sendChanges(SharedSnapshot from, SharedSnapshot to, Keyspace keys) {
+  private boolean sendChanges(Snapshot from, Snapshot to, Keyspace keys) {
     if (unsent.isEmpty()) return true;
     records.clear();
     if (unsent.equals(KeyRange.ALL)) {
-      if (StepsRecord.isPublishedSince(to.state, from.state.timestamp())) {
+      if (StepsRecord.isPublishedSince(to, from.timestamp())) {
         throw new TransactionTooLargeException("a command of another Redis has exceeded raft.max_transaction_size");
       }
-      recordLibraries(from, to);
+      recordLibraries(from);
     }
     var group = new ArrayList<Change>();
     long bytes = 0;
@@ -318,7 +287,7 @@ final class ChangeFeed {
     int skipped = 0;
     int deleted = 0;
     Change key = null;
-    Iterator<WriteBatch.Write> changes = changes(from, to, unsent);
+    Iterator<WriteBatch.Write> changes = changes(unsent);
     while (changes.hasNext()) {
       Change change = Change.of(changes.next());
       if (change.isKey() && flushed.get(change.database())) {
@@ -327,10 +296,10 @@ final class ChangeFeed {
         continue;
       }
       if (change.isKey() && change.value() == null && ++deleted == MANY_DELETED) {
-        if (unsent.equals(KeyRange.ALL) && FlushRecord.isRunning(to.state)) return false;
+        if (unsent.equals(KeyRange.ALL) && FlushRecord.isRunning(to)) return false;
         if (sendFlushedDatabases(from, to, keys)) {
           // start over without their keys
-          changes = changes(from, to, unsent);
+          changes = changes(unsent);
           group.clear();
           key = null;
           bytes = 0;
@@ -353,7 +322,7 @@ final class ChangeFeed {
         keyBytes = 0;
       } else if (key == null || !change.isElementOf(key)) {
         // of a collection that was deleted or replaced, and may have had any number of elements
-        if (++skipped % MAX_SKIPPED == 0) changes = changes(from, to, change.afterSiblings());
+        if (++skipped % MAX_SKIPPED == 0) changes = changes(change.afterSiblings());
         continue;
       }
       group.add(change);
@@ -369,8 +338,8 @@ final class ChangeFeed {
   }
 
   /** Sends the databases that were flushed. Returns false if there are none, or too many keys remain. */
-  private boolean sendFlushedDatabases(SharedSnapshot from, SharedSnapshot to, Keyspace keys) {
-    BitSet candidates = FlushRecord.completeSince(to.state, from.state.timestamp());
+  private boolean sendFlushedDatabases(Snapshot from, Snapshot to, Keyspace keys) {
+    BitSet candidates = FlushRecord.completeSince(to, from.timestamp());
     candidates.andNot(flushed);
     candidates.stream().filter(database -> sendFlush(database, to, keys)).forEach(flushed::set);
     return flushed.intersects(candidates);
@@ -381,11 +350,11 @@ final class ChangeFeed {
    *
    * @param database -1 = all databases
    */
-  private boolean sendFlush(int database, SharedSnapshot to, Keyspace keys) {
+  private boolean sendFlush(int database, Snapshot to, Keyspace keys) {
     var remaining = new ArrayList<Change>();
     long bytes = 0;
     Change key = null;
-    try (Cursor cursor = to.state.scan(ColumnFamily.REDIS, KeyRange.ALL, Direction.FORWARD)) {
+    try (Cursor cursor = to.scan(ColumnFamily.REDIS, KeyRange.ALL, Direction.FORWARD)) {
       while (cursor.next()) {
         byte[] encoded = cursor.key();
         int terminator = RedisKey.terminator(encoded);
@@ -410,16 +379,16 @@ final class ChangeFeed {
     return true;
   }
 
-  private static Iterator<WriteBatch.Write> changes(SharedSnapshot from, SharedSnapshot to, KeyRange range) {
-    return to.state.changesSince(from.state, ColumnFamily.REDIS, range).iterator();
+  private Iterator<WriteBatch.Write> changes(KeyRange range) {
+    return follower.lastStates(ColumnFamily.REDIS, range).iterator();
   }
 
   /** Adds the changed function libraries to the records. */
-  private void recordLibraries(SharedSnapshot from, SharedSnapshot to) {
+  private void recordLibraries(Snapshot from) {
     var range = KeyRange.prefix(new byte[] {SystemRecords.FUNCTION_LIBRARY});
-    for (WriteBatch.Write write : to.state.changesSince(from.state, ColumnFamily.REDIS_SYSTEM, range)) {
+    for (WriteBatch.Write write : follower.lastStates(ColumnFamily.REDIS_SYSTEM, range)) {
       byte[] key = write instanceof WriteBatch.Put put ? put.key() : ((WriteBatch.Delete) write).key();
-      boolean existed = from.state.get(ColumnFamily.REDIS_SYSTEM, key) != null;
+      boolean existed = from.get(ColumnFamily.REDIS_SYSTEM, key) != null;
       records.addSystemRecord(key, existed, write instanceof WriteBatch.Put put ? put.value() : null);
     }
   }
@@ -429,11 +398,11 @@ final class ChangeFeed {
    *
    * @param from the state before the changes; null = it was empty
    */
-  private void send(List<Change> group, @Nullable SharedSnapshot from, Keyspace keys) {
+  private void send(List<Change> group, @Nullable Snapshot from, Keyspace keys) {
     List<byte[]> compared = group.stream().filter(Change::needsBefore).map(Change::encoded).toList();
-    if (from != null && !compared.isEmpty()) from.state.prefetch(ColumnFamily.REDIS, compared);
+    if (from != null && !compared.isEmpty()) from.prefetch(ColumnFamily.REDIS, compared);
     for (Change change : group) {
-      records.add(from != null && change.needsBefore() ? from.state : null, change.encoded(), change.value(),
+      records.add(from != null && change.needsBefore() ? from : null, change.encoded(), change.value(),
           change.expiryMillis());
     }
     if (!records.isEmpty()) {
@@ -453,18 +422,18 @@ final class ChangeFeed {
 
   // ---- expired keys
 
-  private void sendExpiries(SharedSnapshot from, SharedSnapshot to, Keyspace keys) {
-    if (expiries.isMissing(to.millis())) {
+  private void sendExpiries(Snapshot from, Snapshot to, Keyspace keys) {
+    if (expiries.isMissing(millis(to))) {
       if (scanning) throw new BusyException("the scan for keys that expire is not finished");
       expiries.expectAll();
       scanning = true;
-      SharedSnapshot scanned = from.share();
-      environment.io().execute(() -> scan(scanned));
+      Runnable release = follower.share(from);
+      environment.io().execute(() -> scan(from, release));
     }
     while (true) {
-      List<ExpiryQueue.Expiry> due = expiries.due(to.millis(), EXPIRIES_TOGETHER);
+      List<ExpiryQueue.Expiry> due = expiries.due(millis(to), EXPIRIES_TOGETHER);
       if (due.isEmpty()) return;
-      to.state.prefetch(ColumnFamily.REDIS, due.stream().map(each -> each.key().bytes()).toList());
+      to.prefetch(ColumnFamily.REDIS, due.stream().map(each -> each.key().bytes()).toList());
       encoder.out.begin();
       long[] next = due.stream().mapToLong(each -> expire(each, to, keys)).toArray();
       encoder.out.end();
@@ -474,12 +443,12 @@ final class ChangeFeed {
   }
 
   /** Deletes a key, or fields of a hash, if they have expired. Returns when the key is due again; 0 = never. */
-  private long expire(ExpiryQueue.Expiry expiry, SharedSnapshot to, Keyspace keys) {
+  private long expire(ExpiryQueue.Expiry expiry, Snapshot to, Keyspace keys) {
     byte[] encoded = expiry.key().bytes();
     int terminator = RedisKey.terminator(encoded);
     byte[] key = RedisKey.userKey(encoded, terminator);
     int database = RedisKey.db(encoded, terminator);
-    Entry entry = to.state.getEntry(ColumnFamily.REDIS, encoded);
+    Entry entry = to.getEntry(ColumnFamily.REDIS, encoded);
     encoder.out.select(database);
     if (entry == null) {
       encoder.out.command("DEL", 1).add(key);
@@ -488,10 +457,10 @@ final class ChangeFeed {
     keys.database(database);
     encoder.elements("HDEL", key, RedisHash.expiredFields(keys, key, expiry.millis()));
     long next = earlier(Metadata.expiryMillis(entry), RedisHash.nextFieldExpiryMillis(keys, key));
-    return next > to.millis() ? next : 0;
+    return next > millis(to) ? next : 0;
   }
 
-  private void scan(SharedSnapshot state) {
+  private void scan(Snapshot state, Runnable release) {
     try (var iterator = new KeyIterator(view(state).scan(KeyRange.ALL, Direction.FORWARD), -1)) {
       while (iterator.next()) {
         var entry = new Entry(iterator.encodedKey(), iterator.record(), 0, iterator.expiryMillis());
@@ -504,8 +473,12 @@ final class ChangeFeed {
           e.getMessage());
     } finally {
       scanning = false;
-      state.release();
+      release.run();
     }
+  }
+
+  private static long millis(Snapshot state) {
+    return Timestamp.physicalMillis(state.timestamp());
   }
 
   static long nextExpiryMillis(Entry entry) {

@@ -1,4 +1,4 @@
-package nokv.spi.history;
+package nokv.changes;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * they need no other region. See docs/reference/formats/lock.md.
  */
 
-/** The start of a cluster's history, and its gaps. Thread-safe; no method blocks. */
+/** The start of a cluster's history, and its gaps. Thread-safe; no method blocks. Preview. */
 public final class ClusterHistory {
   /** Name of the register with the last version before the history; 0 = the cluster was never restored or recovered. */
   public static final String START = "tso.history_start";
