@@ -1,13 +1,11 @@
 package nokv.spi.standby;
 
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ChangeOption;
 import nokv.api.ChangeStream;
@@ -16,7 +14,6 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.Feed;
-import nokv.api.FeedStatus;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.ReadOnlyException;
@@ -25,6 +22,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -37,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * <p>In a cluster, another process may apply the changes or promote the standby. So until the promotion, each read,
  * snapshot and transaction takes one more request, for the phase.
  */
-public final class StandbyStore implements KvStore {
+public final class StandbyStore extends ForwardingKvStore {
   /** Learns of what bypasses a frontend. Called by one thread at a time, which applies no changes meanwhile. */
   public interface Listener {
     /**
@@ -58,7 +56,6 @@ public final class StandbyStore implements KvStore {
     void onMissed();
   }
 
-  private final KvStore store;
   private final List<Listener> listeners = new CopyOnWriteArrayList<>();
   private final boolean inCluster;
   private final Periods periods;
@@ -70,7 +67,7 @@ public final class StandbyStore implements KvStore {
   private volatile BooleanSupplier following = () -> false;
 
   private StandbyStore(KvStore store, StandbyRecord record, boolean inCluster) {
-    this.store = store;
+    super(store);
     this.record = record;
     this.inCluster = inCluster;
     announced = record.phase();
@@ -107,7 +104,7 @@ public final class StandbyStore implements KvStore {
    * @return the store, which refuses nothing
    */
   public KvStore unguarded() {
-    return store;
+    return inner;
   }
 
   /**
@@ -125,7 +122,7 @@ public final class StandbyStore implements KvStore {
    * @return the version of its entry; 0 = there is none
    */
   public long refresh() {
-    Entry stored = store.getEntry(ColumnFamily.STANDBY, StandbyRecord.key());
+    Entry stored = inner.getEntry(ColumnFamily.STANDBY, StandbyRecord.key());
     if (stored == null) return 0;
     committed(List.of(), StandbyRecord.decode(stored.value()), stored.version());
     return stored.version();
@@ -258,77 +255,62 @@ public final class StandbyStore implements KvStore {
 
   @Override
   public byte @Nullable [] get(ColumnFamily family, byte[] key) {
-    return this.<byte @Nullable []>read(family, () -> store.get(family, key));
+    return this.<byte @Nullable []>read(family, () -> inner.get(family, key));
   }
 
   @Override
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
-    return this.<@Nullable Entry>read(family, () -> store.getEntry(family, key));
-  }
-
-  @Override
-  public void prefetch(ColumnFamily family, List<byte[]> keys) {
-    store.prefetch(family, keys);
+    return this.<@Nullable Entry>read(family, () -> inner.getEntry(family, key));
   }
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    return read(family, () -> store.multiGet(family, keys));
+    return read(family, () -> inner.multiGet(family, keys));
   }
 
   @Override
   public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    return read(family, () -> store.scan(family, range, direction));
+    return read(family, () -> inner.scan(family, range, direction));
   }
 
   @Override
   public CompletionStage<byte @Nullable []> getAsync(ColumnFamily family, byte[] key) {
-    return this.<byte @Nullable []>readAsync(() -> store.getAsync(family, key));
+    return this.<byte @Nullable []>readAsync(() -> inner.getAsync(family, key));
   }
 
   @Override
   public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
-    return this.<@Nullable Entry>readAsync(() -> store.getEntryAsync(family, key));
+    return this.<@Nullable Entry>readAsync(() -> inner.getEntryAsync(family, key));
   }
 
   @Override
   public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
-    return readAsync(() -> store.multiGetAsync(family, keys));
+    return readAsync(() -> inner.multiGetAsync(family, keys));
   }
 
   @Override
   public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction, int limit) {
-    return readAsync(() -> store.scanAsync(family, range, direction, limit));
+    return readAsync(() -> inner.scanAsync(family, range, direction, limit));
   }
 
   @Override
   public @Nullable Entry getAt(ColumnFamily family, byte[] key, long version) {
-    return this.<@Nullable Entry>read(family, () -> store.getAt(family, key, version));
+    return this.<@Nullable Entry>read(family, () -> inner.getAt(family, key, version));
   }
 
   @Override
   public CompletionStage<@Nullable Entry> getAtAsync(ColumnFamily family, byte[] key, long version) {
-    return this.<@Nullable Entry>readAsync(() -> store.getAtAsync(family, key, version));
+    return this.<@Nullable Entry>readAsync(() -> inner.getAtAsync(family, key, version));
   }
 
   @Override
   public Snapshot snapshot() {
-    return read(store::snapshot);
+    return read(inner::snapshot);
   }
 
   @Override
   public CompletionStage<Snapshot> snapshotAsync() {
-    return readAsync(store::snapshotAsync);
-  }
-
-  @Override
-  public long approximateBytes(ColumnFamily family, KeyRange range) {
-    return store.approximateBytes(family, range);
-  }
-
-  @Override
-  public long now() {
-    return store.now();
+    return readAsync(inner::snapshotAsync);
   }
 
   // Writes
@@ -345,81 +327,56 @@ public final class StandbyStore implements KvStore {
   @Override
   public long put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     if (!isPromoted()) throw readOnlyException();
-    return store.put(family, key, value, expiryMillis);
+    return inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public long put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     if (!isPromoted()) throw readOnlyException();
-    return store.put(family, key, value, ttl);
+    return inner.put(family, key, value, ttl);
   }
 
   @Override
   public long write(WriteBatch batch) {
     if (!batch.isEmpty() && !isPromoted()) throw readOnlyException();
-    return store.write(batch);
+    return inner.write(batch);
   }
 
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
-    if (batch.isEmpty() || periods.known() == Periods.PROMOTED) return store.writeAsync(batch);
+    if (batch.isEmpty() || periods.known() == Periods.PROMOTED) return inner.writeAsync(batch);
     return Stages.plain(periods.currentAsync().thenCompose(period -> period == Periods.PROMOTED
-        ? store.writeAsync(batch)
+        ? inner.writeAsync(batch)
         : CompletableFuture.failedFuture(readOnlyException())));
   }
 
   @Override
   public Transaction begin(TransactionOptions options) {
     return read(() -> {
-      if (periods.known() == Periods.PROMOTED) return store.begin(options);
-      return new StandbyTransaction(this, store.begin(options), true);
-    }, () -> new StandbyTransaction(this, store.begin(options), false));
+      if (periods.known() == Periods.PROMOTED) return inner.begin(options);
+      return new StandbyTransaction(this, inner.begin(options), true);
+    }, () -> new StandbyTransaction(this, inner.begin(options), false));
   }
 
   @Override
   public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
     return readAsync(() -> {
-      if (periods.known() == Periods.PROMOTED) return store.beginAsync(options);
-      return store.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, true));
-    }, () -> store.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, false)));
+      if (periods.known() == Periods.PROMOTED) return inner.beginAsync(options);
+      return inner.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, true));
+    }, () -> inner.beginAsync(options).thenApply(begun -> new StandbyTransaction(this, begun, false)));
   }
 
-  // Feeds and copies. Their records are the standby's own.
+  // Feeds. Their records are the standby's own.
 
   @Override
   public ChangeStream changes(ColumnFamily family, KeyRange range, long after, ChangeOption... options) {
     if (periods.current() == Periods.INCOMPLETE) throw incompleteException();
-    return store.changes(family, range, after, options);
+    return inner.changes(family, range, after, options);
   }
 
   @Override
   public Feed feed(String name, ColumnFamily family, KeyRange range, ChangeOption... options) {
     if (periods.current() == Periods.INCOMPLETE) throw incompleteException();
-    return store.feed(name, family, range, options);
-  }
-
-  @Override
-  public List<FeedStatus> feeds() {
-    return store.feeds();
-  }
-
-  @Override
-  public boolean dropFeed(String name) {
-    return store.dropFeed(name);
-  }
-
-  @Override
-  public void checkpoint(Path directory) {
-    store.checkpoint(directory);
-  }
-
-  @Override
-  public long backup(Path directory, long fromVersion, LongConsumer progress) {
-    return store.backup(directory, fromVersion, progress);
-  }
-
-  @Override
-  public void close() {
-    store.close();
+    return inner.feed(name, family, range, options);
   }
 }
