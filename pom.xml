@@ -39,6 +39,8 @@
     <module>nokv.config</module>
     <module>services/nokv.metrics</module>
     <module>services/nokv.admin</module>
+    <module>services/nokv.standby</module>
+    <module>services/nokv.backup</module>
     <module>packaging/embedded</module>
     <module>integrations/kafka-streams</module>
     <module>integrations/micrometer</module>
@@ -137,6 +139,8 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.standby</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.backup</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><version>${project.version}</version></dependency>

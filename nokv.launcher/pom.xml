@@ -8,6 +8,7 @@
   <description>The launcher: reads the topology file, assembles a node and runs it</description>
 
   <dependencies>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.backup</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId></dependency>
@@ -26,6 +27,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.redis.json</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.standby</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><scope>test</scope></dependency>
     <!-- The examples are built against it. -->

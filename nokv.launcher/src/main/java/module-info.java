@@ -1,6 +1,7 @@
 /** The launcher: reads the topology file, assembles a node and runs it. */
 module nokv.launcher {
   requires nokv.admin;
+  requires nokv.backup;
   requires nokv.changes;
   requires nokv.config;
   requires nokv.metrics;
@@ -16,9 +17,6 @@ module nokv.launcher {
   opens nokv.launcher.cli to info.picocli;
   opens nokv.launcher.data to info.picocli;
   opens nokv.launcher.help to info.picocli;
-  opens nokv.launcher.standby to info.picocli;
 
   uses nokv.spi.TopologyReader;
-
-  provides nokv.service.ServiceProvider with nokv.launcher.BackupService, nokv.launcher.standby.StandbyService;
 }

@@ -50,6 +50,9 @@ public final class HoconTopologyReader implements TopologyReader {
       List.of("vfs", "value_store", "engine", "replicator", "oracle", "frontends", "services"));
   private static final Config DEFAULTS = ConfigFactory.parseMap(Map.of("workdir", DEFAULT_DIRECTORY),
       ConfigSettings.DEFAULT);
+  /** A client of a cluster refuses writes if it has a source, also one from a variable, and without the service. */
+  private static final List<Option> STANDBY_WITHOUT_SERVICE = List.of(Option.of("source", Option.Type.TEXT, "", ""),
+      Option.of("password", Option.Type.TEXT, "", "").asSecret());
   /** Bounds the recursion of all code that reads the values. */
   private static final int MAX_DEPTH = 64;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.config");
@@ -70,8 +73,8 @@ public final class HoconTopologyReader implements TopologyReader {
     this.variables = variables;
   }
 
-  /** Returns a reader for the file of another node, to which this process's properties and variables do not apply. */
-  public static HoconTopologyReader ofOtherNodes() {
+  @Override
+  public TopologyReader ofOtherNodes() {
     return new HoconTopologyReader(name -> null, name -> null);
   }
 
@@ -144,6 +147,7 @@ public final class HoconTopologyReader implements TopologyReader {
       this.errors = problems;
       this.plugins = plugins;
       blocks = plugins.options();
+      blocks.putIfAbsent("standby", STANDBY_WITHOUT_SERVICE);
       for (String key : List.of("max_retries", "workdir", "tso.listen_addr", "tso.advertise_url")) {
         keys.put(key, Option.of(key, Option.Type.TEXT, "", ""));
       }

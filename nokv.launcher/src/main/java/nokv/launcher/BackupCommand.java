@@ -1,8 +1,6 @@
 package nokv.launcher;
 
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import nokv.admin.client.AdminClient;
@@ -11,6 +9,9 @@ import nokv.admin.client.CheckpointReader;
 import nokv.api.ConfigException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.backup.BackupSeries;
+import nokv.backup.Backups;
+import nokv.backup.RateLimit;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
@@ -21,7 +22,6 @@ import nokv.spi.Backup;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
-import nokv.spi.StorageEngineProvider;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -82,14 +82,14 @@ final class BackupCommand implements Callable<Integer> {
             node -> copyNode(config, node, to.toString(), after))
         : access.runOnCluster(cluster -> withNode(cluster, node -> copy(node, 0, to.toString(), after)));
     return ResultPrinter.print(spec.commandLine(),
-        new StoreAccess.Used<>(describe(used.answer(), to.toString()), used.source()), false);
+        new StoreAccess.Used<>(Backups.describe(used.answer(), to.toString()), used.source()), false);
   }
 
   /** Adds backups to the directory until the process is stopped. */
   private int follow(StoreAccess access, NodeConfig config) {
     if (after != null) throw new ConfigException("--after does not apply to --follow, which continues what --to has");
     if (!config.topology().embedded()) {
-      return withNode(config, cluster -> follow(config, cluster.store(), cluster,
+      return withNode(config, cluster -> follow(cluster.store(), cluster,
           (directory, previous) -> copy(cluster, 0, directory, previous)));
     }
     AdminClient running = access.run(false, directory -> withNode(directory.withReadOnly(true), node -> {
@@ -98,15 +98,13 @@ final class BackupCommand implements Callable<Integer> {
       throw new ConfigException("--follow needs a running node, but none has " + directory.directory()
           + " open; start it first, or name it with -Dmetrics.listen_addr=HOST:PORT");
     }), node -> node).answer();
-    return withNode(config.withDirectory(to.toString()).withReadOnly(true), files -> follow(config,
-        new AdminStore(running), files, (directory, previous) -> copyNode(config, running, directory, previous)));
+    return withNode(config.withDirectory(to.toString()).withReadOnly(true), files -> follow(new AdminStore(running),
+        files, (directory, previous) -> copyNode(config, running, directory, previous)));
   }
 
-  private int follow(NodeConfig config, KvStore store, Node node, BackupSeries.Copier copier) {
-    var tables = plugins.get(StorageEngineProvider.class, config.plugins().engine());
+  private int follow(KvStore store, Node node, BackupSeries.Copier copier) {
     StopSignals.exitWith(ExitCode.OK); // the only way in which it ends without an error
-    new BackupSeries(store, !config.topology().embedded(), node.vfs(), tables, to.toString(), copier,
-        spec.commandLine().getOut()).run(spec.commandLine().getErr());
+    BackupSeries.follow(store, node, to.toString(), copier, spec.commandLine().getOut(), spec.commandLine().getErr());
     return 0;
   }
 
@@ -136,21 +134,8 @@ final class BackupCommand implements Callable<Integer> {
    * @param previous the previous backup; null = a full one
    */
   private Backup copy(Node node, long expectedBytes, String target, @Nullable String previous) {
-    long from = BackupOrigin.nextVersion(node, previous);
     try (var progress = new ProgressPrinter(spec.commandLine().getErr(), "backup", expectedBytes)) {
-      node.store().backup(Path.of(target), from, rate == null ? progress : RateLimit.of(progress, rate));
+      return Backups.write(node, target, previous, rate == null ? progress : RateLimit.of(progress, rate));
     }
-    return Backup.read(node.vfs(), target);
-  }
-
-  static Map<String, Object> describe(Backup backup, String directory) {
-    var result = new LinkedHashMap<String, Object>();
-    result.put("ok", true);
-    result.put("directory", directory);
-    result.put("from", backup.from());
-    result.put("to", backup.to());
-    result.put("tables", backup.tables().size());
-    result.put("bytes", backup.bytes());
-    return result;
   }
 }

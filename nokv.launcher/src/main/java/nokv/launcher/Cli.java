@@ -14,7 +14,6 @@ import nokv.launcher.drill.DrillCommand;
 import nokv.launcher.help.CompletionCommand;
 import nokv.launcher.help.HelpCommand;
 import nokv.launcher.help.ManCommand;
-import nokv.launcher.standby.PromoteCommand;
 import nokv.spi.Command;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;

@@ -8,6 +8,7 @@ import nokv.api.NoKVException;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.NodeOptions;
 import nokv.metrics.MetricsOptions;
+import nokv.service.Failures;
 import nokv.service.host.ClusterProbe;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
@@ -87,7 +88,7 @@ final class GatewayCommand implements Callable<Integer> {
         return;
       } catch (NoKVException e) {
         if (!e.retryable()) throw e;
-        if (!logged) LOG.info("waiting for the cluster: {}", Logging.describe(e));
+        if (!logged) LOG.info("waiting for the cluster: {}", Failures.describe(e));
         logged = true;
       }
       try {

@@ -8,10 +8,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
-import nokv.config.HoconTopologyReader;
-import nokv.config.StandbyOptions;
-import nokv.launcher.cli.Logging;
 import nokv.metrics.MetricsOptions;
+import nokv.service.Failures;
 import nokv.service.ServiceProvider;
 import nokv.service.host.ServiceHost;
 import nokv.spi.MemoryBudget;
@@ -51,7 +49,6 @@ final class StartCheck {
         plugins);
     check.attempt(check::parts);
     check.attempt(check::security);
-    check.attempt(check::standby);
     check.attempt(check::directories);
     return check.problems.stream().distinct().toList();
   }
@@ -60,7 +57,7 @@ final class StartCheck {
     try {
       check.run();
     } catch (ConfigException | InvalidPathException e) {
-      String message = Logging.describe(e);
+      String message = Failures.describe(e);
       problems.add(message.startsWith(config.source() + ": ") ? message : config.source() + ": " + message);
     }
   }
@@ -111,13 +108,6 @@ final class StartCheck {
           "security.tls_cert and security.tls_key are missing: a store needs a certificate to use TLS");
     }
     TlsFiles.of(security);
-  }
-
-  private void standby() {
-    String source = StandbyOptions.of(config).source();
-    if (!source.isEmpty() && StandbyOptions.sourceFile(source) instanceof Path file) {
-      problems.addAll(HoconTopologyReader.ofOtherNodes().validate(file, Map.of(), plugins));
-    }
   }
 
   private void directories() {

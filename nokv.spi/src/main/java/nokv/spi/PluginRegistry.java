@@ -31,7 +31,7 @@ public final class PluginRegistry {
    * server without having all of its parts.
    */
   private static final Set<String> OWN_BLOCKS = Set.of("os", "mem", "fault", "vlog", "inline", "engine", "local", "txn",
-      "oracle", "tso", "raft", "resp", Security.BLOCK, "metrics", "standby");
+      "oracle", "tso", "raft", "resp", Security.BLOCK, "metrics", "standby", "backup_series");
 
   private final Map<Class<? extends Provider>, Map<String, Provider>> byKind = new LinkedHashMap<>();
 

@@ -40,4 +40,14 @@ public interface TopologyReader {
    * @return one line for each problem; empty = the file is valid
    */
   List<String> validate(Path file, Map<String, String> overrides, PluginRegistry plugins);
+
+  /**
+   * Returns a reader for the files of other nodes, to which this process's properties and variables do not apply.
+   * Preview.
+   *
+   * @return by default this reader
+   */
+  default TopologyReader ofOtherNodes() {
+    return this;
+  }
 }

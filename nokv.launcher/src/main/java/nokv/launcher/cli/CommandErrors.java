@@ -12,15 +12,16 @@ import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
+import nokv.service.Failures;
 import nokv.service.host.BuildVersion;
 import nokv.spi.Nearest;
-import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
+import picocli.CommandLine;
 
 /** Reports each failure of a command as one line on standard error, and its kind by the exit code. */
 public final class CommandErrors {
@@ -51,14 +52,14 @@ public final class CommandErrors {
   public static int fail(PrintWriter err, Throwable failure) {
     if (Logging.TRACE) failure.printStackTrace(err);
     if (failure instanceof ConfigException || failure instanceof InvalidArgumentException) {
-      return fail(err, Logging.describe(failure), ExitCode.USAGE_ERROR);
+      return fail(err, Failures.describe(failure), ExitCode.USAGE_ERROR);
     }
     if (failure instanceof InvalidPathException path) {
-      return fail(err, "no file can have this name: " + Logging.describe(path), ExitCode.USAGE_ERROR);
+      return fail(err, "no file can have this name: " + Failures.describe(path), ExitCode.USAGE_ERROR);
     }
-    if (failure instanceof NoKVException) return fail(err, Logging.describe(failure), ExitCode.FAILED);
+    if (failure instanceof NoKVException) return fail(err, Failures.describe(failure), ExitCode.FAILED);
     StackTraceElement[] at = failure.getStackTrace();
-    return fail(err, "defect: " + failure.getClass().getSimpleName() + ": " + Logging.describe(failure)
+    return fail(err, "defect: " + failure.getClass().getSimpleName() + ": " + Failures.describe(failure)
         + (at.length == 0 ? "" : " at " + at[0])
         + "; set NOKV_TRACE=1 for a stack trace", ExitCode.FAILED);
   }
@@ -104,7 +105,7 @@ public final class CommandErrors {
     if (!command.getSubcommands().isEmpty() && command.getParseResult() != null) {
       return "missing command; expected one of " + String.join(", ", visibleCommands(command));
     }
-    return Logging.describe(error);
+    return Failures.describe(error);
   }
 
   private static boolean mayHaveSecret(String argument) {

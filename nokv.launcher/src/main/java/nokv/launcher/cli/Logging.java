@@ -11,6 +11,7 @@ import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
+import nokv.service.Failures;
 import nokv.spi.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 
@@ -42,18 +43,6 @@ public final class Logging {
     LogManager.getLogManager().reset();
     ROOT.setLevel(level);
     ROOT.addHandler(new LineHandler(stream));
-  }
-
-  /** Describes a failure in one line: the messages of all causes, without repetitions. */
-  public static String describe(Throwable failure) {
-    var text = new StringBuilder();
-    for (Throwable t = failure; t != null; t = t.getCause()) {
-      String message = t.getMessage() == null
-          ? t.getClass().getSimpleName()
-          : String.join(" ", t.getMessage().lines().map(String::strip).filter(line -> !line.isEmpty()).toList());
-      if (text.indexOf(message) < 0) text.append(text.isEmpty() ? "" : ": ").append(message);
-    }
-    return text.toString();
   }
 
   private static final class LineHandler extends Handler {
@@ -97,7 +86,7 @@ public final class Logging {
       }
       line.append(formatMessage(record));
       Throwable thrown = record.getThrown();
-      if (thrown != null) line.append(": ").append(describe(thrown));
+      if (thrown != null) line.append(": ").append(Failures.describe(thrown));
       line.append('\n');
       if (thrown != null && TRACE) {
         var trace = new StringWriter();

@@ -1,0 +1,262 @@
+package nokv.launcher;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import nokv.admin.client.AdminClient;
+import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.api.NoKVException;
+import nokv.api.ReadOnlyException;
+import nokv.api.WriteBatch;
+import nokv.config.HoconTopologyReader;
+import nokv.launcher.cli.StoreAccess.Used;
+import nokv.launcher.cli.StoreSource;
+import nokv.service.host.ClusterProbe;
+import nokv.spi.NodeConfig;
+import nokv.spi.PluginRegistry;
+import nokv.testkit.Await;
+import nokv.testkit.FreePorts;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Goal: an operator's mistakes lose no data, and each one has a message that says what to do. */
+final class StandbyTest {
+  private static final byte[] KEY = "key".getBytes(UTF_8);
+
+  @TempDir
+  Path directory;
+
+  private NodeConfig node(String name) {
+    return NodeConfig.embedded(path(name)).with("metrics", "listen_addr", "127.0.0.1:0");
+  }
+
+  private String path(String name) {
+    return directory.resolve(name).toString();
+  }
+
+  private NodeConfig standbyOf(RunningNode source) {
+    return node("standby").with("standby", "source", source.address());
+  }
+
+  private static void assertContains(String expected, Object actual) {
+    assertTrue(String.valueOf(actual).contains(expected), String.valueOf(actual));
+  }
+
+  private static void await(RunningNode node, String page, String expected) throws Exception {
+    Await.result(expected, () -> node.ask(page), answer -> answer.contains(expected));
+  }
+
+  /** Leaves a stopped standby that has the key. */
+  private void copy(RunningNode source) throws Exception {
+    source.store().put(KEY, KEY);
+    try (var standby = new RunningNode(standbyOf(source))) {
+      await(standby, "/health", "\"ok\"");
+    }
+  }
+
+  /** A source that takes long for its first answer is refused after the start. */
+  private static void assertRefused(NodeConfig config, String expected) throws Exception {
+    try (var standby = new RunningNode(config)) {
+      await(standby, "/health", expected);
+    } catch (ConfigException e) {
+      assertContains(expected, e.getMessage());
+    }
+  }
+
+  @Test
+  void aStandbyStartsNeitherOnOtherDataNorFromAnotherSource() throws Exception {
+    try (var source = new RunningNode(node("source")); var other = new RunningNode(node("other"))) {
+      InProcessLauncher.run("put", "--workdir", path("own"), "--family", "200", "k", "v");
+      assertContains("has data of its own", assertThrows(ConfigException.class,
+          () -> new RunningNode(standbyOf(source).withDirectory(path("own")))));
+      InProcessLauncher.run("put", "--workdir", path("own"), "k", "still writable");
+      assertContains("expected HOST:PORT", assertThrows(ConfigException.class,
+          () -> new RunningNode(node("standby").with("standby", "source", path("no such file")))));
+      copy(source);
+      assertRefused(standbyOf(other), "not the store of which this standby is a copy");
+      assertEquals(List.of(), other.store().feeds());
+      try (var standby = new RunningNode(standbyOf(source))) {
+        assertRefused(standbyOf(standby).withDirectory(path("second")), "it is a standby itself");
+      }
+    }
+  }
+
+  @Test
+  void onATerminalAStaleStateIsPromotedOnlyAfterAYes() throws Exception {
+    NodeConfig config;
+    try (var source = new RunningNode(node("source"))) {
+      copy(source);
+      config = standbyOf(source);
+    }
+    try (var standby = new RunningNode(config)) {
+      var client = AdminClient.of(standby.address(), "", Duration.ofMinutes(1));
+      Function<Boolean, Used<Map<String, Object>>> attempt = ifCurrent -> new Used<>(
+          client.runCommand("standby promote", Map.of("if-current", ifCurrent)),
+          new StoreSource(StoreSource.Kind.NODE, standby.address()));
+      var questions = new ArrayList<String>();
+      assertContains("not promoted",
+          assertThrows(NoKVException.class, () -> PromoteCommand.promote(attempt, text -> !questions.add(text))));
+      assertContains("has the state of 20", questions);
+      assertThrows(ReadOnlyException.class, () -> standby.store().delete(KEY));
+      assertEquals(false, PromoteCommand.promote(attempt, text -> true).answer().get("caught_up"));
+      standby.store().delete(KEY);
+    }
+  }
+
+  @Test
+  void aStandbyRefusesWritesUntilItIsPromotedAndThenNeverFollowsAgain() throws Exception {
+    try (var source = new RunningNode(node("source"))) {
+      copy(source);
+      assertContains("standby promote", InProcessLauncher.fail(1, "put", "--workdir", path("standby"), "k", "v"));
+      assertContains("standby promote",
+          InProcessLauncher.fail(1, "ingest", "--workdir", path("standby"), "--from", path("tables")));
+      try (KvStore embedded = NoKV.open(Path.of(path("standby")))) {
+        assertThrows(ReadOnlyException.class, () -> embedded.delete(KEY));
+      }
+      try (var standby = new RunningNode(node("standby"))) {
+        assertContains("standby.source is not set", standby.ask("/health"));
+        assertContains("standby promote",
+            InProcessLauncher.call("put", "-Dmetrics.listen_addr=" + standby.address(), "k", "v").errors());
+      }
+      source.store().delete(KEY);
+      assertContains("\"caught_up\": false",
+          InProcessLauncher.run("standby", "promote", "--workdir", path("standby"), "--as-is", "--json"));
+      assertContains("promoted already",
+          InProcessLauncher.call("standby", "promote", "--workdir", path("standby")).errors());
+      Await.until("the feed is dropped", () -> source.store().feeds().isEmpty());
+      try (var promoted = new RunningNode(standbyOf(source))) {
+        assertEquals("key", new String(promoted.store().get(KEY), UTF_8));
+        promoted.store().delete(KEY);
+        assertEquals(List.of(), source.store().feeds());
+      }
+    }
+  }
+
+  @Test
+  void aPromotionGetsTheLastChangesAlsoWithoutTheOptionAndEndsTheChainOfBackups() throws Exception {
+    String keep = "-Dtxn.keep_versions=25h";
+    try (var source = new RunningNode(node("source"))) {
+      source.store().put(new byte[] {1}, KEY);
+      source.store().backup(Path.of(path("full")), 0, bytes -> {});
+      copy(source);
+      source.store().delete(KEY);
+      try (var standby = new RunningNode(node("standby").with("txn", "keep_versions", "25h"))) {
+        assertContains("\"caught_up\": true",
+            InProcessLauncher.run("standby", "promote", "-Dmetrics.listen_addr=" + standby.address(), "--json"));
+        assertNull(standby.store().get(KEY));
+      }
+    }
+    InProcessLauncher.run("put", "--workdir", path("other"), keep, "k", "v");
+    assertContains("another store", InProcessLauncher
+        .call("backup", "--workdir", path("other"), keep, "--after", path("full"), "--to", path("next")).errors());
+    try (var other = new RunningNode(node("other").with("txn", "keep_versions", "25h"))) {
+      assertContains("another store",
+          other.ask("/commands/backup", "{\"after\": \"" + path("full") + "\", \"to\": \"" + path("next") + "\"}"));
+    }
+    assertContains("full backup", InProcessLauncher
+        .call("backup", "--workdir", path("standby"), keep, "--after", path("full"), "--to", path("next")).errors());
+  }
+
+  @Test
+  void aRestoredBackupOfAStandbyIsAStoreOfItsOwn() throws Exception {
+    try (var source = new RunningNode(node("source"))) {
+      copy(source);
+      InProcessLauncher.run("backup", "--workdir", path("standby"), "--to", path("backup"));
+      InProcessLauncher.run("restore", "--workdir", path("restored"), path("backup"));
+      try (var restored = new RunningNode(standbyOf(source).withDirectory(path("restored")))) {
+        assertEquals("key", new String(restored.store().get(KEY), UTF_8));
+        restored.store().delete(KEY);
+      }
+      assertEquals(1, source.store().feeds().size());
+    }
+  }
+
+  @Test
+  void aWrongPasswordAndADroppedFeedShowInHealthEventsAndMetrics() throws Exception {
+    try (var source = new RunningNode(node("source").with("metrics", "password", "secret"))) {
+      try (var standby = new RunningNode(standbyOf(source).with("standby", "password", "wrong"))) {
+        await(standby, "/health", "set standby.password");
+        await(standby, "/events", "standby-refused");
+        assertContains("nokv_standby_link_down 1", standby.ask("/metrics"));
+        assertContains("only a part of its first copy",
+            InProcessLauncher.call("standby", "promote", "-Dmetrics.listen_addr=" + standby.address()).errors());
+      }
+      Path file = Files.writeString(directory.resolve("source.conf"),
+          "metrics { listen_addr = \"" + source.address() + "\", password = secret }");
+      try (var standby = new RunningNode(node("standby").with("standby", "source", file.toString()))) {
+        await(standby, "/health", "\"ok\"");
+        source.store().dropFeed(source.store().feeds().getFirst().name());
+        await(standby, "/health", "was dropped");
+        await(standby, "/events", "standby-feed-ended");
+        assertContains("nokv_standby_feed_ended 1", standby.ask("/metrics"));
+      }
+    }
+  }
+
+  /** Writes the file of a cluster with one store, which also issues the timestamps. */
+  private Path clusterFile(String name) throws IOException {
+    return Files.writeString(directory.resolve(name + ".conf"),
+        """
+            workdir: "%s"
+            metrics.listen_addr: "127.0.0.1:0"
+            tso { standby_port_offset: 1, lease: 300ms }
+            stores: [{ store_id: 1, listen_addr: "127.0.0.1:%d", addr: "127.0.0.1:%2$d" }]
+            regions: [{ id: 1, end_key: m, epoch: { version: 1, conf_version: 1 },
+                        peers: [{ store_id: 1, peer_id: 11 }] },
+                      { id: 2, start_key: m, epoch: { version: 1, conf_version: 1 },
+                        peers: [{ store_id: 1, peer_id: 21 }] }]
+            """
+            .formatted(path(name), FreePorts.free(1)));
+  }
+
+  private static NodeConfig read(Path file) {
+    return new HoconTopologyReader().read(file, Map.of(), PluginRegistry.installed());
+  }
+
+  @Test
+  void aClusterFollowsAnotherThroughAnyOfItsGatewaysUntilItIsPromoted() throws Exception {
+    Path from = clusterFile("source");
+    Path to = clusterFile("standby");
+    NodeConfig following = read(to).with("standby", "source", from.toString());
+    var family = ColumnFamily.of(200, "late");
+    try (var source = new RunningNode(read(from).withStoreId(1L)); var _ = new RunningNode(following.withStoreId(1L))) {
+      source.store().put(KEY, KEY);
+      assertContains("has data of its own", assertThrows(ConfigException.class,
+          () -> new RunningNode(read(from).with("standby", "source", to.toString()))));
+      try (KvStore early = NoKV.fromConfig(to); var first = new RunningNode(following)) {
+        await(first, "/health", "\"ok\"");
+        assertContains("did not know", assertThrows(NoKVException.class, () -> ClusterProbe.check(early)));
+      }
+      try (var second = new RunningNode(following)) {
+        source.store().write(new WriteBatch().put(family, KEY, KEY).put(family, new byte[] {'z'}, KEY).delete(KEY));
+        Await.until("the second gateway follows", () -> second.store().count(family, KeyRange.ALL) == 2);
+        assertNull(second.store().get(KEY));
+        assertThrows(ReadOnlyException.class, () -> second.store().put(KEY, KEY));
+        source.store().delete(family, KEY);
+        assertContains("\"caught_up\": true",
+            InProcessLauncher.run("standby", "promote", "--config", to.toString(), "--json"));
+        assertNull(second.store().get(family, KEY));
+        second.store().put(KEY, KEY);
+        Await.until("the feed is dropped", () -> source.store().feeds().isEmpty());
+        Await.result("its end", () -> second.ask("/metrics"), metrics -> !metrics.contains("nokv_standby"));
+      }
+      assertContains("promoted already",
+          InProcessLauncher.call("standby", "promote", "--config", to.toString()).errors());
+    }
+  }
+}

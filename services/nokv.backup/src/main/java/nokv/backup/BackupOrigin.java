@@ -1,0 +1,80 @@
+package nokv.backup;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.api.SnapshotTooOldException;
+import nokv.spi.Backup;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import nokv.spi.Node;
+import nokv.spi.StorageEngineProvider;
+import nokv.spi.txn.Limits;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recognizes the backup of another store by its content: a store that can continue a backup still has the state at its
+ * end, with the same versions. A standby has the same data as its source, but other versions.
+ */
+final class BackupOrigin implements Consumer<EngineBatch.Entry> {
+  private static final int SAMPLES = 16;
+
+  /** The last versions of some keys that exist at the end of the backup. */
+  private final List<EngineBatch.Entry> samples = new ArrayList<>();
+  private EngineBatch.@Nullable Entry last;
+
+  private BackupOrigin() {}
+
+  /**
+   * Returns the version at which the next backup of a node begins.
+   *
+   * @param previous the directory of the backup that it continues; null = none
+   * @throws InvalidArgumentException if that is of another store, or of a state that the store has lost
+   */
+  static long nextVersion(Node node, @Nullable String previous) {
+    if (previous == null) return 0;
+    Backup backup = Backup.read(node.vfs(), previous);
+    if (isOfAnotherStore(node, backup, previous)) {
+      throw new InvalidArgumentException("the store lacks entries of " + previous + ": it has gone back to an "
+          + "earlier state, or is another store, such as a promoted standby; take a full backup");
+    }
+    return backup.to();
+  }
+
+  /** Reads the smallest table. A backup without lasting entries there passes. */
+  private static boolean isOfAnotherStore(Node node, Backup backup, String directory) {
+    var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
+    var origin = new BackupOrigin();
+    // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
+    backup.tables().stream().min(Comparator.comparingLong(Backup.Table::bytes))
+        .map(table -> directory + "/" + table.name())
+        .filter(node.vfs()::exists).ifPresent(path -> tables.readTable(node.vfs(), path, origin));
+    try {
+      return !origin.samples.isEmpty()
+          && origin.samples.stream().noneMatch(each -> has(node.store(), each, backup.to() - 1));
+    } catch (SnapshotTooOldException e) {
+      return false; // The store refuses the backup, unless it ends exactly at one of its own commits.
+    }
+  }
+
+  /** Returns true if a version was the newest of its key at the end of a backup. */
+  static boolean has(KvStore store, EngineBatch.Entry sample, long end) {
+    return store.getAt(new ColumnFamily(sample.family(), "sample"), sample.key(), end) instanceof Entry stored
+        && stored.version() == sample.version();
+  }
+
+  /** The versions of a key come from new to old. */
+  @Override
+  public void accept(EngineBatch.Entry version) {
+    if (samples.size() == SAMPLES || Limits.isInternal(version.family())) return;
+    boolean isOlder = last != null && last.family() == version.family() && Arrays.equals(last.key(), version.key());
+    last = version;
+    if (!isOlder && version.kind() == Kind.PUT && version.expiryMillis() == 0) samples.add(version);
+  }
+}

@@ -1,0 +1,386 @@
+package nokv.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.PrintWriter;
+import java.lang.foreign.MemorySegment;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import nokv.api.ChangeBatch;
+import nokv.api.ChangeOption;
+import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
+import nokv.api.CorruptException;
+import nokv.api.Feed;
+import nokv.api.FeedEndedException;
+import nokv.api.FeedStatus;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.LockedException;
+import nokv.api.NoKVException;
+import nokv.api.SnapshotTooOldException;
+import nokv.api.Timestamp;
+import nokv.spi.Backup;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import nokv.spi.Node;
+import nokv.spi.StorageEngineProvider;
+import nokv.spi.Vfs;
+import nokv.spi.VfsException;
+import nokv.spi.VfsFile;
+import nokv.spi.VfsFiles;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How a series keeps every version
+ *
+ * Between two backups, a feed keeps old versions from being dropped. It follows a key that is never written: a feed of
+ * any range holds the versions of the whole store. Its position moves to a version when a backup that ends after it is
+ * complete.
+ *
+ * The directory has the name of the feed, with random digits. So a store without that feed is another one, and its
+ * backups do not get in between. If the feed is there but has ended, because the process was away for too long or the
+ * store was restored, the series continues with a full backup. So it does if its own files are damaged, and if the
+ * store has gone back to an earlier state. An embedded store notices that itself, and refuses the incremental backup.
+ * That of a cluster shows in the feed's position, which goes back with the data: it is then before the beginning of the
+ * last backup. So it also is if the process was killed between that backup and its acknowledgement. The feed's record
+ * tells the two apart: it is written just before each backup, and a store that has gone back lacks that version.
+ *
+ * No backup is ever empty, because the feed's position is written in between. One that has nothing else is replaced by
+ * a descriptor without tables. While the store stays idle, this descriptor is extended, and no directory is added.
+ */
+
+/** Numbered backups in one directory: a full one, and then incremental ones. Not thread-safe. Preview. */
+public final class BackupSeries implements AutoCloseable {
+  private static final Duration INTERVAL = Duration.ofMinutes(1);
+  private static final ColumnFamily FAMILY = ColumnFamily.of(255, "unused");
+  private static final KeyRange RANGE = KeyRange.prefix("nokv backup".getBytes(UTF_8));
+
+  private static final String NAME_FILE = "FEED";
+  private static final String LOCK_FILE = "LOCK";
+  private static final int MAX_DIGITS = 12;
+  /** A larger backup is not searched for changes of data. */
+  private static final long MAX_IDLE_BYTES = 1 << 20;
+
+  private final KvStore store;
+  private final boolean cluster;
+  private final Vfs vfs;
+  private final StorageEngineProvider tables;
+  private final String directory;
+  private final Copier copier;
+  private final Consumer<String> notices;
+  private final SeriesCheck check;
+  private @Nullable AutoCloseable lock;
+  private String name = "";
+  /** The backup that the next one continues; null = that is a full one. */
+  private @Nullable String last;
+  private int number;
+  /** The feed's position is at least this, unless the store has gone back. */
+  private long acknowledged;
+  private @Nullable ChangeBatch reached;
+  /** The other feeds that the backups have. A restore ends them, wherever they are. */
+  private List<String> savedFeeds = List.of();
+
+  /** The last backup of a series, and the time of its last state. */
+  record End(String backup, Instant time) {
+    @Override
+    public String toString() {
+      return backup + " has every state up to " + time;
+    }
+  }
+
+  /** Writes one backup. Preview. */
+  public interface Copier {
+    /**
+     * Writes a backup to a new directory.
+     *
+     * @param after the previous backup; null = a full one
+     */
+    Backup copy(String to, @Nullable String after);
+  }
+
+  /** @param notices receives the reason for each full backup after the first */
+  BackupSeries(KvStore store, boolean cluster, Vfs vfs, StorageEngineProvider tables, String directory, Copier copier,
+      Consumer<String> notices) {
+    this.tables = tables;
+    this.store = store;
+    this.cluster = cluster;
+    this.vfs = vfs;
+    this.directory = directory;
+    this.copier = copier;
+    this.notices = notices;
+    this.check = new SeriesCheck(vfs, tables);
+  }
+
+  /** Locks the directory, and continues its series or begins one. Close the result. */
+  static BackupSeries start(KvStore store, Node node, String directory, Copier copier, Consumer<String> notices) {
+    var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
+    var series = new BackupSeries(store, !node.config().topology().embedded(), node.vfs(), tables, directory, copier,
+        notices);
+    try {
+      node.vfs().createDirectories(directory);
+      series.lock = node.vfs().lock(directory + "/" + LOCK_FILE);
+    } catch (VfsException e) {
+      if (e.kind() != VfsException.Cause.LOCKED) throw e;
+      throw new LockedException("another backup --follow adds to " + directory + " already", e);
+    }
+    try {
+      series.open();
+      return series;
+    } catch (RuntimeException e) {
+      try (series) {
+        throw e;
+      }
+    }
+  }
+
+  /**
+   * Adds a backup every minute until the thread is interrupted. Fails if the first one does. Later ones are tried
+   * again, unless only an operator can remove the cause.
+   *
+   * @param store has the feed of the series
+   * @param node has the file system and the configuration; its store is not opened
+   * @param out receives a line for each backup
+   * @param err receives the failures of later backups
+   */
+  public static void follow(KvStore store, Node node, String directory, Copier copier, PrintWriter out,
+      PrintWriter err) {
+    Consumer<String> lines = line -> {
+      out.println(line);
+      out.flush();
+    };
+    try (var series = start(store, node, directory, copier, lines)) {
+      lines.accept(series.addBackup().toString());
+      while (pause()) {
+        try {
+          lines.accept(series.addBackup().toString());
+        } catch (InvalidArgumentException | ConfigException e) {
+          throw e;
+        } catch (NoKVException e) {
+          err.println("nokv: no backup was added, trying again in a minute: " + e.getMessage());
+          err.flush();
+        }
+      }
+    }
+  }
+
+  /** Continues the series of the directory, or begins one. */
+  void open() {
+    String nameFile = directory + "/" + NAME_FILE;
+    if (!vfs.exists(nameFile)) {
+      if (VfsFiles.listContent(vfs, directory).stream().anyMatch(file -> !file.equals(LOCK_FILE))) {
+        throw new InvalidArgumentException(
+            directory + " is not empty, and not from backup --follow; give a new directory");
+      }
+      chooseName(nameFile);
+      return;
+    }
+    try (VfsFile file = vfs.open(nameFile, Vfs.Mode.READ)) {
+      byte[] bytes = new byte[(int) file.size()];
+      file.read(0, MemorySegment.ofArray(bytes));
+      name = new String(bytes, UTF_8);
+    }
+    last = check.open(directory);
+    if (last != null) number = Integer.parseInt(last.substring(last.lastIndexOf('/') + 1));
+    // After an interrupted first backup, another store may have a feed of this name.
+    if (ownFeed(store.feeds()) == null) chooseName(nameFile);
+  }
+
+  private void chooseName(String nameFile) {
+    name = "backup " + directory.substring(directory.lastIndexOf('/') + 1) + " "
+        + UUID.randomUUID().toString().substring(0, MAX_DIGITS);
+    writeName(nameFile);
+  }
+
+  private void writeName(String nameFile) {
+    String next = vfs.exists(nameFile) ? nameFile + ".new" : nameFile;
+    if (vfs.exists(next)) vfs.delete(next);
+    try (VfsFile file = vfs.open(next, Vfs.Mode.CREATE)) {
+      file.write(0, MemorySegment.ofArray(name.getBytes(UTF_8)));
+      file.sync();
+    }
+    if (!next.equals(nameFile)) vfs.rename(next, nameFile);
+    vfs.syncDirectory(directory);
+  }
+
+  /**
+   * Returns the feed of this series; null before its first backup. Called before each backup, because another store can
+   * take over the address.
+   */
+  private @Nullable FeedStatus ownFeed(List<FeedStatus> feeds) {
+    FeedStatus own = feeds.stream().filter(each -> each.name().equals(name)).findFirst().orElse(null);
+    if (own != null || last == null) return own;
+    throw new InvalidArgumentException(
+        directory + " has the backups of another store, or the store has lost the feed \""
+            + name + "\": it was dropped, or the store has gone back to a state without it; give a new directory");
+  }
+
+  /** Returns why the last backup cannot be continued, or null. */
+  private @Nullable String findBreak(FeedStatus feed, String previous) {
+    if (check.findDamage() instanceof String damage) return "it cannot be restored: " + damage;
+    boolean goneBack = cluster && acknowledged == 0
+        ? feed.acknowledged() < Backup.read(vfs, previous).from() - 1 && !hasFeedAsIn(check.lastWithTables())
+        : feed.acknowledged() < acknowledged;
+    return goneBack ? "the store has gone back to an earlier state" : null;
+  }
+
+  /** Returns true if the store's history has the version of the feed's record with which a backup ends. */
+  private boolean hasFeedAsIn(String path) {
+    Backup backup = Backup.read(vfs, path);
+    byte[] key = name.getBytes(UTF_8);
+    var newest = new AtomicReference<EngineBatch.@Nullable Entry>();
+    try {
+      for (String table : backup.paths(vfs, path)) {
+        tables.readTable(vfs, table, version -> {
+          boolean own = version.family() == ColumnFamily.FEED.id() && Arrays.equals(version.key(), key);
+          if (own) newest.compareAndSet(null, version);
+        });
+        if (newest.get() instanceof EngineBatch.Entry saved) return BackupOrigin.has(store, saved, backup.to() - 1);
+      }
+      return false;
+    } catch (SnapshotTooOldException | InvalidArgumentException | CorruptException e) {
+      return false; // In doubt, a full backup follows.
+    }
+  }
+
+  private void beginAnew(String reason) {
+    notices.accept(directory + " continues with a full backup, because " + reason);
+    last = null;
+    reached = null;
+    acknowledged = 0;
+  }
+
+  /** Adds the changes since the last backup. */
+  End addBackup() {
+    String next = String.format(Locale.ROOT, "%s/%06d", directory, number + 1);
+    // What an interrupted backup has left.
+    delete(next);
+    List<FeedStatus> all = store.feeds();
+    List<String> feeds = all.stream().map(FeedStatus::name).toList();
+    FeedStatus own = ownFeed(all);
+    if (own != null && own.ended()) reached = null;
+    else if (own != null && last != null && findBreak(own, last) instanceof String reason) beginAnew(reason);
+    if (!vfs.exists(directory + "/" + NAME_FILE)) {
+      vfs.createDirectories(directory);
+      writeName(directory + "/" + NAME_FILE);
+    }
+    if (reached == null) reached = present();
+    Backup backup;
+    try {
+      backup = copier.copy(next, last);
+    } catch (SnapshotTooOldException | InvalidArgumentException e) {
+      if (last == null || ownFeed(store.feeds()) == null) throw e;
+      beginAnew("the store refuses an incremental one (" + e.getMessage() + ")");
+      delete(next);
+      reached = present();
+      backup = copier.copy(next, null);
+    }
+    String target = isIdle(backup, next) ? replaceByEmpty(backup, next) : next;
+    if (target.equals(next)) {
+      number++;
+      check.add(next, backup.from() == 0);
+    }
+    last = target;
+    savedFeeds = feeds;
+    ChangeBatch before = reached;
+    if (before != null && before.resolved() != 0 && before.resolved() < backup.to()) {
+      release(before);
+      acknowledged = before.resolved();
+      reached = null;
+    }
+    return new End(target, Instant.ofEpochMilli(Timestamp.physicalMillis(backup.to() - 1)));
+  }
+
+  /** Returns true if an incremental backup has nothing that a restore needs. */
+  private boolean isIdle(Backup backup, String path) {
+    if (backup.from() == 0 || backup.bytes() > MAX_IDLE_BYTES) return false;
+    var needed = new AtomicBoolean();
+    for (String table : backup.paths(vfs, path)) {
+      tables.readTable(vfs, table, version -> {
+        if (!isPosition(version) && !ClusterRestore.isOfGateway(version)) needed.set(true);
+      });
+    }
+    return !needed.get();
+  }
+
+  private boolean isPosition(EngineBatch.Entry version) {
+    if (version.family() != ColumnFamily.FEED.id() || version.kind() != Kind.PUT) return false;
+    String feed = new String(version.key(), UTF_8);
+    return feed.equals(name) || savedFeeds.contains(feed);
+  }
+
+  /** Returns the directory that ends where the backup did: its own, or the one before if that has no tables. */
+  private String replaceByEmpty(Backup backup, String path) {
+    String previous = Objects.requireNonNull(last);
+    Backup before = Backup.read(vfs, previous);
+    boolean extend = before.from() > 0 && before.tables().isEmpty();
+    delete(path);
+    String target = extend ? previous : path;
+    Backup.writeEmpty(vfs, target, extend ? before.from() : backup.from(), backup.to());
+    return target;
+  }
+
+  /** Deletes the descriptor first, so that a crash leaves no complete backup without its tables. */
+  private void delete(String backup) {
+    if (!vfs.exists(backup)) return;
+    if (vfs.exists(backup + "/" + Backup.DESCRIPTOR)) {
+      vfs.delete(backup + "/" + Backup.DESCRIPTOR);
+      vfs.syncDirectory(backup);
+    }
+    VfsFiles.deleteTree(vfs, backup);
+  }
+
+  private Feed openFeed() {
+    return store.feed(name, FAMILY, RANGE, ChangeOption.ONLY_NEW);
+  }
+
+  /** Returns the present position of the feed, which is created anew if it has ended. */
+  private ChangeBatch present() {
+    try (Feed feed = openFeed()) {
+      return feed.next();
+    } catch (FeedEndedException e) {
+      if (last != null) beginAnew("its feed has ended, or the store has gone back to an earlier state");
+      store.dropFeed(name);
+    }
+    try (Feed feed = openFeed()) {
+      return feed.next();
+    }
+  }
+
+  /** Lets the store drop versions that are older than a batch. A backup may take longer than a feed stays open. */
+  private void release(ChangeBatch reached) {
+    try (Feed feed = openFeed()) {
+      feed.acknowledge(reached);
+    }
+  }
+
+  /** Releases the directory. The feed stays, so that the series can continue. */
+  @Override
+  public void close() {
+    try {
+      if (lock != null) lock.close();
+    } catch (Exception e) {
+      throw new NoKVException("cannot release the lock of " + directory, e);
+    }
+  }
+
+  /** Returns false if the thread was interrupted. */
+  private static boolean pause() {
+    try {
+      Thread.sleep(INTERVAL);
+      return true;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+}

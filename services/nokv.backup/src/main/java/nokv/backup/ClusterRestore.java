@@ -1,0 +1,184 @@
+package nokv.backup;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
+import nokv.api.BusyException;
+import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
+import nokv.api.Direction;
+import nokv.api.Entry;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.api.OutcomeUnknownException;
+import nokv.api.Snapshot;
+import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
+import nokv.spi.Backup;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import nokv.spi.RestoredRecords;
+import nokv.spi.StorageEngineProvider;
+import nokv.spi.UnfinishedMark;
+import nokv.spi.Vfs;
+import nokv.spi.txn.Limits;
+import nokv.spi.txn.Stages;
+
+/**
+ * Writes backups into an empty cluster through a client, so its regions and stores need not be those of the backup. The
+ * newest version of each key is written, with its expiry time and a new version. Used by one thread.
+ */
+final class ClusterRestore {
+  private static final int BATCH_BYTES = 1 << 20;
+  private static final int BATCH_ENTRIES = 1000;
+  /** Size of all batches that are being written; a larger one is written alone. */
+  private static final int RUNNING_BYTES = 4 << 20;
+  /** An attempt itself waits up to ten seconds for a leader. */
+  private static final int ATTEMPTS = 20;
+  private static final byte[] AFTER_GATEWAYS = {6};
+  /**
+   * The keys of {@link ColumnFamily#REDIS_SYSTEM} that describe the running gateways (docs/reference/formats/redis.md).
+   * They belong to a cluster, not to its data.
+   */
+  private static final KeyRange GATEWAYS = new KeyRange(new byte[] {4}, AFTER_GATEWAYS);
+
+  private record Running(CompletionStage<Long> write, long bytes) {}
+
+  private final KvStore store;
+  private final Vfs vfs;
+  private final StorageEngineProvider engine;
+  private final Deque<Running> running = new ArrayDeque<>();
+  private WriteBatch batch = new WriteBatch();
+  private long runningBytes;
+  private int lastFamily;
+  private byte[] lastKey = {};
+  private boolean first;
+
+  /** @param engine reads the tables */
+  ClusterRestore(KvStore store, Vfs vfs, StorageEngineProvider engine) {
+    this.store = store;
+    this.vfs = vfs;
+    this.engine = engine;
+  }
+
+  /** Fails if the cluster has data. Running gateways do not count. */
+  void requireEmpty() {
+    if (UnfinishedMark.ofCluster(store) instanceof String reason) throw new NoKVException(reason);
+    try (Snapshot snapshot = store.snapshot()) {
+      var found = new ArrayList<CompletionStage<List<Entry>>>();
+      for (int id = 0; id < 256; id++) {
+        if (Limits.isInternal(id)) continue;
+        var family = new ColumnFamily(id, "");
+        List<KeyRange> ranges = family.id() == ColumnFamily.REDIS_SYSTEM.id()
+            ? List.of(new KeyRange(new byte[0], GATEWAYS.start()), KeyRange.from(AFTER_GATEWAYS))
+            : List.of(KeyRange.ALL);
+        for (KeyRange range : ranges) found.add(snapshot.scanAsync(family, range, Direction.FORWARD, 1));
+      }
+      for (var entries : found) {
+        if (!Stages.await(entries).isEmpty())
+          throw new InvalidArgumentException("the cluster has data already; restore into a new cluster");
+      }
+    }
+  }
+
+  /** Marks the cluster as unfinished. Of two restores at once, one fails here. */
+  void mark() {
+    if (store.putIfAbsent(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]) != null) {
+      throw new InvalidArgumentException("another restore writes to the cluster; restore into a new cluster");
+    }
+  }
+
+  /** Removes the mark. Call it after the last backup. */
+  void unmark() {
+    Stages.await(write(new WriteBatch().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey()), ATTEMPTS));
+  }
+
+  /**
+   * Writes one backup. After a failure, the cluster contains a part of it.
+   *
+   * @param at later versions are left out; 0 = none
+   * @param progress called after each table with the number of bytes read so far
+   */
+  Backup write(String directory, long at, LongConsumer progress) {
+    Backup backup = Backup.read(vfs, directory);
+    long bytes = 0;
+    List<String> paths = backup.paths(vfs, directory);
+    first = true;
+    for (int i = 0; i < paths.size(); i++) {
+      engine.readTable(vfs, paths.get(i), version -> {
+        if (at == 0 || version.version() <= at) add(version, backup.from() > 0);
+      });
+      bytes += backup.tables().get(i).bytes();
+      progress.accept(bytes);
+    }
+    send();
+    while (!running.isEmpty()) awaitOldest();
+    return backup;
+  }
+
+  /** Returns true if a version describes a running gateway. */
+  static boolean isOfGateway(EngineBatch.Entry version) {
+    return version.family() == ColumnFamily.REDIS_SYSTEM.id() && GATEWAYS.contains(version.key());
+  }
+
+  /** @param deletes true if an earlier backup may have written the key */
+  private void add(EngineBatch.Entry version, boolean deletes) {
+    if (Limits.isInternal(version.family()) || version.kind() == Kind.LOCK_ONLY || version.kind() == Kind.ROLLBACK)
+      return;
+    if (isOfGateway(version)) return;
+    // The deletion of an earlier mark would remove that of this restore.
+    if (version.family() == ColumnFamily.STANDBY.id() && Arrays.equals(version.key(), UnfinishedMark.clusterKey()))
+      return;
+    if (!first && version.family() == lastFamily && Arrays.equals(version.key(), lastKey)) return;
+    first = false;
+    lastFamily = version.family();
+    lastKey = version.key();
+    var family = new ColumnFamily(version.family(), "");
+    if (version.kind() == Kind.PUT) batch.put(family, version.key(), restoredValue(version), version.expiryMillis());
+    else if (deletes) batch.delete(family, version.key());
+    if (batch.byteSize() >= BATCH_BYTES || batch.size() >= BATCH_ENTRIES) send();
+  }
+
+  private static byte[] restoredValue(EngineBatch.Entry put) {
+    return RestoredRecords.value(put.family(), put.key(), put.value(), put.version());
+  }
+
+  private void send() {
+    if (batch.size() == 0) return;
+    long bytes = batch.byteSize();
+    while (!running.isEmpty() && runningBytes + bytes > RUNNING_BYTES) awaitOldest();
+    running.add(new Running(write(batch, ATTEMPTS), bytes));
+    runningBytes += bytes;
+    batch = new WriteBatch();
+  }
+
+  private void awaitOldest() {
+    Running oldest = running.remove();
+    Stages.await(oldest.write);
+    runningBytes -= oldest.bytes;
+  }
+
+  /** Repeats a write whose outcome is unknown, too: no other write has the same keys. */
+  private CompletionStage<Long> write(WriteBatch writes, int attempts) {
+    return store.writeAsync(writes).handle((version, error) -> {
+      if (error == null) return CompletableFuture.completedFuture(version);
+      boolean retry = switch (Stages.cause(error)) {
+        case UnavailableException e -> true;
+        case OutcomeUnknownException e -> true;
+        case BusyException e -> true;
+        case ConflictException e -> true;
+        default -> false;
+      };
+      return retry && attempts > 1
+          ? write(writes, attempts - 1)
+          : CompletableFuture.<Long>failedFuture(Stages.cause(error));
+    }).thenCompose(written -> written);
+  }
+}

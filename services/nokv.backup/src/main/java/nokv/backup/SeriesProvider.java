@@ -1,0 +1,67 @@
+package nokv.backup;
+
+import java.util.List;
+import nokv.api.ConfigException;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.service.ServiceProvider;
+import nokv.spi.MemoryBudget;
+import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+import nokv.spi.Option.Type;
+import nokv.spi.Options;
+
+/** Keeps a {@link BackupSeries} from within a server or an application; in a cluster, from one at a time. Preview. */
+public final class SeriesProvider implements ServiceProvider {
+  private static final String DIRECTORY = "directory";
+  private static final String INTERVAL = "interval";
+
+  /** For the service loader. */
+  public SeriesProvider() {}
+
+  @Override
+  public String name() {
+    return "backup-series";
+  }
+
+  @Override
+  public String block() {
+    return "backup_series";
+  }
+
+  @Override
+  public List<Option> options() {
+    return List.of(
+        Option.of(DIRECTORY, Type.TEXT, "",
+            "Directory to which this process adds [backups](../guide/backup.md#from-a-server-or-an-application), as "
+                + "`backup --follow` does. Unset = none."),
+        Option.of(INTERVAL, Type.DURATION, "1m", "Pause between two backups.").within("10ms", ""));
+  }
+
+  /** A series that the configuration names runs without a directory, too, and so reports that this is missing. */
+  @Override
+  public boolean runsIn(NodeConfig config) {
+    return config.storeId() == null && (config.options(this).has(DIRECTORY) || config.services().contains(name()));
+  }
+
+  @Override
+  public boolean exclusive() {
+    return true;
+  }
+
+  @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    if (config.services().contains(name())) directory(options);
+  }
+
+  private static String directory(Options options) {
+    if (options.has(DIRECTORY)) return options.text(DIRECTORY);
+    throw new ConfigException("backup_series.directory is missing, expected the directory for the service "
+        + "backup-series");
+  }
+
+  @Override
+  public Service open(ServiceContext context) {
+    return new SeriesService(context.host().node(), directory(context.options()), context.options().duration(INTERVAL));
+  }
+}

@@ -1,0 +1,91 @@
+package nokv.standby;
+
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import nokv.api.CorruptException;
+import nokv.api.FeedEndedException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.service.AdminRequest;
+import nokv.service.AdminResponse;
+import nokv.service.Json;
+import nokv.service.OpenResources;
+import nokv.service.Route;
+import nokv.service.Route.Access;
+import nokv.spi.Environment;
+import nokv.spi.standby.StandbyRecord;
+
+/** The routes by which standbys read this store, see {@code docs/reference/formats/standby.md}. */
+final class SourceRoutes implements AutoCloseable {
+  static final String READ = "/standby/read";
+  static final String DROP_FEED = "/standby/drop-feed";
+  static final int ENDED = 410;
+
+  private final KvStore store;
+  private final Environment environment;
+  /** By {@link Source.Request#follower}. */
+  private final OpenResources<Sender> senders;
+
+  SourceRoutes(KvStore store, Environment environment) {
+    this.store = store;
+    this.environment = environment;
+    senders = new OpenResources<>(environment, Sender::close);
+  }
+
+  List<Route> routes() {
+    return List.of(new Route("POST", READ, Access.DATA, request -> read(parse(request))),
+        new Route("POST", DROP_FEED, Access.DATA, request -> {
+          StandbyRecord standby = parse(request).standby();
+          new SourceFeed(store, standby).drop();
+          return AdminResponse.json(200, Map.of("dropped", standby.feed()));
+        }));
+  }
+
+  private AdminResponse read(Source.Request request) {
+    try {
+      return new AdminResponse(200, "application/octet-stream", sender(request.follower()).read(request).encode());
+    } catch (FeedEndedException e) {
+      return AdminResponse.text(ENDED, e.getMessage() + "\n");
+    }
+  }
+
+  private synchronized Sender sender(long follower) {
+    Sender sender = senders.get(follower);
+    if (sender != null) return sender;
+    sender = new Sender(store, environment, Sender.PAGE_BYTES);
+    senders.keep(follower, sender);
+    return sender;
+  }
+
+  /** Returns the body of a request. */
+  static String format(Source.Request request) {
+    return Json.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
+        "follower", request.follower(), "page", request.page(), "acknowledged", request.acknowledged(), "waits",
+        request.waits()));
+  }
+
+  private static Source.Request parse(AdminRequest request) {
+    Map<String, Object> body = request.json();
+    if (!(body.get("standby") instanceof String standby && body.get("page") instanceof Integer page
+        && body.get("follower") instanceof Number follower
+        && body.get("acknowledged") instanceof Number acknowledged && body.get("waits") instanceof Boolean waits)) {
+      throw notOfAStandby(request);
+    }
+    try {
+      return new Source.Request(StandbyRecord.decode(Base64.getDecoder().decode(standby)), follower.longValue(), page,
+          acknowledged.longValue(), waits);
+    } catch (IllegalArgumentException | CorruptException e) {
+      throw notOfAStandby(request);
+    }
+  }
+
+  private static InvalidArgumentException notOfAStandby(AdminRequest request) {
+    return new InvalidArgumentException(request.path() + " is for standbys; start one with the option standby.source");
+  }
+
+  @Override
+  public void close() {
+    senders.close();
+  }
+}

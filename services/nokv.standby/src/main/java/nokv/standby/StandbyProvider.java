@@ -1,0 +1,108 @@
+package nokv.standby;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import nokv.api.ConfigException;
+import nokv.api.KvStore;
+import nokv.service.Route;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.service.ServiceProvider;
+import nokv.spi.Command;
+import nokv.spi.MemoryBudget;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+import nokv.spi.Options;
+import nokv.spi.PluginRegistry;
+import nokv.spi.Provider;
+import org.jspecify.annotations.Nullable;
+
+/** Follows the source of a standby, and lets other standbys read this store. */
+public final class StandbyProvider implements ServiceProvider {
+  /** The plugins that the config file of a source may name; null until a registry has this provider. */
+  private final @Nullable PluginRegistry plugins;
+
+  public StandbyProvider() {
+    this(null);
+  }
+
+  private StandbyProvider(@Nullable PluginRegistry plugins) {
+    this.plugins = plugins;
+  }
+
+  @Override
+  public Provider withPlugins(PluginRegistry registry) {
+    return new StandbyProvider(registry);
+  }
+
+  @Override
+  public String name() {
+    return StandbyOptions.BLOCK;
+  }
+
+  @Override
+  public List<Option> options() {
+    return StandbyOptions.ALL;
+  }
+
+  @Override
+  public void validate(Options options, NodeConfig config, MemoryBudget memory) {
+    String source = StandbyOptions.of(config).source();
+    if (source.isEmpty() || !(StandbyOptions.sourceFile(source) instanceof Path file)) return;
+    List<String> problems = StandbyOptions.reader().validate(file, Map.of(), Objects.requireNonNull(plugins));
+    if (!problems.isEmpty()) throw new ConfigException("standby.source: " + String.join("; ", problems));
+  }
+
+  @Override
+  public List<Command> commands() {
+    return List.of(Promotion.ofStore());
+  }
+
+  @Override
+  public Stage stage() {
+    return Stage.STORE;
+  }
+
+  /** A store of a cluster follows nothing, but can be read as a source. */
+  @Override
+  public boolean runsIn(NodeConfig config) {
+    return true;
+  }
+
+  @Override
+  public Service open(ServiceContext context) {
+    Node node = context.host().node();
+    Standby standby = Standby.open(node);
+    var routes = new SourceRoutes(node.store(), context.environment());
+    return new Service() {
+      @Override
+      public KvStore wrap(KvStore store) {
+        return standby == null ? store : node.store();
+      }
+
+      @Override
+      public List<Route> routes() {
+        return routes.routes();
+      }
+
+      @Override
+      public List<Command> operatorCommands() {
+        return standby == null ? List.of() : List.of(Promotion.ofRunning(standby));
+      }
+
+      @Override
+      public Map<String, Object> stats() {
+        return standby == null ? Map.of() : standby.stats();
+      }
+
+      @Override
+      public void close() {
+        routes.close();
+        if (standby != null) standby.close();
+      }
+    };
+  }
+}

@@ -1,0 +1,9 @@
+/**
+ * A node that is a read-only copy of another store. At the source, {@link nokv.standby.Sender} reads the data
+ * and their changes. At the standby, {@link nokv.standby.Follower} requests them and
+ * {@link nokv.standby.Applier} stores them.
+ */
+@NullMarked
+package nokv.standby;
+
+import org.jspecify.annotations.NullMarked;
