@@ -3,6 +3,9 @@ package nokv.backup;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import nokv.api.ClosedException;
 import nokv.api.NoKVException;
 import nokv.service.Failures;
@@ -10,8 +13,8 @@ import nokv.service.Health;
 import nokv.service.Panel;
 import nokv.service.Service;
 import nokv.spi.Backup;
-import nokv.spi.EventLog;
 import nokv.spi.EventLog.Level;
+import nokv.spi.EventLog;
 import nokv.spi.Node;
 import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
@@ -20,11 +23,14 @@ import org.jspecify.annotations.Nullable;
 final class SeriesService implements Service {
   private static final String PART = "backup series";
   private static final Duration FIRST_PAUSE = Duration.ofMillis(10);
+  /** A backup that waits for its cluster would delay the stop by minutes. It fails when the store closes. */
+  private static final Duration CLOSE_LIMIT = Duration.ofSeconds(5);
 
   private final Node node;
   private final EventLog events;
   private final String directory;
   private final PeriodicTask task;
+  private final Lock adding = new ReentrantLock();
   /** Null until the directory is locked and its series is known to be of this store. */
   private @Nullable BackupSeries series;
   private volatile BackupSeries.@Nullable End end;
@@ -46,9 +52,10 @@ final class SeriesService implements Service {
     task.wake();
   }
 
-  private synchronized void addBackup() {
-    if (closed) return;
+  private void addBackup() {
+    adding.lock();
     try {
+      if (closed) return;
       if (series == null) {
         series = BackupSeries.start(node.store(), node, directory, this::copy,
             notice -> events.report(Level.WARNING, "backup-full", notice));
@@ -65,6 +72,8 @@ final class SeriesService implements Service {
       }
       problem = text;
       events.problem(PART, Level.ERROR, "backup-failed", text);
+    } finally {
+      unlock();
     }
   }
 
@@ -97,10 +106,22 @@ final class SeriesService implements Service {
   public void close() {
     closed = true;
     task.close();
-    synchronized (this) {
-      try (BackupSeries _ = series) {
+    try {
+      if (adding.tryLock() || adding.tryLock(CLOSE_LIMIT.toNanos(), TimeUnit.NANOSECONDS)) unlock();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The thread that has the lock last releases the directory. */
+  private void unlock() {
+    try {
+      if (closed && series != null) {
+        series.close();
         series = null;
       }
+    } finally {
+      adding.unlock();
     }
   }
 }
