@@ -186,6 +186,6 @@ final class ClusterDestination implements Destination {
     }
     // A crash may have left a trial.
     var trial = new WriteBatch.Delete(ColumnFamily.STANDBY, TRIAL);
-    standby.committed(List.of(), promoted, write(List.of(trial, Applier.put(promoted))));
+    standby.committed(List.of(), promoted, write(List.of(trial, RoundApplier.put(promoted))));
   }
 }

@@ -4,7 +4,7 @@ import java.util.List;
 import nokv.api.WriteBatch;
 import nokv.spi.standby.StandbyRecord;
 
-/** The store of a standby as its {@link Applier} writes it. All methods block. Not thread-safe. */
+/** The store of a standby as its {@link RoundApplier} writes it. All methods block. Not thread-safe. */
 sealed interface Destination permits NodeDestination, ClusterDestination {
   /** Returns how many pages one commit may have. */
   int maxPagesOfCommit();

@@ -21,7 +21,7 @@ final class RecordWatch implements AutoCloseable {
   /** @param promoted runs once, when the frontends know of the promotion */
   RecordWatch(StandbyStore standby, Environment environment, Runnable promoted) {
     ended = CompletableFuture.runAsync(() -> {
-      while (!Follower.await(stopped, INTERVAL)) {
+      while (!StandbyFollower.await(stopped, INTERVAL)) {
         if (isPromoted(standby)) {
           promoted.run();
           return;

@@ -40,11 +40,11 @@ final class Standby implements AutoCloseable {
   private final Node node;
   private final Environment environment;
   private final StandbyStore store;
-  private final Applier applier;
+  private final RoundApplier applier;
   private final OwnMetrics gauges;
   /** Both null without the option {@code standby.source}. */
   private final @Nullable Source source;
-  private final @Nullable Follower follower;
+  private final @Nullable StandbyFollower follower;
   /** Null for a single node. */
   private volatile @Nullable RecordWatch watch;
 
@@ -53,10 +53,10 @@ final class Standby implements AutoCloseable {
     this.environment = node.environment();
     this.store = store;
     this.source = source;
-    applier = new Applier(store, isCluster(node)
+    applier = new RoundApplier(store, isCluster(node)
         ? new ClusterDestination(store, node.oracle(), environment)
         : new NodeDestination(store, () -> Stages.await(node.engine().flush())), name);
-    follower = source == null ? null : new Follower(store, applier, source, name, environment);
+    follower = source == null ? null : new StandbyFollower(store, applier, source, name, environment);
     gauges = new OwnMetrics(environment.metrics());
   }
 
@@ -135,7 +135,7 @@ final class Standby implements AutoCloseable {
       environment.events().report(EventLog.Level.WARNING, "standby-link-down", notFollowing());
     } else {
       var first = follower.start();
-      if (Follower.await(first, START_LIMIT) && first.join() instanceof InvalidArgumentException refusal) {
+      if (StandbyFollower.await(first, START_LIMIT) && first.join() instanceof InvalidArgumentException refusal) {
         throw new ConfigException(describe(node) + " cannot follow " + name + ": " + refusal.getMessage());
       }
     }
@@ -234,7 +234,7 @@ final class Standby implements AutoCloseable {
     } catch (NoKVException e) {
       return Failures.describe(e);
     }
-    var once = new Follower(store, applier, last, name, environment);
+    var once = new StandbyFollower(store, applier, last, name, environment);
     var _ = once.start();
     try {
       return once.catchUp(CATCH_UP_LIMIT);
@@ -264,7 +264,7 @@ final class Standby implements AutoCloseable {
     try (Source stored = source == null ? connect(record.source(), node) : null) {
       Source used = stored == null ? Objects.requireNonNull(source) : stored;
       var dropped = CompletableFuture.runAsync(() -> used.dropFeed(record), environment.io());
-      if (!Follower.await(dropped, DROP_LIMIT)) return "it did not answer within " + DROP_LIMIT.toSeconds() + " s";
+      if (!StandbyFollower.await(dropped, DROP_LIMIT)) return "it did not answer within " + DROP_LIMIT.toSeconds() + " s";
       Stages.await(dropped);
       return null;
     } catch (RuntimeException e) {

@@ -1,7 +1,7 @@
 /**
  * A node that is a read-only copy of another store. At the source, {@link nokv.standby.Sender} reads the data
- * and their changes. At the standby, {@link nokv.standby.Follower} requests them and
- * {@link nokv.standby.Applier} stores them.
+ * and their changes. At the standby, {@link nokv.standby.StandbyFollower} requests them and
+ * {@link nokv.standby.RoundApplier} stores them.
  */
 @NullMarked
 package nokv.standby;

@@ -164,7 +164,7 @@ final class StandbyModelTest {
             if (failures.getAndDecrement() > 0) throw new BusyException("it answers with status 503");
             return pair.sender.read((Source.Request) arguments[0]);
           });
-      var follower = new Follower(pair.standby, pair.applier, busy, "source", pair.copy.environment);
+      var follower = new StandbyFollower(pair.standby, pair.applier, busy, "source", pair.copy.environment);
       var _ = follower.start();
       assertNull(follower.catchUp(Duration.ofMinutes(1)));
       follower.stop();
@@ -191,7 +191,7 @@ final class StandbyModelTest {
             throw new BusyException("it answers with status 503");
           });
       Environment real = pair.copy.environment;
-      var follower = new Follower(pair.standby, pair.applier, flaky, "source", new Environment(clock, real.io(),
+      var follower = new StandbyFollower(pair.standby, pair.applier, flaky, "source", new Environment(clock, real.io(),
           real.background(), real.timer(), real.random(), real.memory(), real.metrics(), real.syncs()));
       follower.start().join();
       assertThrows(NoKVException.class, () -> follower.catchUp(Duration.ofMillis(2_500)));
@@ -211,7 +211,7 @@ final class StandbyModelTest {
     private Sender sender;
     private CrashingStore copy;
     StandbyStore standby;
-    Applier applier;
+    RoundApplier applier;
     /** The newest version of the standby that survives a power loss. */
     private long durable;
     /** What other processes of a cluster do between two calls of one. */
@@ -238,8 +238,8 @@ final class StandbyModelTest {
       return new Sender(source.store, source.environment, large ? 2 << 20 : 100 + random.nextInt(2_000));
     }
 
-    private Applier newApplier() {
-      return new Applier(standby, new NodeDestination(standby, () -> Stages.await(copy.engine.flush())), "source");
+    private RoundApplier newApplier() {
+      return new RoundApplier(standby, new NodeDestination(standby, () -> Stages.await(copy.engine.flush())), "source");
     }
 
     private StandbyStore stored() {
@@ -274,7 +274,7 @@ final class StandbyModelTest {
     /** A process of a cluster. An embedded store has the same transactions, and stands in for the cluster. */
     private final class Gateway {
       private final StandbyStore view = StandbyStore.ofCluster(interrupted(copy.store), "source");
-      private final Applier own = new Applier(view, new ClusterDestination(view, copy.oracle, copy.environment),
+      private final RoundApplier own = new RoundApplier(view, new ClusterDestination(view, copy.oracle, copy.environment),
           "source");
       private final Sender link = newSender();
       private boolean recovered;

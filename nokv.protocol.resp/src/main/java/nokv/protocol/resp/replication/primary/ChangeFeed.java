@@ -281,15 +281,15 @@ final class ChangeFeed {
       }
       recordLibraries(from);
     }
-    var group = new ArrayList<Change>();
+    var group = new ArrayList<ChangedRecord>();
     long bytes = 0;
     long keyBytes = 0;
     int skipped = 0;
     int deleted = 0;
-    Change key = null;
+    ChangedRecord key = null;
     Iterator<WriteBatch.Write> changes = changes(unsent);
     while (changes.hasNext()) {
-      Change change = Change.of(changes.next());
+      ChangedRecord change = ChangedRecord.of(changes.next());
       if (change.isKey() && flushed.get(change.database())) {
         expiries.put(change.encoded(), change.nextExpiryMillis());
         key = null;
@@ -351,9 +351,9 @@ final class ChangeFeed {
    * @param database -1 = all databases
    */
   private boolean sendFlush(int database, Snapshot to, Keyspace keys) {
-    var remaining = new ArrayList<Change>();
+    var remaining = new ArrayList<ChangedRecord>();
     long bytes = 0;
-    Change key = null;
+    ChangedRecord key = null;
     try (Cursor cursor = to.scan(ColumnFamily.REDIS, KeyRange.ALL, Direction.FORWARD)) {
       while (cursor.next()) {
         byte[] encoded = cursor.key();
@@ -364,7 +364,7 @@ final class ChangeFeed {
           }
           continue;
         }
-        Change change = Change.of(
+        ChangedRecord change = ChangedRecord.of(
             new WriteBatch.Put(ColumnFamily.REDIS, encoded, cursor.value(), cursor.expiryMillis()));
         bytes += change.bytes();
         if (bytes > MAX_REMAINING_BYTES) return false;
@@ -398,10 +398,10 @@ final class ChangeFeed {
    *
    * @param from the state before the changes; null = it was empty
    */
-  private void send(List<Change> group, @Nullable Snapshot from, Keyspace keys) {
-    List<byte[]> compared = group.stream().filter(Change::needsBefore).map(Change::encoded).toList();
+  private void send(List<ChangedRecord> group, @Nullable Snapshot from, Keyspace keys) {
+    List<byte[]> compared = group.stream().filter(ChangedRecord::needsBefore).map(ChangedRecord::encoded).toList();
     if (from != null && !compared.isEmpty()) from.prefetch(ColumnFamily.REDIS, compared);
-    for (Change change : group) {
+    for (ChangedRecord change : group) {
       records.add(from != null && change.needsBefore() ? from : null, change.encoded(), change.value(),
           change.expiryMillis());
     }
@@ -410,7 +410,7 @@ final class ChangeFeed {
       append();
     }
     records.clear();
-    for (Change change : group) if (change.isKey()) expiries.put(change.encoded(), change.nextExpiryMillis());
+    for (ChangedRecord change : group) if (change.isKey()) expiries.put(change.encoded(), change.nextExpiryMillis());
   }
 
   /** Appends the encoded commands to the stream. */

@@ -15,17 +15,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param value null = deleted
  */
-record Change(byte[] encoded, int terminator, byte @Nullable [] value, long expiryMillis) {
+record ChangedRecord(byte[] encoded, int terminator, byte @Nullable [] value, long expiryMillis) {
   /** Memory of a change besides its key and value. */
   private static final long OVERHEAD_BYTES = 200;
   /** A longer string is read before its change, because only a part of it may have to be sent. */
   private static final int SHORT_STRING_BYTES = 256;
 
-  static Change of(WriteBatch.Write write) {
+  static ChangedRecord of(WriteBatch.Write write) {
     return switch (write) {
       case WriteBatch.Put put ->
-        new Change(put.key(), RedisKey.terminator(put.key()), put.value(), put.expiryMillis());
-      case WriteBatch.Delete delete -> new Change(delete.key(), RedisKey.terminator(delete.key()), null, 0);
+        new ChangedRecord(put.key(), RedisKey.terminator(put.key()), put.value(), put.expiryMillis());
+      case WriteBatch.Delete delete -> new ChangedRecord(delete.key(), RedisKey.terminator(delete.key()), null, 0);
       case WriteBatch.DeleteRange delete ->
         throw new IllegalArgumentException("changes are listed by key, not as a range: " + delete.range());
     };
@@ -41,7 +41,7 @@ record Change(byte[] encoded, int terminator, byte @Nullable [] value, long expi
   }
 
   /** Returns true if this is an element of the collection that a metadata record refers to. */
-  boolean isElementOf(Change key) {
+  boolean isElementOf(ChangedRecord key) {
     return key.value != null && Metadata.hasElements(key.value) && key.terminator == terminator
         && Arrays.equals(encoded, 0, terminator + RedisKey.DATABASE_END, key.encoded, 0,
             terminator + RedisKey.DATABASE_END)

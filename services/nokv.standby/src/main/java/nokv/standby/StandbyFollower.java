@@ -20,7 +20,7 @@ import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
 /** Requests pages from a source and applies them, until it is stopped. Repeats after any failure. Thread-safe. */
-final class Follower {
+final class StandbyFollower {
   /**
    * A position is acknowledged when it has been stored for this long. So the feed of an idle source is seldom written,
    * and a standby without synced writes can continue after it has lost its last commits.
@@ -37,7 +37,7 @@ final class Follower {
   private static final String PART = "standby";
 
   private final StandbyStore standby;
-  private final Applier applier;
+  private final RoundApplier applier;
   private final Source source;
   private final String name;
   private final long id;
@@ -68,7 +68,7 @@ final class Follower {
   private long acknowledgedNanos;
   private @Nullable CompletableFuture<@Nullable Throwable> awaitsRound;
 
-  Follower(StandbyStore standby, Applier applier, Source source, String name, Environment environment) {
+  StandbyFollower(StandbyStore standby, RoundApplier applier, Source source, String name, Environment environment) {
     this.standby = standby;
     this.applier = applier;
     this.source = source;

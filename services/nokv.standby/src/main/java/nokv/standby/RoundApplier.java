@@ -35,7 +35,7 @@ import nokv.spi.standby.StandbyStore;
  */
 
 /** Stores the pages of a source in a standby. Thread-safe. */
-final class Applier {
+final class RoundApplier {
   /** A page can be larger than the largest value, so it is staged in pieces. */
   private static final int PIECE_BYTES = 1 << 20;
   private static final byte STAGED = 2;
@@ -51,7 +51,7 @@ final class Applier {
   private boolean mayHaveStaged = true;
 
   /** @param source the name that is stored for it */
-  Applier(StandbyStore standby, Destination destination, String source) {
+  RoundApplier(StandbyStore standby, Destination destination, String source) {
     this.standby = standby;
     this.store = standby.unguarded();
     this.destination = destination;
