@@ -98,7 +98,8 @@ final class BackupSeriesTest {
   }
 
   private void restore(String store, long at) {
-    with(store, node -> Restore.run(node, false, List.of(series()), at, (name, bytes, step) -> step.accept(read -> {})));
+    with(store,
+        node -> Restore.run(node, false, List.of(series()), at, (name, bytes, step) -> step.accept(read -> {})));
   }
 
   private List<Integer> restoredKeys() {

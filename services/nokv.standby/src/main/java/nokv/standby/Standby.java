@@ -264,7 +264,8 @@ final class Standby implements AutoCloseable {
     try (Source stored = source == null ? connect(record.source(), node) : null) {
       Source used = stored == null ? Objects.requireNonNull(source) : stored;
       var dropped = CompletableFuture.runAsync(() -> used.dropFeed(record), environment.io());
-      if (!StandbyFollower.await(dropped, DROP_LIMIT)) return "it did not answer within " + DROP_LIMIT.toSeconds() + " s";
+      if (!StandbyFollower.await(dropped, DROP_LIMIT))
+        return "it did not answer within " + DROP_LIMIT.toSeconds() + " s";
       Stages.await(dropped);
       return null;
     } catch (RuntimeException e) {

@@ -274,7 +274,8 @@ final class StandbyModelTest {
     /** A process of a cluster. An embedded store has the same transactions, and stands in for the cluster. */
     private final class Gateway {
       private final StandbyStore view = StandbyStore.ofCluster(interrupted(copy.store), "source");
-      private final RoundApplier own = new RoundApplier(view, new ClusterDestination(view, copy.oracle, copy.environment),
+      private final RoundApplier own = new RoundApplier(view,
+          new ClusterDestination(view, copy.oracle, copy.environment),
           "source");
       private final Sender link = newSender();
       private boolean recovered;
