@@ -28,6 +28,7 @@
     <module>testing/nokv.conformance</module>
     <module>nokv.vfs</module>
     <module>nokv.vfs.fault</module>
+    <module>nokv.vfs.encrypted</module>
     <module>nokv.vlog</module>
     <module>nokv.engine.lsm</module>
     <module>nokv.changes</module>
@@ -129,6 +130,7 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.vfs.fault</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.vfs.encrypted</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId><version>${project.version}</version></dependency>

@@ -23,7 +23,8 @@ import picocli.CommandLine;
 public final class Bench implements Callable<Integer> {
   @Option(
       names = "--engines", split = ",", defaultValue = "nokv,rocksdb",
-      description = "nokv, nokv-skiplist, nokv-feed = with a reader of all changes, rocksdb, blobdb, lmdb, mvstore "
+      description = "nokv, nokv-skiplist, nokv-encrypted, nokv-feed = with a reader of all changes, rocksdb, blobdb, "
+          + "lmdb, mvstore "
           + "(default: ${DEFAULT-VALUE})")
   private List<String> engines = List.of();
 

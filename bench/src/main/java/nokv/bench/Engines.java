@@ -10,8 +10,8 @@ import java.util.List;
 final class Engines {
   static final long CACHE_BYTES = 256L << 20;
   static final long WRITE_BUFFER_BYTES = 64L << 20;
-  static final List<String> NAMES = List.of("nokv", "nokv-skiplist", "nokv-feed", "rocksdb", "blobdb", "lmdb",
-      "mvstore");
+  static final List<String> NAMES = List.of("nokv", "nokv-skiplist", "nokv-feed", "nokv-encrypted", "rocksdb",
+      "blobdb", "lmdb", "mvstore");
 
   /** Engines that keep unsynced writes when the process is killed. {@link Row#REOPEN} requires this. */
   static final List<String> SURVIVING_PROCESS_KILL = List.of("nokv", "nokv-skiplist", "rocksdb", "blobdb");
@@ -25,9 +25,10 @@ final class Engines {
    */
   static Engine open(String name, Path directory, boolean sync) throws Exception {
     return switch (name) {
-      case "nokv" -> new NoKvEngine(directory, sync, "art", false);
-      case "nokv-feed" -> new NoKvEngine(directory, sync, "art", true);
-      case "nokv-skiplist" -> new NoKvEngine(directory, sync, "skiplist", false);
+      case "nokv" -> new NoKvEngine(directory, sync, config -> config, false);
+      case "nokv-feed" -> new NoKvEngine(directory, sync, config -> config, true);
+      case "nokv-encrypted" -> new NoKvEngine(directory, sync, NoKvEngine::encrypted, false);
+      case "nokv-skiplist" -> new NoKvEngine(directory, sync, NoKvEngine::withSkipList, false);
       case "rocksdb" -> new RocksEngine(directory, sync, false);
       case "blobdb" -> new RocksEngine(directory, sync, true);
       case "lmdb" -> new LmdbEngine(directory, sync);

@@ -1,6 +1,8 @@
 package nokv.bench;
 
 import java.nio.file.Path;
+import java.util.List;
+import java.util.function.UnaryOperator;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -31,20 +33,28 @@ final class NoKvEngine implements Engine {
   /**
    * Opens the engine.
    *
-   * @param memtable value of the option {@code engine.memtable}
+   * @param change sets the options in which this variant differs
    * @param followed true to read a feed of all changes meanwhile
    */
-  NoKvEngine(Path directory, boolean sync, String memtable, boolean followed) {
+  NoKvEngine(Path directory, boolean sync, UnaryOperator<NodeConfig> change, boolean followed) {
     long memory = Engines.CACHE_BYTES + 3 * Engines.WRITE_BUFFER_BYTES + (64L << 20);
     var config = NodeConfig.embedded(directory.toString()).with("engine", "sync", sync ? "always" : "none")
         .with("engine", "memory_budget", memory)
         .with("engine", "memtable_size", 3 * Engines.WRITE_BUFFER_BYTES / MEMTABLES_RESERVED)
-        .with("engine", "memtables", MEMTABLES).with("engine", "block_cache_size", Engines.CACHE_BYTES)
-        .with("engine", "memtable", memtable);
+        .with("engine", "memtables", MEMTABLES).with("engine", "block_cache_size", Engines.CACHE_BYTES);
     threads = Environment.system(2, memory, new com.codahale.metrics.MetricRegistry());
-    node = Node.assemble(config, threads.environment(), PluginRegistry.installed());
+    node = Node.assemble(change.apply(config), threads.environment(), PluginRegistry.installed());
     store = node.store();
     follower = followed ? new FeedFollower(store) : null;
+  }
+
+  static NodeConfig withSkipList(NodeConfig config) {
+    return config.with("engine", "memtable", "skiplist");
+  }
+
+  static NodeConfig encrypted(NodeConfig config) {
+    return config.withPlugins(new NodeConfig.Plugins("encrypted", "vlog", "lsm", "local", "local", List.of()))
+        .with("encrypted", "master_key", "5a".repeat(32));
   }
 
   @Override

@@ -279,6 +279,7 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
       file.read(0, MemorySegment.ofArray(bytes));
     }
     if (bytes.length == 0) throw new CorruptException(path + " is empty: its backup was interrupted");
+    VfsFiles.requireDecrypted(path, MemorySegment.ofArray(bytes));
     String text = new String(bytes, StandardCharsets.US_ASCII);
     int checksum = text.lastIndexOf("crc32c=");
     if (checksum < 0 || !text.substring(checksum).equals("crc32c=" + crc(text.substring(0, checksum)) + "\n"))

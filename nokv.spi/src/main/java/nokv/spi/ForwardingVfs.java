@@ -3,6 +3,7 @@ package nokv.spi;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Base class for file systems that wrap another one. Every method forwards to {@link #inner}; override the operations
@@ -75,6 +76,11 @@ public abstract class ForwardingVfs implements Vfs {
   @Override
   public long freeBytes(String path) {
     return inner.freeBytes(path);
+  }
+
+  @Override
+  public @Nullable Vfs unencrypted() {
+    return inner.unencrypted();
   }
 
   @Override

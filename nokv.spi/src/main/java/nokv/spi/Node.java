@@ -74,7 +74,7 @@ public final class Node implements AutoCloseable {
   public synchronized Vfs vfs() {
     if (vfs == null) {
       var provider = plugins.get(VfsProvider.class, config.plugins().vfs());
-      vfs = closeWithNode(new SlowDisk(provider.open(environment, config.options(provider), plugins), environment));
+      vfs = closeWithNode(new SlowDisk(provider.openForNode(environment, config, plugins), environment));
       LocalizedFileNames.replace(vfs, config.directory());
     }
     return vfs;
@@ -253,7 +253,7 @@ public final class Node implements AutoCloseable {
    */
   public synchronized ProtocolFrontend frontend(String name) {
     var provider = plugins.get(ProtocolFrontendProvider.class, name);
-    return closeWithNode(provider.open(environment, config.options(provider), config, store(), this::stats));
+    return closeWithNode(provider.open(environment, config.options(provider), config, store(), this::stats, this::vfs));
   }
 
   /**

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 public final class PluginRegistry {
   /** NoKV's own plugins by kind, and the Maven artifact that contains each. */
   private static final Map<Class<? extends Provider>, Map<String, String>> OWN_ARTIFACTS = Map.of(
-      VfsProvider.class, Map.of("os", "nokv.vfs", "mem", "nokv.vfs", "fault", "nokv.vfs.fault"),
+      VfsProvider.class, Map.of("os", "nokv.vfs", "mem", "nokv.vfs", "fault", "nokv.vfs.fault", "encrypted",
+          "nokv.vfs.encrypted"),
       ValueStoreProvider.class, Map.of("vlog", "nokv.vlog", "inline", "nokv.vlog"),
       StorageEngineProvider.class, Map.of("lsm", "nokv.engine.lsm"),
       ReplicatorProvider.class, Map.of("local", "nokv.engine.lsm", "raft", "nokv.raftstore"),
@@ -31,7 +32,7 @@ public final class PluginRegistry {
    * server without having all of its parts.
    */
   private static final Set<String> OWN_BLOCKS = Set.of("os", "mem", "fault", "vlog", "inline", "engine", "local", "txn",
-      "oracle", "tso", "raft", "resp", Security.BLOCK, "metrics", "standby", "backup_series");
+      "oracle", "tso", "raft", "resp", Security.BLOCK, "metrics", "standby", "backup_series", "encrypted");
 
   private final Map<Class<? extends Provider>, Map<String, Provider>> byKind = new LinkedHashMap<>();
 

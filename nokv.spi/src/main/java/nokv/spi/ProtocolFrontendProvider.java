@@ -23,6 +23,23 @@ public interface ProtocolFrontendProvider extends Provider {
       Supplier<Map<String, Object>> nodeStats);
 
   /**
+   * Starts a frontend that writes clients' data to files of its own, which must be encrypted if those of the node are.
+   * A node calls this method; by default it calls the one without {@code files}. Preview.
+   *
+   * @param environment clock, threads and other resources
+   * @param options the provider's validated options
+   * @param config the node's configuration
+   * @param store the store to serve; the node closes it
+   * @param nodeStats returns the statistics of the whole node
+   * @param files returns the node's file system; may block, because a gateway opens it at the first call
+   * @return the running frontend
+   */
+  default ProtocolFrontend open(Environment environment, Options options, NodeConfig config, KvStore store,
+      Supplier<Map<String, Object>> nodeStats, Supplier<Vfs> files) {
+    return open(environment, options, config, store, nodeStats);
+  }
+
+  /**
    * Returns a test for the passwords of the users who may do everything through this frontend. An admin endpoint
    * without a password of its own requires one of them, so that it is no way around the frontend's login. It asks for
    * each request, also in processes that do not open the frontend. May block. Preview.

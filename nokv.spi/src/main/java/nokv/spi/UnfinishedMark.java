@@ -39,7 +39,9 @@ public final class UnfinishedMark {
     /** The directory is the new backup. */
     BACKUP("delete the directory and back up again"),
     /** The directory has the exported tables. */
-    EXPORT("delete the directory and export again");
+    EXPORT("delete the directory and export again"),
+    /** Of the files of any directory to encrypted ones, or back. */
+    CONVERT("run `encryption convert` again, or `encryption remove`");
 
     private final String remedy;
 

@@ -1,6 +1,7 @@
 package nokv.spi;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * File system interface with the operations that a storage engine needs. Paths are absolute or relative to the working
@@ -8,7 +9,8 @@ import java.util.List;
  *
  * <p>Implementers: a power loss may destroy unsynced changes in any part and any order: bytes until
  * {@link VfsFile#sync}, directory entries (creation, rename, deletion) until {@link #syncDirectory} of their directory.
- * Callers rely on no other guarantee.
+ * Callers rely on no other guarantee. No crash and no failure may damage synced bytes next to a write. Callers
+ * overwrite bytes and recycle files, so a cipher whose key stream depends only on file and position is unsafe.
  */
 public interface Vfs extends AutoCloseable {
   /** Access mode of an open file. */
@@ -122,6 +124,16 @@ public interface Vfs extends AutoCloseable {
    * @return bytes
    */
   long freeBytes(String path);
+
+  /**
+   * Returns the file system beneath the encryption, for files that other programs read. It has the same paths, and is
+   * closed with this one. Preview.
+   *
+   * @return null if this file system does not encrypt
+   */
+  default @Nullable Vfs unencrypted() {
+    return null;
+  }
 
   /** Releases the file system's resources. Close all files before. */
   @Override

@@ -33,7 +33,8 @@ public interface VfsFile extends AutoCloseable {
 
   /**
    * Writes all of {@code source}. The position may be beyond the end; the gap reads as zeros. After a failure, a prefix
-   * may have been written. {@link VfsException.Cause#NO_SPACE} leaves the file usable.
+   * may have been written, and the rest of the range is undefined. {@link VfsException.Cause#NO_SPACE} leaves the file
+   * usable.
    *
    * @param position offset in bytes
    * @param source the bytes
@@ -71,7 +72,7 @@ public interface VfsFile extends AutoCloseable {
   /**
    * Maps a part of the file for reading. The memory is valid while {@code arena} is open; later accesses throw
    * {@link IllegalStateException} instead of crashing the JVM. Bytes written after the call may or may not be visible.
-   * The file must not be truncated below the end of an active mapping.
+   * The file must not be truncated below the end of an active mapping. A file system that cannot map returns a copy.
    *
    * @param position offset in bytes
    * @param length length in bytes

@@ -2,8 +2,10 @@ package nokv.spi;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
+import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 
 /** Utility methods that combine several file operations. */
@@ -17,7 +19,25 @@ public final class VfsFiles {
       "$RECYCLE.BIN", ".DS_Store", ".Trashes",
       ".fseventsd", ".Spotlight-V100");
 
+  /** How the file system {@code encrypted} begins its files. */
+  private static final String ENCRYPTED = "nokv-enc";
+
   private VfsFiles() {}
+
+  /**
+   * Refuses an encrypted file that was read without its file system. Call it before reporting a file as damaged.
+   * Preview.
+   *
+   * @param path the file
+   * @param start its first bytes
+   * @throws ConfigException if it is encrypted
+   */
+  public static void requireDecrypted(String path, MemorySegment start) {
+    var magic = MemorySegment.ofArray(ENCRYPTED.getBytes(StandardCharsets.US_ASCII));
+    if (start.byteSize() < magic.byteSize() || start.asSlice(0, magic.byteSize()).mismatch(magic) >= 0) return;
+    throw new ConfigException("the encryption key is missing: " + path + " is encrypted. Nothing was changed. Set "
+        + "plugins.vfs = encrypted and the key, as for `serve` (--config FILE)");
+  }
 
   /**
    * Returns a number for a file name, such as {@code 000012}. The digits do not depend on the locale.

@@ -197,7 +197,10 @@ final class OsFile implements VfsFile {
   private boolean writeMapped(long position, MemorySegment source) {
     MappedWindow through = window;
     if (through == null || !through.covers(position, source.byteSize())) {
-      through = moveWindow(position);
+      long start = position & -WINDOW_BYTES;
+      // A move costs a thousand system calls: not for a write across the edge, nor for one back to a header.
+      if (position + source.byteSize() > start + WINDOW_BYTES || through != null && start < through.start) return false;
+      through = moveWindow(start);
       if (through == null) return false;
     }
     long at = position - through.start;
@@ -216,11 +219,10 @@ final class OsFile implements VfsFile {
     return false;
   }
 
-  /** Maps the reserved space from the page of {@code position} on. Returns null if it cannot be mapped any more. */
-  private @Nullable MappedWindow moveWindow(long position) {
+  /** Maps the reserved space from {@code start} on. Returns null if it cannot be mapped any more. */
+  private @Nullable MappedWindow moveWindow(long start) {
     unmap(retiredWindow.getAndSet(window));
     window = null;
-    long start = position & -PAGE_BYTES;
     boolean interrupted = Thread.interrupted();
     @SuppressWarnings("MustBeClosedChecker") // closed by unmap()
     Arena arena = Arena.ofShared();

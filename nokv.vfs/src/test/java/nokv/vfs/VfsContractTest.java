@@ -38,5 +38,10 @@ final class VfsContractTest {
     protected Vfs open() {
       return MemVfs.strict(1);
     }
+
+    @Override
+    protected Vfs afterPowerLoss(Vfs vfs, double survival) {
+      return ((MemVfs) vfs).afterPowerLoss(survival);
+    }
   }
 }

@@ -10,6 +10,7 @@ import nokv.api.CorruptException;
 import nokv.api.TooNewException;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
+import nokv.spi.VfsFiles;
 
 /**
  * The file that lists the tables of an export, each with its size and its lowest and greatest version.
@@ -48,6 +49,7 @@ final class ExportDescriptor {
       bytes = new byte[(int) Math.min(file.size(), MAX_BYTES)];
       file.read(0, MemorySegment.ofArray(bytes));
     }
+    VfsFiles.requireDecrypted(path, MemorySegment.ofArray(bytes));
     String text = new String(bytes, US_ASCII);
     String body = text.substring(0, Math.max(0, text.lastIndexOf(CHECKSUM)));
     if (body.isEmpty() || !text.equals(withChecksum(body))) {

@@ -39,6 +39,8 @@ class EngineCrashTest {
   private static final byte[] COUNTER = "counter".getBytes();
   private static final List<Double> SURVIVAL_RATES = List.of(0.0, 0.5, 1.0);
 
+  private boolean encrypted;
+
   /** The effect of write {@code i}, derived from the seed: the same in every run. */
   private static EngineBatch batch(int i) {
     var random = new SplittableRandom(SEED * 1000 + i);
@@ -90,7 +92,7 @@ class EngineCrashTest {
    * Continues the workload from the store's state. Returns the last write acknowledged before the power cut, or the
    * last of all.
    */
-  private static int run(MemVfs disk, String sync) {
+  private int run(MemVfs disk, String sync) {
     int acknowledged = 0;
     SingleThreadedNode node = null;
     try {
@@ -127,8 +129,8 @@ class EngineCrashTest {
     }
   }
 
-  private static SingleThreadedNode open(MemVfs disk, String sync) {
-    return new SingleThreadedNode(disk, SEED,
+  private SingleThreadedNode open(MemVfs disk, String sync) {
+    return new SingleThreadedNode(encrypted ? Encryption.over(disk) : disk, SEED,
         Map.of("level0_compaction_trigger", "2", "level0_slowdown_trigger", "100", "sync",
             sync, "wal_segment_size", "4KiB"));
   }
@@ -202,7 +204,22 @@ class EngineCrashTest {
     cutPower(sync, 1, 1, at -> SURVIVAL_RATES);
   }
 
-  private static void cutPower(String sync, int first, int step, LongFunction<List<Double>> survivalRates) {
+  @ParameterizedTest
+  @ValueSource(strings = {"always", "none"})
+  void anEncryptedStoreSurvivesPowerLoss(String sync) {
+    encrypted = true;
+    cutPower(sync, 1, 13, at -> List.of(0.5));
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(strings = {"always", "none", "interval"})
+  void anEncryptedStoreSurvivesPowerLossAtEveryOperation(String sync) {
+    encrypted = true;
+    cutPower(sync, 1, 1, at -> SURVIVAL_RATES);
+  }
+
+  private void cutPower(String sync, int first, int step, LongFunction<List<Double>> survivalRates) {
     var whole = MemVfs.strict(SEED);
     assertEquals(WRITES, run(whole, sync));
     for (long at = first; at <= whole.operations(); at += step) {
@@ -219,7 +236,7 @@ class EngineCrashTest {
     }
   }
 
-  private static void recover(MemVfs disk, String sync, int acknowledged, boolean runToTheEnd, String where) {
+  private void recover(MemVfs disk, String sync, int acknowledged, boolean runToTheEnd, String where) {
     try {
       try (SingleThreadedNode node = open(disk, sync)) {
         check(node, sync.equals("always") ? acknowledged : 0, Math.min(WRITES, acknowledged + 1), where);

@@ -20,6 +20,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Version;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -53,6 +54,7 @@ class EngineModelTest {
   private SplittableRandom random = new SplittableRandom();
   private MemVfs disk = MemVfs.strict(0);
   private SingleThreadedNode node;
+  private boolean encrypted;
   private long seed;
   private long order;
   private long now = 1000;
@@ -73,6 +75,19 @@ class EngineModelTest {
   @ValueSource(longs = {11, 12, 13, 14, 15, 16, 17, 18, 19, 20})
   void readsMatchAListOfAllWritesInALongRun(long runSeed) {
     run(runSeed, 40_000);
+  }
+
+  @Test
+  void readsOfAnEncryptedStoreMatchAListOfAllWrites() {
+    encrypted = true;
+    run(1, 3000);
+  }
+
+  @Tag("long")
+  @Test
+  void readsOfAnEncryptedStoreMatchAListOfAllWritesInALongRun() {
+    encrypted = true;
+    run(21, 40_000);
   }
 
   private void run(long runSeed, int steps) {
@@ -96,7 +111,7 @@ class EngineModelTest {
   }
 
   private SingleThreadedNode open() {
-    return new SingleThreadedNode(disk, random.nextLong(), Map.of());
+    return new SingleThreadedNode(encrypted ? Encryption.over(disk) : disk, random.nextLong(), Map.of());
   }
 
   private void step() {

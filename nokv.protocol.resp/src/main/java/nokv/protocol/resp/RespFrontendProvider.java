@@ -26,6 +26,7 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Provider;
+import nokv.spi.Vfs;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -94,5 +95,12 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
       Supplier<Map<String, Object>> nodeStats) {
     return new RespFrontend(environment, RespOptions.of(options), config, store, modules, AllCommands::table, nodeStats,
         true);
+  }
+
+  @Override
+  public ProtocolFrontend open(Environment environment, Options options, NodeConfig config, KvStore store,
+      Supplier<Map<String, Object>> nodeStats, Supplier<Vfs> files) {
+    return new RespFrontend(environment, RespOptions.of(options), config, store, modules, AllCommands::table, nodeStats,
+        true, ReplicationProvider.installed().withFiles(files));
   }
 }

@@ -156,7 +156,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   private void openFrontend(String name) {
     var provider = node.plugins().get(ProtocolFrontendProvider.class, name);
     ProtocolFrontend frontend = provider.open(node.environment(), node.config().options(provider), node.config(),
-        store(), this::nodeStats);
+        store(), this::nodeStats, node::vfs);
     parts.push(frontend);
     frontends = with(frontends, name, frontend);
   }

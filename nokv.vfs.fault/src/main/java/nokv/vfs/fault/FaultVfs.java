@@ -279,6 +279,11 @@ public final class FaultVfs implements Vfs {
   }
 
   @Override
+  public @Nullable Vfs unencrypted() {
+    return inner.unencrypted();
+  }
+
+  @Override
   public void close() {
     if (undoLog != null) undoLog.close();
     inner.close();

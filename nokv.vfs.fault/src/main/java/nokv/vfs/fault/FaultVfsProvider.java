@@ -2,6 +2,7 @@ package nokv.vfs.fault;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import nokv.api.ConfigException;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
@@ -25,7 +26,7 @@ public final class FaultVfsProvider implements VfsProvider {
   @Override
   public List<Option> options() {
     return List.of(
-        Option.of("inner", Option.Type.TEXT, "os", "Name of the wrapped file system, which uses its default options."),
+        Option.of("inner", Option.Type.TEXT, "os", "Name of the wrapped file system."),
         Option.of(
             "seed", Option.Type.INTEGER, "0",
             "Seed for probabilities and torn write lengths. 0 = a new seed at each start; every message contains it."),
@@ -42,12 +43,22 @@ public final class FaultVfsProvider implements VfsProvider {
 
   @Override
   public Vfs open(Environment environment, Options options, PluginRegistry registry) {
-    String name = inner(options);
+    var provider = registry.get(VfsProvider.class, inner(options));
+    return wrap(environment, options,
+        () -> provider.open(environment, Options.parse(provider.block(), provider.options(), Map.of()), registry));
+  }
+
+  @Override
+  public Vfs openForNode(Environment environment, NodeConfig config, PluginRegistry registry) {
+    Options options = config.options(this);
+    var provider = registry.get(VfsProvider.class, inner(options));
+    return wrap(environment, options, () -> provider.openForNode(environment, config, registry));
+  }
+
+  private static Vfs wrap(Environment environment, Options options, Supplier<Vfs> inner) {
     long seed = options.integer("seed") == 0 ? environment.random().getAsLong() : options.integer("seed");
     var rules = FaultRule.parse("fault.rules", options.list("rules"), seed);
-    var provider = registry.get(VfsProvider.class, name);
-    Vfs inner = provider.open(environment, Options.parse(name, provider.options(), Map.of()), registry);
-    return new FaultVfs(inner, seed, rules, environment.metrics(), FaultVfs::halt);
+    return new FaultVfs(inner.get(), seed, rules, environment.metrics(), FaultVfs::halt);
   }
 
   private String inner(Options options) {

@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 final class CommandRoutes {
   /** Commands on the directory of a stopped node, which a running one has locked. */
   private static final Set<String> ON_STOPPED_NODES = Set.of("check", "export", "ingest", "manifest", "promote",
-      "recover", "repair", "vlog");
+      "recover", "repair", "vlog", "encryption status", "encryption convert", "encryption rekey", "encryption remove");
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
 
   private final Command.Context context;

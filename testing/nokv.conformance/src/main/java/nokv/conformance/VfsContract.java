@@ -5,23 +5,31 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import nokv.spi.PluginRegistry;
-import nokv.spi.Vfs.Mode;
 import nokv.spi.Vfs;
+import nokv.spi.Vfs.Mode;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsProvider;
+import nokv.testkit.StoredFiles;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -42,6 +50,18 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
    */
   protected Vfs open() {
     return provider().open(environment(), parsedOptions(), PluginRegistry.installed());
+  }
+
+  /**
+   * Returns the file system as the next boot finds it after a power loss. For one that wraps another, let {@link #open}
+   * wrap {@code nokv.vfs.MemVfs.strict(1)}, and wrap the result of its {@code afterPowerLoss(survival)} here.
+   *
+   * @param vfs the result of {@link #open} or of this method, with open files
+   * @param survival the probability that an unsynced sector, size or name survives
+   * @return another file system; null, the default, skips the tests that need it
+   */
+  protected @Nullable Vfs afterPowerLoss(Vfs vfs, double survival) {
+    return null;
   }
 
   @BeforeEach
@@ -442,6 +462,164 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
       }
     } finally {
       file.close();
+    }
+  }
+
+  /** Goal: a checkpoint can copy a log. Method: small appends, each in the sector that a second handle is reading. */
+  @Test
+  void aSecondHandleReadsWrittenBytesWhileMoreAreAppended() throws Exception {
+    byte[] content = bytes(30_000, 16);
+    var written = new AtomicInteger();
+    try (var writer = vfs.open(at("a"), Mode.CREATE); var reader = vfs.open(at("a"), Mode.READ)) {
+      writer.allocate(content.length);
+      var reading = new FutureTask<>(() -> {
+        var last = new byte[5];
+        for (int end; (end = written.get()) < content.length;) {
+          if (end == 0) continue;
+          assertEquals(last.length, reader.read(end - last.length, MemorySegment.ofArray(last)));
+          assertArrayEquals(Arrays.copyOfRange(content, end - last.length, end), last, "before " + end);
+        }
+        return true;
+      });
+      Thread.ofPlatform().start(reading);
+      try {
+        for (int at = 0; at < content.length; written.set(at += 5)) {
+          writer.write(at, MemorySegment.ofArray(content).asSlice(at, 5));
+        }
+      } finally {
+        written.set(content.length);
+      }
+      reading.get();
+    }
+  }
+
+  /** With a key stream that repeats, the XOR of two ciphertexts is that of their plaintexts. */
+  @Test
+  void encryptionHidesBytesAlsoWhenTheyAreOverwritten() {
+    Vfs beneath = vfs.unencrypted();
+    assumeTrue(beneath != null, "the file system does not encrypt");
+    byte[] first = bytes(10_000, 17);
+    byte[] second = bytes(10_000, 18);
+    write(at("a"), first);
+    byte[] before = StoredFiles.read(beneath, at("a"));
+    try (var file = vfs.open(at("a"), Mode.READ_WRITE)) {
+      file.write(0, MemorySegment.ofArray(second));
+    }
+    byte[] after = StoredFiles.read(beneath, at("a"));
+    assertFalse(hasPieceOf(before, first) || hasPieceOf(after, second), "plaintext is stored");
+    assertFalse(hasPieceOf(xor(before, after), xor(first, second)), "the key stream repeats");
+  }
+
+  private static byte[] xor(byte[] one, byte[] other) {
+    var both = new byte[Math.min(one.length, other.length)];
+    for (int i = 0; i < both.length; i++) both[i] = (byte) (one[i] ^ other[i]);
+    return both;
+  }
+
+  private static boolean hasPieceOf(byte[] stored, byte[] plain) {
+    String text = new String(stored, StandardCharsets.ISO_8859_1);
+    return IntStream.range(0, plain.length / 100)
+        .anyMatch(i -> text.contains(new String(plain, i * 100, 8, StandardCharsets.ISO_8859_1)));
+  }
+
+  /** Goes on with the file system that a power loss leaves, and closes the old one with its file. */
+  private void losePower(double survival, VfsFile file) {
+    Vfs left = afterPowerLoss(vfs, survival);
+    file.close();
+    assumeTrue(left != null, "override afterPowerLoss to test what a power loss leaves");
+    vfs.close();
+    vfs = left;
+  }
+
+  private void syncAllNames() {
+    for (Path each = Path.of(dir); each != null; each = each.getParent()) vfs.syncDirectory(each.toString());
+  }
+
+  /**
+   * Goal: a power loss damages only bytes that were changed since the last sync. Method: random appends, overwrites,
+   * cuts and allocations next to synced bytes; then a power loss, and more of them on what it has left.
+   */
+  @Test
+  void aPowerLossLeavesSyncedBytesBesideUnsyncedOnes() {
+    var random = new SplittableRandom(19);
+    VfsFile file = vfs.open(at("a"), Mode.CREATE);
+    syncAllNames();
+    for (int round = 0; round < 300; round++) {
+      byte[] model = read(file);
+      var safe = new BitSet();
+      safe.set(0, model.length);
+      for (int step = random.nextInt(1, 8); step > 0; step--) {
+        int position = random.nextBoolean() ? model.length : random.nextInt(model.length + 100);
+        int length = 1 + random.nextInt(random.nextInt(4) == 0 ? 5_000 : 40);
+        switch (random.nextInt(8)) {
+          case 0 -> {
+            assertArrayEquals(model, read(file), "round " + round);
+            file.sync();
+            safe.set(0, model.length);
+          }
+          case 1 -> {
+            file.truncate(position);
+            model = Arrays.copyOf(model, position);
+            safe.clear(position, Integer.MAX_VALUE);
+          }
+          case 2 -> {
+            file.allocate(model.length + length);
+            model = Arrays.copyOf(model, model.length + length);
+          }
+          default -> {
+            byte[] written = bytes(length, random.nextLong());
+            file.write(position, MemorySegment.ofArray(written));
+            model = Arrays.copyOf(model, Math.max(model.length, position + length));
+            System.arraycopy(written, 0, model, position, length);
+            safe.clear(position, position + length);
+          }
+        }
+      }
+      losePower(random.nextInt(5) / 4.0, file);
+      file = vfs.open(at("a"), Mode.READ_WRITE);
+      byte[] found = read(file);
+      assertTrue(found.length >= safe.length(), "synced bytes were cut in round " + round);
+      for (int i = safe.nextSetBit(0); i >= 0; i = safe.nextSetBit(i + 1)) {
+        if (model[i] != found[i]) fail("the synced byte at " + i + " was damaged in round " + round);
+      }
+    }
+    file.close();
+  }
+
+  @Test
+  void aFileThatWasNeverSyncedCanBeUsedAfterAPowerLoss() {
+    for (int round = 0; round < 30; round++) {
+      VfsFile file = vfs.open(at("a"), Mode.CREATE);
+      syncAllNames();
+      file.write(0, MemorySegment.ofArray(bytes(10_000, round)));
+      losePower(0.5, file);
+      try (var left = vfs.open(at("a"), Mode.READ_WRITE)) {
+        assertTrue(read(left).length <= 10_000);
+        left.write(0, MemorySegment.ofArray(bytes(10_000, 20)));
+      }
+      assertArrayEquals(bytes(10_000, 20), read(at("a")));
+      vfs.delete(at("a"));
+    }
+  }
+
+  @Test
+  void aRenameIsAtomicInAPowerLossAndDurableAfterTheSyncOfItsDirectory() {
+    byte[] old = {};
+    write(at("a"), old);
+    syncAllNames();
+    for (int round = 0; round < 30; round++) {
+      byte[] next = bytes(1_000 + round, round);
+      write(at("next"), next);
+      VfsFile file = vfs.open(at("next"), Mode.READ_WRITE);
+      file.sync();
+      vfs.rename(at("next"), at("a"));
+      boolean synced = round % 3 == 0;
+      if (synced) vfs.syncDirectory(dir);
+      losePower(0.5, file);
+      byte[] found = read(at("a"));
+      assertTrue(Arrays.equals(found, next) || !synced && Arrays.equals(found, old), "round " + round);
+      if (vfs.exists(at("next"))) vfs.delete(at("next"));
+      old = found;
     }
   }
 }

@@ -99,7 +99,8 @@ public record StoreDirectory(Vfs vfs, String path) {
    * @throws CorruptException no file is recognized
    */
   public void requireRecognized() {
-    if (paths().stream().anyMatch(file -> isDataFile(file) && hasMagic(file))) return;
+    // All are read, because one that needs a key must end the repair before its first change.
+    if (paths().stream().filter(file -> isDataFile(file) && hasMagic(file)).count() > 0) return;
     throw new CorruptException("no file in " + path + " can be read as one of NoKV. Nothing was changed. If a plugin "
         + "has written the store, such as one that encrypts, give the same plugins.vfs with its options and key "
         + "(--config FILE); otherwise restore a backup");
@@ -123,11 +124,12 @@ public record StoreDirectory(Vfs vfs, String path) {
   }
 
   private boolean hasMagic(String file) {
-    byte[] start = new byte[MAGIC.length];
+    byte[] start = new byte[Long.BYTES];
     try (VfsFile opened = vfs.open(file, Vfs.Mode.READ)) {
       opened.read(0, MemorySegment.ofArray(start));
     }
-    return Arrays.equals(start, MAGIC);
+    VfsFiles.requireDecrypted(file, MemorySegment.ofArray(start));
+    return Arrays.equals(start, 0, MAGIC.length, MAGIC, 0, MAGIC.length);
   }
 
   private boolean hasTables() {

@@ -36,6 +36,7 @@ final class CurrentFile {
     try (VfsFile file = vfs.open(path, Vfs.Mode.READ)) {
       length = file.read(0, MemorySegment.ofArray(bytes));
     }
+    VfsFiles.requireDecrypted(path, MemorySegment.ofArray(bytes));
     String text = new String(bytes, 0, length, StandardCharsets.US_ASCII);
     int name = text.indexOf("MANIFEST-");
     int end = text.indexOf(' ', name);

@@ -8,6 +8,7 @@ import nokv.api.CorruptException;
 import nokv.api.NoKVException;
 import nokv.api.TooNewException;
 import nokv.api.TooOldException;
+import nokv.spi.VfsFiles;
 import nokv.spi.VfsFile;
 
 /**
@@ -103,6 +104,7 @@ final class TableFormat {
   static void checkHeader(MemorySegment header, String path) {
     if (header.get(INT, 0) != MAGIC || header.get(INT, 4) != FORMAT
         || header.get(INT, HEADER_CRC_OFFSET) != crc(header, 0, HEADER_CRC_OFFSET)) {
+      VfsFiles.requireDecrypted(path, header);
       throw corrupt(path, 0, "it does not begin with the header of a table");
     }
     checkVersion(header.get(INT, HEADER_VERSION_OFFSET), path);

@@ -39,7 +39,8 @@ final class ImportCommand {
     try (Node node = Node.assemble(config, context.environment(), context.plugins())) {
       UnfinishedMark mark = config.topology().embedded() ? node.openFor(UnfinishedMark.Operation.IMPORT) : null;
       try (var server = new RespFrontend(context.environment(), options, config, node.store(),
-          new Modules(context.plugins().all(RedisModule.class)), AllCommands::table, node::stats, false)) {
+          new Modules(context.plugins().all(RedisModule.class)), AllCommands::table, node::stats, false,
+          new RedisReplicationProvider().withFiles(node::vfs))) {
         var replication = RedisReplication.of(server);
         Map<String, Object> result = mark == null
             ? replication.importJob().run(context.arguments(), context.progress())

@@ -3,6 +3,7 @@ package nokv.protocol.resp.replication;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.replication.primary.ReplicationServer;
 import nokv.protocol.resp.replication.replica.ImportJob;
@@ -13,6 +14,7 @@ import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Command;
 import nokv.spi.ProtocolFrontend;
+import nokv.spi.Vfs;
 import org.jspecify.annotations.Nullable;
 
 /** Replication in both directions: serves replicas, and can follow a primary and import data. Thread-safe. */
@@ -20,10 +22,10 @@ public final class RedisReplication extends ReplicationServer {
   private final ReplicationContext context;
   private final PrimaryFollower follower;
 
-  RedisReplication(ReplicationContext context) {
+  RedisReplication(ReplicationContext context, @Nullable Supplier<Vfs> files) {
     super(context);
     this.context = context;
-    this.follower = new PrimaryFollower(context, () -> restart("this server replaces all its keys"));
+    this.follower = new PrimaryFollower(context, () -> restart("this server replaces all its keys"), files);
   }
 
   /** Returns the replication of a server that has it. */

@@ -2,8 +2,10 @@ package nokv.protocol.resp.server;
 
 import java.util.List;
 import java.util.ServiceLoader;
+import java.util.function.Supplier;
 import nokv.protocol.resp.server.events.Replication;
 import nokv.spi.Command;
+import nokv.spi.Vfs;
 
 /** Creates the {@link Replication} of a server. {@link ServiceLoader} finds it; without one, servers do without. */
 public interface ReplicationProvider {
@@ -14,6 +16,11 @@ public interface ReplicationProvider {
   static ReplicationProvider installed() {
     return ServiceLoader.load(ReplicationProvider.class, ReplicationProvider.class.getClassLoader()).findFirst()
         .orElse(NONE);
+  }
+
+  /** Returns a provider for the server of a node, whose file system decides if temporary files are encrypted. */
+  default ReplicationProvider withFiles(Supplier<Vfs> files) {
+    return this;
   }
 
   /** Creates the replication of one server. */

@@ -122,7 +122,7 @@ public final class RespFrontend implements ProtocolFrontend {
     this(environment, options, config, store, modules, table, nodeStats, listens, ReplicationProvider.installed());
   }
 
-  RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store, Modules modules,
+  public RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store, Modules modules,
       BiFunction<ServerComponents, NodeConfig, CommandTable> table, Supplier<Map<String, Object>> nodeStats,
       boolean listens, ReplicationProvider replications) {
     this.environment = environment;

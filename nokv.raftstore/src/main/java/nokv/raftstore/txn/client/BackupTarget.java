@@ -21,7 +21,7 @@ public record BackupTarget(Vfs vfs, StorageEngineProvider engine, Options option
     var plugins = PluginRegistry.installed();
     var engine = plugins.get(StorageEngineProvider.class, config.plugins().engine());
     var files = plugins.get(VfsProvider.class, config.plugins().vfs());
-    return new BackupTarget(files.open(environment, config.options(files), plugins), engine, config.options(engine));
+    return new BackupTarget(files.openForNode(environment, config, plugins), engine, config.options(engine));
   }
 
   @Override

@@ -66,7 +66,11 @@ public final class RdbExport {
           throw new UnavailableException("keys are missing: the snapshot of the Redis at " + primary + " is not loaded "
               + "yet. Repeat the export when INFO has loading:0, or after REPLICAOF NO ONE to export only a part");
         }
-        return write(node.vfs(), path, keys, selection, bytes -> context.progress().report(bytes, expected));
+        Vfs plain = node.vfs().unencrypted();
+        Map<String, Object> result = write(plain == null ? node.vfs() : plain, path, keys, selection,
+            bytes -> context.progress().report(bytes, expected));
+        if (plain != null) result.put("warning", "the file is not encrypted, because a Redis must be able to read it");
+        return result;
       } finally {
         keys.view.releaseSnapshot();
       }

@@ -42,6 +42,11 @@ public final class FileImport {
   /** A file of a multi-part append-only file. */
   private record Part(Path file, long sequence, boolean base) {}
 
+  /** Opens a file for reading. */
+  interface Opener {
+    InputStream open(Path file) throws IOException;
+  }
+
   private final ReplicationContext context;
   private final KeySelection selection;
   private final LongConsumer progress;
@@ -144,9 +149,9 @@ public final class FileImport {
   }
 
   /** Returns true if the files contain commands, not only the keys of an RDB file. */
-  static boolean hasCommands(List<Path> files) {
+  static boolean hasCommands(List<Path> files, Opener opener) {
     if (files.size() != 1) return true;
-    try (InputStream in = Files.newInputStream(files.getFirst())) {
+    try (InputStream in = opener.open(files.getFirst())) {
       byte[] start = in.readNBytes(DESCRIPTION_BYTES);
       if (!RdbFileReader.isRdb(start)) return true;
       String text = new String(start, StandardCharsets.ISO_8859_1);
@@ -172,9 +177,13 @@ public final class FileImport {
    * @throws CorruptException if one is damaged; what was read before stays imported
    */
   public void run(List<Path> files) {
+    run(files, Files::newInputStream);
+  }
+
+  void run(List<Path> files, Opener opener) {
     PartialImportRecord.deleteKey(context);
     for (int i = 0; i < files.size(); i++) {
-      try (InputStream in = Files.newInputStream(files.get(i))) {
+      try (InputStream in = opener.open(files.get(i))) {
         read(in, files.get(i).toString(), i == files.size() - 1);
       } catch (IOException e) {
         throw new UncheckedIOException(e);

@@ -3,6 +3,7 @@ package nokv.protocol.resp.replication.replica;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -75,9 +76,10 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     }
     if (arguments.bool("follow")) return follow(arguments);
     follower.requireIndependent();
-    return live
-        ? copy(arguments, progress, imported)
-        : load(FileImport.files(path(arguments)), arguments, progress, imported);
+    if (live) return copy(arguments, progress, imported);
+    List<Path> files = FileImport.files(path(arguments));
+    long bytes = files.stream().mapToLong(ImportJob::size).sum();
+    return load(files, Files::newInputStream, bytes, arguments, progress, imported);
   }
 
   private Map<String, Object> accept(Options arguments) {
@@ -133,39 +135,44 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
       throw new InvalidArgumentException("the address selects database " + database + "; remove --db");
     }
     Path file = follower.directory().resolve(SNAPSHOT_FILE);
+    SpillFiles files = follower.files();
     try {
-      try (var connection = follower.connect(address, TIMEOUT_MILLIS);
-          var out = new BufferedOutputStream(Files.newOutputStream(file))) {
+      long size;
+      try (var connection = follower.connect(address, TIMEOUT_MILLIS); var snapshot = files.create(file)) {
+        var out = new BufferedOutputStream(Channels.newOutputStream(snapshot));
         connection.sync(0, "", 0);
         connection.receiveSnapshot(out, bytes -> progress.report(bytes, 0));
+        out.flush();
+        size = snapshot.size();
       }
-      return load(List.of(file), arguments, progress, imported);
+      return load(List.of(file), path -> Channels.newInputStream(files.open(path)), size, arguments, progress,
+          imported);
     } catch (IOException e) {
       throw new UnavailableException("cannot copy the Redis at " + address + ": " + e.getMessage(), e);
     } finally {
-      PrimaryFollower.deleteQuietly(file);
+      files.deleteQuietly(file);
     }
   }
 
-  private Map<String, Object> load(List<Path> files, Options arguments, Command.Progress progress, Runnable imported) {
+  private Map<String, Object> load(List<Path> files, FileImport.Opener opener, long total, Options arguments,
+      Command.Progress progress, Runnable imported) {
     KeySelection selection = selection(arguments);
-    long total = files.stream().mapToLong(ImportJob::size).sum();
     LongConsumer read = bytes -> progress.report(bytes, total);
     long start = context.environment().clock().nanos();
     // what is replaced is gone, so its replacement must be whole
     if (arguments.bool("verify") || arguments.bool("replace"))
-      new FileImport(context, selection, true, read).run(files);
+      new FileImport(context, selection, true, read).run(files, opener);
     var mark = new ImportMark(context.store(), context.environment().clock(), source(arguments));
     var run = new FileImport(context, selection, false, read.andThen(bytes -> mark.renew()));
     mark.set();
     try {
-      if (FileImport.hasCommands(files)) {
+      if (FileImport.hasCommands(files, opener)) {
         follower.runWithExpiredKeys(last -> {
           run.showExpired(last);
-          run.run(files);
+          run.run(files, opener);
         });
       } else {
-        run.run(files);
+        run.run(files, opener);
       }
     } catch (RuntimeException e) {
       // After any other failure, a commit may have taken effect without being counted.

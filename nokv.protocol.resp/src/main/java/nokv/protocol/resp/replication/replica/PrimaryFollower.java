@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
@@ -26,6 +27,7 @@ import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.UnfinishedMark;
+import nokv.spi.Vfs;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,6 +63,7 @@ public final class PrimaryFollower {
   private final GatewayRegistry gateways;
   private final Runnable dropReplicas;
   private final Path directory;
+  private final SpillFiles files;
   /** False for a gateway: another one may continue the load, and several can share a directory. */
   private final boolean keepsSnapshot;
   /** The state that this server has applied; null = it has no primary. */
@@ -82,8 +85,10 @@ public final class PrimaryFollower {
    * in that of the system if it does not exist.
    *
    * @param dropReplicas disconnects the replicas of this server, so that they keep their keys until they get a new copy
+   * @param files returns the node's file system; null = the server has no node
    */
-  public PrimaryFollower(ReplicationContext context, Runnable dropReplicas) {
+  public PrimaryFollower(ReplicationContext context, Runnable dropReplicas, @Nullable Supplier<Vfs> files) {
+    this.files = new SpillFiles(files);
     this.context = context;
     this.dropReplicas = dropReplicas;
     this.settings = context.settings();
@@ -129,6 +134,10 @@ public final class PrimaryFollower {
   /** Returns the folder for temporary files. */
   Path directory() {
     return directory;
+  }
+
+  SpillFiles files() {
+    return files;
   }
 
   /** Returns where a snapshot stays until it is loaded; null = it does not outlive this process. */
@@ -482,13 +491,5 @@ public final class PrimaryFollower {
 
   static byte[] text(String word) {
     return word.getBytes(StandardCharsets.ISO_8859_1);
-  }
-
-  static void deleteQuietly(Path file) {
-    try {
-      Files.deleteIfExists(file);
-    } catch (IOException e) {
-      LOG.warn("cannot delete {}: {}", file, e.getMessage());
-    }
   }
 }

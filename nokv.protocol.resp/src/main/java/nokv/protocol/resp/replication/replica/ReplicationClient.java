@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.SocketTimeoutException;
 import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
+import java.nio.channels.SeekableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -85,6 +85,7 @@ final class ReplicationClient implements Runnable {
   private final ReplicationContext context;
   private final ServerSettings settings;
   private final PrimaryFollower follower;
+  private final SpillFiles files;
   private final int port;
   private final ImportReport report = new ImportReport();
   private final ChangeApplier applier;
@@ -117,6 +118,7 @@ final class ReplicationClient implements Runnable {
   ReplicationClient(ReplicationContext context, PrimaryFollower follower, ReplicaState state, int port) {
     this.context = context;
     this.follower = follower;
+    this.files = follower.files();
     this.settings = context.settings();
     this.state = state;
     this.port = port;
@@ -271,7 +273,7 @@ final class ReplicationClient implements Runnable {
     StreamBuffer received;
     if (sync.full()) {
       Path kept = follower.snapshotFile();
-      try (var snapshot = kept == null ? TemporaryFile.open(follower.directory()) : TemporaryFile.create(kept)) {
+      try (var snapshot = kept == null ? files.temporary(follower.directory()) : files.create(kept)) {
         receiveSnapshot(primary, snapshot);
         snapshotOffset = sync.offset();
         received = receiveStream(primary);
@@ -290,7 +292,7 @@ final class ReplicationClient implements Runnable {
   }
 
   private StreamBuffer receiveStream(PrimaryConnection primary) throws IOException {
-    var received = new StreamBuffer(TemporaryFile.open(follower.directory()));
+    var received = new StreamBuffer(files.temporary(follower.directory()));
     buffer = received;
     context.environment().io().execute(() -> received.fill(primary.stream()));
     return received;
@@ -318,7 +320,7 @@ final class ReplicationClient implements Runnable {
     if (failedSnapshots < MAX_DOUBLINGS) failedSnapshots++; // until it is loaded
   }
 
-  private void receiveSnapshot(PrimaryConnection primary, FileChannel file) throws IOException {
+  private void receiveSnapshot(PrimaryConnection primary, SeekableByteChannel file) throws IOException {
     beginSync();
     LOG.info("full synchronisation with the Redis at {}:{}", state.host(), state.port());
     var out = new BufferedOutputStream(Channels.newOutputStream(file));
@@ -334,7 +336,7 @@ final class ReplicationClient implements Runnable {
     Path kept = follower.snapshotFile();
     if (kept == null || !Files.exists(kept)) return;
     beginSync();
-    try (FileChannel snapshot = FileChannel.open(kept)) {
+    try (var snapshot = files.open(kept)) {
       load(snapshot, state.replicationId(), state.offset());
     }
     phase = Phase.CONNECTING;
@@ -342,9 +344,9 @@ final class ReplicationClient implements Runnable {
   }
 
   /** Replaces all keys and functions by those of the snapshot, if it is complete and has no unknown format. */
-  private void load(FileChannel snapshot, String replicationId, long offset) throws IOException {
+  private void load(SeekableByteChannel snapshot, String replicationId, long offset) throws IOException {
     verify(snapshot);
-    if (follower.snapshotFile() != null) snapshot.force(true);
+    if (follower.snapshotFile() != null) SpillFiles.sync(snapshot);
     store(state.loading(replicationId, offset));
     awaitGateways();
     // For backups, and for the store that REPLICAOF NO ONE leaves in the middle of the load.
@@ -365,13 +367,13 @@ final class ReplicationClient implements Runnable {
     if (!report.leftOut().isEmpty()) LOG.warn("left out of the snapshot: {}", report.leftOut());
   }
 
-  private void read(FileChannel snapshot, KeyLoader loader) throws IOException {
+  private void read(SeekableByteChannel snapshot, KeyLoader loader) throws IOException {
     RdbFileReader.read(RdbReader.of(Channels.newInputStream(snapshot.position(0))),
         "the snapshot of " + state.host() + ":" + state.port(), loader);
   }
 
   /** Reads the complete snapshot without applying it. */
-  private void verify(FileChannel snapshot) throws IOException {
+  private void verify(SeekableByteChannel snapshot) throws IOException {
     var nothing = new ImportReport();
     var dropping = new ChangeApplier(context, true, keys -> {});
     try {
@@ -396,7 +398,7 @@ final class ReplicationClient implements Runnable {
     if (kept == null || !Files.exists(kept)) return;
     try {
       ReplicaState stored = ReplicaState.read(context.keyspaces().get());
-      if (stored == null || stored.complete() || stored.replicationId().isEmpty()) PrimaryFollower.deleteQuietly(kept);
+      if (stored == null || stored.complete() || stored.replicationId().isEmpty()) files.deleteQuietly(kept);
     } catch (NoKVException e) {
       LOG.debug("the store is closed, so {} stays: {}", kept, e.getMessage());
     }

@@ -3,7 +3,7 @@ package nokv.protocol.resp.replication.replica;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
+import java.nio.channels.SeekableByteChannel;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -20,13 +20,13 @@ final class StreamBuffer implements AutoCloseable {
   /** Older than everything in the file. */
   private final ArrayDeque<byte[]> memory = new ArrayDeque<>();
   private long memoryBytes;
-  private final FileChannel file;
+  private final SeekableByteChannel file;
   private long fileStart;
   private long fileEnd;
   private @Nullable IOException failure;
 
   /** @param file empty; closed with the buffer */
-  StreamBuffer(FileChannel file) {
+  StreamBuffer(SeekableByteChannel file) {
     this.file = file;
   }
 
@@ -46,7 +46,8 @@ final class StreamBuffer implements AutoCloseable {
       memory.add(Arrays.copyOf(piece, length));
       memoryBytes += length;
     } else {
-      for (var bytes = ByteBuffer.wrap(piece, 0, length); bytes.hasRemaining();) fileEnd += file.write(bytes, fileEnd);
+      file.position(fileEnd);
+      for (var bytes = ByteBuffer.wrap(piece, 0, length); bytes.hasRemaining();) fileEnd += file.write(bytes);
     }
     notifyAll();
   }
@@ -82,8 +83,9 @@ final class StreamBuffer implements AutoCloseable {
       return next;
     }
     var bytes = ByteBuffer.allocate((int) Math.min(PIECE_BYTES, fileEnd - fileStart));
+    file.position(fileStart);
     while (bytes.hasRemaining()) {
-      if (file.read(bytes, fileStart + bytes.position()) < 0) throw new IOException("the buffer file is too short");
+      if (file.read(bytes) < 0) throw new IOException("the buffer file is too short");
     }
     fileStart += bytes.capacity();
     if (fileStart == fileEnd) {
