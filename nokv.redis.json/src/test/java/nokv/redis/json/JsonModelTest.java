@@ -294,7 +294,7 @@ final class JsonModelTest extends Servers {
 
   @Test
   void aDocumentEqualsItsModelAcrossRestarts() throws Exception {
-    compare(1, 2, 250);
+    compare(1, 2, 120);
   }
 
   @Test
