@@ -1,5 +1,6 @@
 package nokv.spring.transaction;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -12,7 +13,8 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
-import nokv.api.Transaction;
+import nokv.api.Timestamp;
+import nokv.spi.ForwardingTransaction;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -20,53 +22,22 @@ import org.jspecify.annotations.Nullable;
  * A part of Spring's transaction. Committing it keeps its writes for the commit of the whole; rolling it back undoes
  * them. Asynchronous calls finish before they return, because only one thread may use the transaction.
  */
-final class JoinedTransaction implements Transaction {
+final class JoinedTransaction extends ForwardingTransaction {
   /** The version of a write that is not committed, as in {@link Cursor#version}. */
   private static final long UNCOMMITTED = 0;
 
   private final Participation whole;
-  private final Transaction reader;
   private final int start;
   private boolean ended;
 
   JoinedTransaction(Participation whole) {
+    super(whole.transaction());
     this.whole = whole;
-    reader = whole.transaction();
     start = whole.position();
   }
 
   static <T extends @Nullable Object> CompletionStage<T> now(Supplier<T> call) {
     return Stages.on(Runnable::run, call);
-  }
-
-  @Override
-  public long startTimestamp() {
-    return reader.startTimestamp();
-  }
-
-  @Override
-  public byte @Nullable [] get(ColumnFamily family, byte[] key) {
-    return reader.get(family, key);
-  }
-
-  @Override
-  public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
-    return reader.getEntry(family, key);
-  }
-
-  @Override
-  public void prefetch(ColumnFamily family, List<byte[]> keys) {
-    reader.prefetch(family, keys);
-  }
-
-  @Override
-  public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    return reader.multiGet(family, keys);
-  }
-
-  @Override
-  public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
-    return reader.scan(family, range, direction);
   }
 
   @Override
@@ -86,12 +57,17 @@ final class JoinedTransaction implements Transaction {
 
   @Override
   public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction, int limit) {
-    return now(() -> Stages.await(reader.scanAsync(family, range, direction, limit)));
+    return now(() -> Stages.await(inner.scanAsync(family, range, direction, limit)));
   }
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     open().write(family, key, Objects.requireNonNull(value), expiryMillis);
+  }
+
+  @Override
+  public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
+    put(family, key, value, Timestamp.physicalMillis(startTimestamp()) + ttl.toMillis());
   }
 
   @Override

@@ -100,6 +100,19 @@ final class TransactionalStoreTest {
     return rows;
   }
 
+  @Test
+  void aPartThatFailsUndoesItsWritesWithALifetime() {
+    byte[] key = {1};
+    new TransactionTemplate(manager(false)).executeWithoutResult(status -> {
+      assertThrows(IllegalStateException.class, () -> store.transact(part -> {
+        part.put(ColumnFamily.DEFAULT, key, key, Duration.ofHours(1));
+        throw new IllegalStateException("on purpose");
+      }));
+      assertNull(store.get(key));
+    });
+    assertNull(store.get(key));
+  }
+
   /** Random calls within calls, with every propagation, of which some fail. Records what they see. */
   private record Program(Random random, PlatformTransactionManager manager, BiConsumer<Long, Long> writer,
       Supplier<Map<Long, Long>> reader, List<Object> seen) {
