@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,9 +28,7 @@ final class SlowDisk extends ForwardingVfs {
   /** Running syncs by an identity key. */
   private final Map<Object, RunningSync> runningSyncs = new ConcurrentHashMap<>();
   private final AtomicLong lastLogNanos;
-  /** The next check of running syncs; null if none was running at the last one. */
-  private nokv.spi.Timer.@Nullable Cancellable scheduledCheck;
-  private boolean closed;
+  private final PeriodicTask checks;
 
   private record RunningSync(String path, long since) {}
 
@@ -41,21 +38,14 @@ final class SlowDisk extends ForwardingVfs {
     syncLatency = HistogramTimer.in(environment.metrics(), "disk.sync_latency");
     slowSyncs = environment.metrics().counter("disk.slow_syncs");
     lastLogNanos = new AtomicLong(environment.clock().nanos() - LOG_INTERVAL.toNanos());
+    checks = PeriodicTask.onDemand(environment, "slow syncs", SLOW_SYNC, this::checkRunningSyncs);
   }
 
-  private synchronized void scheduleCheck() {
-    if (closed || scheduledCheck != null || runningSyncs.isEmpty()) return;
-    scheduledCheck = environment.timer().schedule(SLOW_SYNC, this::checkRunningSyncs);
-  }
-
-  private void checkRunningSyncs() {
+  private boolean checkRunningSyncs() {
     long now = environment.clock().nanos();
     for (RunningSync sync : runningSyncs.values())
       if (now - sync.since > SLOW_SYNC.toNanos()) logSlowSync(sync.path, now - sync.since, "is still running after");
-    synchronized (this) {
-      scheduledCheck = null;
-      scheduleCheck();
-    }
+    return !runningSyncs.isEmpty();
   }
 
   private void logSlowSync(String path, long nanos, String what) {
@@ -70,7 +60,7 @@ final class SlowDisk extends ForwardingVfs {
     long start = environment.clock().nanos();
     var key = new Object();
     runningSyncs.put(key, new RunningSync(path, start));
-    scheduleCheck();
+    checks.wake();
     try {
       sync.run();
     } finally {
@@ -97,10 +87,7 @@ final class SlowDisk extends ForwardingVfs {
 
   @Override
   public void close() {
-    synchronized (this) {
-      closed = true;
-      if (scheduledCheck != null) scheduledCheck.cancel();
-    }
+    checks.close();
     super.close();
   }
 

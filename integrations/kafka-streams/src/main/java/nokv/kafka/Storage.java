@@ -19,8 +19,8 @@ import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
-import nokv.spi.Timer;
 import nokv.spi.ValueStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -82,7 +82,7 @@ final class Storage {
   private long lastVersion;
   private long lastSequence;
   private long sequenceAtLastMaintenance;
-  private Timer.@Nullable Cancellable maintenance;
+  private @Nullable PeriodicTask maintenance;
 
   private Storage(String directory, Environment environment, ValueStore values, StorageEngine engine,
       boolean transactional) {
@@ -126,6 +126,7 @@ final class Storage {
     started = true;
     if (transactional) engine.onFlush(retention::flushed);
     maintain();
+    maintenance = PeriodicTask.start(environment, "state store " + directory, MAINTENANCE_INTERVAL, this::maintain);
   }
 
   // Reads
@@ -262,7 +263,6 @@ final class Storage {
 
   private synchronized void maintain() {
     if (closed) return;
-    maintenance = environment.timer().schedule(MAINTENANCE_INTERVAL, this::maintain);
     lastVersion = Math.max(lastVersion, now());
     long flushed = engine.flushedSequence();
     if (!transactional) {
@@ -295,7 +295,7 @@ final class Storage {
   /** Flushes and closes the engine, also if the flush fails. */
   void close() {
     closed = true;
-    if (maintenance != null) maintenance.cancel();
+    if (maintenance != null) maintenance.close();
     try (values; engine) {
       flush();
     }

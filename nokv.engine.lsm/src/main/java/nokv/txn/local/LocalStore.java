@@ -36,6 +36,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Oracle;
+import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.feed.Feeds;
@@ -76,8 +77,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
   private final long openedNanos;
   private final FeedRetention feedRetention;
   private final Feeds feeds;
+  /** Null = the store is read-only. */
+  private final @Nullable PeriodicTask retention;
   private volatile boolean closed;
-  private Timer.@Nullable Cancellable nextAdvance;
 
   LocalStore(StorageEngine engine, Oracle oracle, Environment environment, Settings settings) {
     super(engine, environment.io());
@@ -93,7 +95,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     snapshots = sequencer.snapshots;
     metrics = new TransactionMetrics(environment.metrics(), snapshots, feedRetention, sequencer::visible);
     maxTransactionBytes = settings.maxTransactionBytes();
-    if (!settings.readOnly()) scheduleAdvance();
+    retention = settings.readOnly() ? null : PeriodicTask.start(environment, "versions", ADVANCE_INTERVAL, this::advance);
   }
 
   /**
@@ -478,18 +480,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
 
   // Maintenance
 
-  private synchronized void scheduleAdvance() {
-    if (!closed) nextAdvance = timer.schedule(ADVANCE_INTERVAL, this::advance);
-  }
-
   private void advance() {
-    try {
-      if (closed) return;
-      limitFeeds();
-      snapshots.advance();
-    } finally {
-      scheduleAdvance();
-    }
+    limitFeeds();
+    snapshots.advance();
   }
 
   @Override
@@ -501,7 +494,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
   public synchronized void close() {
     if (closed) return;
     closed = true;
-    if (nextAdvance != null) nextAdvance.cancel();
+    if (retention != null) retention.close();
     sequencer.wakeWaiters();
     metrics.close();
   }

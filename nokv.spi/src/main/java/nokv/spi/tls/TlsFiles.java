@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
@@ -21,6 +20,7 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import nokv.api.ConfigException;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
+import nokv.spi.PeriodicTask;
 import nokv.spi.Security;
 import nokv.spi.Timer.Cancellable;
 import org.jspecify.annotations.Nullable;
@@ -175,20 +175,10 @@ public final class TlsFiles {
    * @return ends it
    */
   public Cancellable watch(Environment environment) {
-    var ended = new AtomicBoolean();
-    if (!sources.isEmpty()) schedule(environment, ended);
-    return () -> ended.set(true);
-  }
-
-  private void schedule(Environment environment, AtomicBoolean ended) {
-    environment.timer().schedule(INTERVAL, () -> {
-      if (ended.get()) return;
-      try {
-        for (Source source : sources) source.check(environment);
-      } finally {
-        schedule(environment, ended);
-      }
-    });
+    if (sources.isEmpty()) return () -> {};
+    return PeriodicTask.start(environment, "certificates", INTERVAL, () -> {
+      for (Source source : sources) source.check(environment);
+    })::close;
   }
 
   /** Files that are renewed together. */

@@ -230,13 +230,12 @@ public final class RespFrontend implements ProtocolFrontend {
         environment.events());
     gateways.onRead(gatewayModules::check);
     gateways.start(listening == null ? null : listening.localAddress());
-    this.idleClients = new IdleClientReaper(connections, memory, descriptors, settings, environment);
     if (standby == null) startWriters(!config.readOnly());
     else followSource(standby, remote);
     if (local || listening != null) evictor.start();
     certificateRenewal = options.tlsOptions().watch(environment);
     load.start();
-    idleClients.start();
+    this.idleClients = new IdleClientReaper(connections, memory, descriptors, settings, environment);
     expiries.scanStore();
   }
 

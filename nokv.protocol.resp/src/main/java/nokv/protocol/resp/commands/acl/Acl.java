@@ -26,6 +26,7 @@ import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.EventLog;
+import nokv.spi.PeriodicTask;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -84,7 +85,8 @@ public final class Acl {
   /** True if a standby or restore has brought data whose users could not be read yet. */
   private volatile boolean behindData;
   private final AtomicLong epoch = new AtomicLong();
-  private volatile boolean closed;
+  private final PeriodicTask polls;
+  private long pollCount;
 
   /**
    * Creates the access control of a frontend; {@link #start} reads the users.
@@ -107,6 +109,7 @@ public final class Acl {
     this.defaultUser = new AclUser(AclUser.DEFAULT,
         configuredRights.getOrDefault(AclUser.DEFAULT, AclRights.ofDefaultUser(commands)));
     users.put(AclUser.DEFAULT, defaultUser);
+    this.polls = PeriodicTask.onDemand(common.environment(), "users", Duration.ofMillis(POLL_MILLIS), this::poll);
   }
 
   // Loading
@@ -118,7 +121,7 @@ public final class Acl {
     } catch (NoKVException e) {
       LOG.warn("reading the users failed, clients get LOADING until a retry succeeds: {}", e.getMessage());
     }
-    if (needsPolls()) poll(1);
+    if (needsPolls()) polls.wake();
     if (sharedStore) commandContext.settings().beforeLoadingEnds(this::reloadAfterRestore);
   }
 
@@ -133,15 +136,10 @@ public final class Acl {
     return loaded;
   }
 
-  private void poll(long round) {
-    if (closed) return;
-    commandContext.environment().timer().schedule(Duration.ofMillis(POLL_MILLIS), () -> {
-      if (closed) return;
-      if (!isReady() || outdated || pollsNeeded.getAsBoolean() || sharedStore && round % POLLS_PER_ROUTINE_READ == 0) {
-        reloadIfChanged(false);
-      }
-      if (needsPolls()) poll(round + 1);
-    });
+  private boolean poll() {
+    boolean routine = sharedStore && ++pollCount % POLLS_PER_ROUTINE_READ == 0;
+    if (!isReady() || outdated || pollsNeeded.getAsBoolean() || routine) reloadIfChanged(false);
+    return needsPolls();
   }
 
   private boolean needsPolls() {
@@ -182,7 +180,7 @@ public final class Acl {
   }
 
   public void close() {
-    closed = true;
+    polls.close();
   }
 
   private static long storedGeneration(Keyspace keys) {

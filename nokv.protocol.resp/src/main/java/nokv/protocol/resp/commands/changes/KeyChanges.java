@@ -30,7 +30,7 @@ import nokv.protocol.resp.commands.data.StreamId;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Environment;
-import nokv.spi.Timer;
+import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -129,6 +129,7 @@ public final class KeyChanges implements AutoCloseable {
   private final Predicate<ByteString> awaited;
   private final RecentHistory history;
   private final ChangeLoader loader;
+  private final PeriodicTask cleanup;
   private final LinkedHashMap<Place, Known> places = new LinkedHashMap<>(16, 0.75f, true);
   private final LoadCache cache = new LoadCache(CACHE_BYTES);
   private final Deque<Place> waitingLoads = new ArrayDeque<>();
@@ -140,7 +141,6 @@ public final class KeyChanges implements AutoCloseable {
   private boolean tailStarted;
   private long watchesCheckedNanos;
   private long usedNanos;
-  private Timer.@Nullable Cancellable cleanup;
   private boolean closed;
 
   /**
@@ -154,6 +154,7 @@ public final class KeyChanges implements AutoCloseable {
     this.awaited = awaited;
     history = new RecentHistory(store, environment.clock(), PAUSE);
     loader = new ChangeLoader(store, environment.clock(), INDEX_BYTES);
+    cleanup = PeriodicTask.onDemand(environment, "key changes", CLEANUP_INTERVAL, this::cleanUp);
   }
 
   /** Returns the ID after all changes that a transaction can see, for {@code $}. */
@@ -221,7 +222,7 @@ public final class KeyChanges implements AutoCloseable {
     keep(after, needed, present);
     synchronized (this) {
       usedNanos = environment.clock().nanos();
-      scheduleCleanup();
+      cleanup.wake();
       ChangeLoad.Loaded loaded = cache.find(place.stream, after, since, count);
       if (loaded != null) return take(place.stream, name, loaded, count);
       Known known = places.get(place);
@@ -470,20 +471,15 @@ public final class KeyChanges implements AutoCloseable {
 
   // ---- the end
 
-  private void scheduleCleanup() {
-    if (cleanup == null && !closed) cleanup = environment.timer().schedule(CLEANUP_INTERVAL, this::cleanUp);
-  }
-
-  private void cleanUp() {
+  private boolean cleanUp() {
     history.expire();
     boolean hasIndexes = loader.expire(PAUSE);
     synchronized (this) {
-      cleanup = null;
       if (tail == null && environment.clock().nanos() - usedNanos > PAUSE.toNanos()) {
         places.clear();
         cache.clear();
       }
-      if (hasIndexes || !places.isEmpty() || !history.isEmpty()) scheduleCleanup();
+      return hasIndexes || !places.isEmpty() || !history.isEmpty();
     }
   }
 
@@ -501,7 +497,7 @@ public final class KeyChanges implements AutoCloseable {
     synchronized (this) {
       closed = true;
       following = tail;
-      if (cleanup != null) cleanup.cancel();
+      cleanup.close();
       watches.clear();
       places.clear();
       cache.clear();

@@ -18,8 +18,7 @@ import nokv.api.NoKVException;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
-import nokv.spi.Timer;
-import org.jspecify.annotations.Nullable;
+import nokv.spi.PeriodicTask;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,11 +65,11 @@ public final class OrphanCollector implements CommitListener {
   private final Counter reclaimed;
   private final Counter deleted;
   private final FieldListener listener;
+  private final PeriodicTask task;
   /** Key at which the next step starts; empty = at the beginning. Used by one task at a time. */
   private byte[] position = {};
   private volatile BooleanSupplier responsible = () -> true;
   private volatile boolean closed;
-  private Timer.@Nullable Cancellable scheduledStep;
 
   /**
    * @param reclaimed counts the collections whose elements a pass has found
@@ -83,6 +82,7 @@ public final class OrphanCollector implements CommitListener {
     this.reclaimed = reclaimed;
     this.deleted = deleted;
     this.listener = listener;
+    this.task = PeriodicTask.paced(environment, "orphans", STEP_INTERVAL, this::run);
   }
 
   /**
@@ -92,7 +92,7 @@ public final class OrphanCollector implements CommitListener {
    */
   public void start(BooleanSupplier isResponsible) {
     responsible = isResponsible;
-    schedule(STEP_INTERVAL);
+    task.wake();
   }
 
   /**
@@ -111,16 +111,12 @@ public final class OrphanCollector implements CommitListener {
     });
   }
 
-  private synchronized void schedule(Duration delay) {
-    if (!closed) scheduledStep = environment.timer().schedule(delay, this::run);
-  }
-
   public synchronized void close() {
     closed = true;
-    if (scheduledStep != null) scheduledStep.cancel();
+    task.close();
   }
 
-  private void run() {
+  private Duration run() {
     boolean more = false;
     try {
       more = responsible.getAsBoolean() && step();
@@ -129,7 +125,7 @@ public final class OrphanCollector implements CommitListener {
         LOG.warn("deleting the elements of expired and overwritten collections failed, will retry: {}", e.getMessage());
       }
     }
-    schedule(more ? STEP_INTERVAL : PASS_INTERVAL);
+    return more ? STEP_INTERVAL : PASS_INTERVAL;
   }
 
   /**

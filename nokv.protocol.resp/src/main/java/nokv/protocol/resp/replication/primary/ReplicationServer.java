@@ -33,7 +33,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Environment;
-import nokv.spi.Timer;
+import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,6 +74,7 @@ public class ReplicationServer implements Replication {
   private final @Nullable ChangeFeed changes;
   private final FieldExpirySender fieldExpiries;
   private final Durability durability;
+  private final PeriodicTask checks;
   private final List<Replica> replicas = new CopyOnWriteArrayList<>();
   private final AtomicBoolean acknowledgementsAwaited = new AtomicBoolean();
   private volatile ReplicationStream stream = new ReplicationStream(0);
@@ -88,9 +89,7 @@ public class ReplicationServer implements Replication {
   private long lastPingNanos;
   /** End of the stream when acknowledgements were last requested. */
   private long requestedOffset = -1;
-  private boolean closed;
   private volatile boolean positionWritten;
-  private Timer.@Nullable Cancellable timer;
 
   /** Creates a server without replicas. */
   public ReplicationServer(ReplicationContext context) {
@@ -104,6 +103,7 @@ public class ReplicationServer implements Replication {
         ? new ChangeFeed(this, context.store(), keyspaces, environment, maxStreamBytes)
         : null;
     this.fieldExpiries = new FieldExpirySender(this, keyspaces, environment.io());
+    this.checks = PeriodicTask.onDemand(environment, "replicas", CHECK_INTERVAL, this::check);
     this.id = newId();
     settings.countReplicas(this::goodReplicas);
     environment.metrics().gauge("resp.replicas", () -> replicas::size);
@@ -158,7 +158,7 @@ public class ReplicationServer implements Replication {
   private void activate() {
     active = true;
     lastPingNanos = nanos();
-    schedule();
+    checks.wake();
     context.server().links().announceReplicas(true);
   }
 
@@ -546,15 +546,11 @@ public class ReplicationServer implements Replication {
 
   // ---- once a second, while active
 
-  private void schedule() {
-    if (!closed) timer = environment.timer().schedule(CHECK_INTERVAL, this::check);
-  }
-
-  private void check() {
+  private boolean check() {
     long now = nanos();
     boolean unused;
     synchronized (this) {
-      if (!active || closed) return;
+      if (!active) return false;
       long timeoutNanos = TimeUnit.SECONDS.toNanos(timeoutSeconds());
       for (Replica replica : replicas) {
         if (replica.state() == Replica.State.ONLINE && replica.options.knowsOffsets
@@ -569,16 +565,15 @@ public class ReplicationServer implements Replication {
       trim();
       long ttlSeconds = settings.number("repl-backlog-ttl");
       unused = ttlSeconds > 0 && replicas.isEmpty() && now - lastDetachedNanos > TimeUnit.SECONDS.toNanos(ttlSeconds);
-      schedule();
     }
     fieldExpiries.proceed();
     if (unused) runBetweenCommands(this::deactivate);
+    return true;
   }
 
   private synchronized void deactivate() {
     if (!replicas.isEmpty() || !active) return;
     active = false;
-    if (timer != null) timer.cancel();
     context.server().links().announceReplicas(false);
     restart("");
     if (changes != null) changes.wake();
@@ -586,10 +581,7 @@ public class ReplicationServer implements Replication {
 
   @Override
   public void close(long deadlineNanos) {
-    synchronized (this) {
-      closed = true;
-      if (timer != null) timer.cancel();
-    }
+    checks.close();
     if (changes != null) changes.close();
     boolean resumable = isActive() && !fieldExpiries.isPending();
     if (resumable) {

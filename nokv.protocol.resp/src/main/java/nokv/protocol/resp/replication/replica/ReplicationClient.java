@@ -33,7 +33,7 @@ import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ProtocolException;
-import nokv.spi.Timer;
+import nokv.spi.PeriodicTask;
 import nokv.spi.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -113,7 +113,7 @@ final class ReplicationClient implements Runnable {
   private boolean needsSnapshot;
   /** True if a command of the stream was not applied since the last snapshot. */
   private boolean incomplete;
-  private Timer.@Nullable Cancellable acknowledgement;
+  private @Nullable PeriodicTask acknowledgements;
 
   ReplicationClient(ReplicationContext context, PrimaryFollower follower, ReplicaState state, int port) {
     this.context = context;
@@ -222,7 +222,7 @@ final class ReplicationClient implements Runnable {
   }
 
   private void disconnect() {
-    if (acknowledgement != null) acknowledgement.cancel();
+    if (acknowledgements != null) acknowledgements.close();
     if (phase == Phase.CONNECTED) downSinceNanos = now();
     phase = Phase.CONNECT;
     takenOffset = 0;
@@ -269,7 +269,8 @@ final class ReplicationClient implements Runnable {
     connection = primary;
     if (stopped.isDone()) return;
     PrimaryConnection.Sync sync = primary.sync(port, known, state.offset());
-    acknowledgeLater(primary);
+    acknowledgements = PeriodicTask.start(context.environment(), "acknowledgements", ACKNOWLEDGE,
+        () -> acknowledge(primary));
     StreamBuffer received;
     if (sync.full()) {
       Path kept = follower.snapshotFile();
@@ -298,21 +299,17 @@ final class ReplicationClient implements Runnable {
     return received;
   }
 
-  private void acknowledgeLater(PrimaryConnection primary) {
-    acknowledgement = context.environment().timer().schedule(ACKNOWLEDGE, () -> {
-      if (connection != primary) return;
-      try {
-        // With diskless replication, the stream begins with the first acknowledgement after the primary has detected
-        // the end of the snapshot, which can take some time.
-        if (phase == Phase.CONNECTED) primary.acknowledge(appliedOffset);
-        else if (buffer != null) primary.acknowledge(snapshotOffset);
-        else primary.keepAlive();
-      } catch (IOException e) {
-        LOG.debug("sending to the primary failed: {}", e.getMessage()); // the reading task fails, too
-        return;
-      }
-      acknowledgeLater(primary);
-    });
+  private void acknowledge(PrimaryConnection primary) {
+    if (connection != primary) return;
+    try {
+      // With diskless replication, the stream begins with the first acknowledgement after the primary has detected the
+      // end of the snapshot, which can take some time.
+      if (phase == Phase.CONNECTED) primary.acknowledge(appliedOffset);
+      else if (buffer != null) primary.acknowledge(snapshotOffset);
+      else primary.keepAlive();
+    } catch (IOException e) {
+      LOG.debug("sending to the primary failed: {}", e.getMessage()); // the reading task fails, too
+    }
   }
 
   private void beginSync() {

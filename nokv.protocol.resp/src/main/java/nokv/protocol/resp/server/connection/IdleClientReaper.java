@@ -4,8 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.spi.Environment;
-import nokv.spi.Timer;
-import org.jspecify.annotations.Nullable;
+import nokv.spi.PeriodicTask;
 
 /**
  * Closes clients that exceed the {@code timeout} parameter, and clients that hold memory others wait for. Checks all
@@ -19,26 +18,21 @@ public final class IdleClientReaper {
   private final FileDescriptorLimit descriptors;
   private final ServerSettings settings;
   private final Environment environment;
-  private Timer.@Nullable Cancellable next;
-  private boolean closed;
+  private final PeriodicTask checks;
 
+  /** Starts the checks. */
   public IdleClientReaper(Connections connections, ClientMemoryLimiter memory, FileDescriptorLimit descriptors,
-      ServerSettings settings,
-      Environment environment) {
+      ServerSettings settings, Environment environment) {
     this.connections = connections;
     this.memory = memory;
     this.descriptors = descriptors;
     this.settings = settings;
     this.environment = environment;
+    this.checks = PeriodicTask.start(environment, "idle clients", CHECK_INTERVAL, this::check);
   }
 
-  public synchronized void start() {
-    if (!closed) next = environment.timer().schedule(CHECK_INTERVAL, this::check);
-  }
-
-  public synchronized void close() {
-    closed = true;
-    if (next != null) next.cancel();
+  public void close() {
+    checks.close();
   }
 
   private void check() {
@@ -47,6 +41,5 @@ public final class IdleClientReaper {
     if (timeoutSeconds > 0) for (Connection each : connections.all()) each.closeIfIdle(since);
     memory.enforceTimeouts();
     descriptors.update(connections.size());
-    start();
   }
 }

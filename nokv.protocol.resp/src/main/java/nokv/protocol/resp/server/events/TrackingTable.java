@@ -25,6 +25,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -72,7 +73,7 @@ public final class TrackingTable implements ChangeListener {
   private final Map<ByteString, Set<Connection>> prefixes = new LinkedHashMap<>();
   private long tableBytes;
   private long readerCount;
-  private boolean leaseCheckScheduled;
+  private final PeriodicTask leaseChecks;
   private long nextBroadcastMillis;
   private volatile boolean active;
 
@@ -80,6 +81,8 @@ public final class TrackingTable implements ChangeListener {
     this.settings = settings;
     this.environment = environment;
     this.gateways = gateways;
+    this.leaseChecks = PeriodicTask.onDemand(environment, "tracking leases", Duration.ofMillis(LEASE_CHECK_MILLIS),
+        this::expireLeases);
   }
 
   /** Returns true if any client uses tracking. */
@@ -358,14 +361,11 @@ public final class TrackingTable implements ChangeListener {
   // Leases, while the changes of another gateway are not visible
 
   private void scheduleLeaseCheck() {
-    if (gateways.isComplete() || leaseCheckScheduled || !active) return;
-    leaseCheckScheduled = true;
-    environment.timer().schedule(Duration.ofMillis(LEASE_CHECK_MILLIS), this::expireLeases);
+    if (active && !gateways.isComplete()) leaseChecks.wake();
   }
 
-  private synchronized void expireLeases() {
-    leaseCheckScheduled = false;
-    if (gateways.isComplete()) return;
+  private synchronized boolean expireLeases() {
+    if (gateways.isComplete()) return false;
     long now = environment.clock().millis();
     while (!table.isEmpty()) {
       var oldest = table.entrySet().iterator().next();
@@ -380,6 +380,6 @@ public final class TrackingTable implements ChangeListener {
         }
       }
     }
-    scheduleLeaseCheck();
+    return active;
   }
 }

@@ -23,6 +23,7 @@ import nokv.protocol.resp.settings.EvictionPolicy;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.spi.Environment;
 import nokv.spi.OwnMetrics;
+import nokv.spi.PeriodicTask;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,7 +68,7 @@ public final class KeyEvictor implements CommitListener {
   private final Environment environment;
   private final OwnMetrics gauges;
   private final AtomicBoolean running = new AtomicBoolean();
-  private final AtomicBoolean checking = new AtomicBoolean();
+  private final PeriodicTask checks;
   private volatile boolean closed;
   private volatile long pausedUntilNanos;
   /** True if other processes may have written without a report since the last round began. */
@@ -95,6 +96,7 @@ public final class KeyEvictor implements CommitListener {
     this.deleter = deleter;
     this.links = links;
     this.environment = environment;
+    this.checks = PeriodicTask.onDemand(environment, "eviction", CHECK_INTERVAL, this::check);
     this.scan = new KeyScan(store);
     this.scores = new CandidateScores(accesses, links, environment);
     this.gauges = new OwnMetrics(environment.metrics());
@@ -121,6 +123,7 @@ public final class KeyEvictor implements CommitListener {
 
   public void close() {
     closed = true;
+    checks.close();
     gauges.close();
   }
 
@@ -138,19 +141,16 @@ public final class KeyEvictor implements CommitListener {
     limit.setFull(false);
     pausedUntilNanos = environment.clock().nanos();
     wake();
-    if (links.isActive() && bytes > 0 && checking.compareAndSet(false, true)) check();
+    if (links.isActive() && check()) checks.wake();
   }
 
   /** Notices once a second what no commit here reports: changes by others, and the end of the gateway that evicted. */
-  private void check() {
-    if (closed || settings.maxMemoryBytes() == 0) {
-      checking.set(false);
-      return;
-    }
+  private boolean check() {
+    if (closed || settings.maxMemoryBytes() == 0) return false;
     unreported |= !links.isGrowthComplete();
     outdated |= unreported && environment.clock().nanos() - outdatedFromNanos >= 0;
     wake();
-    environment.timer().schedule(CHECK_INTERVAL, this::check);
+    return true;
   }
 
   private boolean refusesData() {

@@ -26,6 +26,7 @@ import nokv.protocol.resp.server.gateways.GatewayLinks;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import nokv.spi.Timer;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
@@ -144,7 +145,7 @@ public final class BlockedClients {
   private final GatewayLinks gateways;
   /** Keys whose waiters are about to be executed again. Each has one task, which writers of the key wait for. */
   private final Set<ByteString> retried = new HashSet<>();
-  private boolean pollScheduled;
+  private final PeriodicTask polls;
   private volatile boolean closed;
   private volatile int count;
 
@@ -160,6 +161,7 @@ public final class BlockedClients {
     this.store = store;
     this.environment = environment;
     this.gateways = gateways;
+    this.polls = PeriodicTask.onDemand(environment, "blocked keys", Duration.ofMillis(POLL_MILLIS), this::pollVersions);
   }
 
   boolean isEmpty() {
@@ -233,7 +235,7 @@ public final class BlockedClients {
     if (closed || connection.hasHungUp()) end(waiter, reply -> {});
     else if (waiter.work != null) waiter.work.get().thenAccept(reply -> end(waiter, reply));
     if (gateways.isActive()) gateways.confirmed().thenRun(() -> lookAgain(waiter));
-    schedulePoll();
+    if (needsPolls()) polls.wake();
   }
 
   /** Executes the request again after a while, if time alone can give it something to reply. */
@@ -355,7 +357,7 @@ public final class BlockedClients {
   /** Writes to any key may have been missed: executes all waiters again, and polls if that is necessary from now on. */
   public void onInterrupted() {
     retryAll();
-    schedulePoll();
+    if (needsPolls()) polls.wake();
   }
 
   /**
@@ -399,26 +401,23 @@ public final class BlockedClients {
     return waiters.containsKey(key);
   }
 
-  private synchronized void schedulePoll() {
-    if (gateways.isComplete() || pollScheduled || closed || waiters.isEmpty()) return;
-    pollScheduled = true;
-    environment.timer().schedule(Duration.ofMillis(POLL_MILLIS), this::pollVersions);
+  private synchronized boolean needsPolls() {
+    return !gateways.isComplete() && !waiters.isEmpty();
   }
 
-  private void pollVersions() {
+  private boolean pollVersions() {
     List<ByteString> keys;
     synchronized (this) {
       keys = waiters.keySet().stream().limit(KEYS_PER_POLL).toList();
       // the next poll begins after them
       for (ByteString key : keys) waiters.put(key, java.util.Objects.requireNonNull(waiters.remove(key)));
-      pollScheduled = false;
     }
     for (ByteString key : keys) {
       store.getEntryAsync(ColumnFamily.REDIS, key.bytes()).whenComplete((entry, failure) -> {
         if (failure == null) checkVersion(key, entry);
       });
     }
-    schedulePoll();
+    return needsPolls();
   }
 
   /**
@@ -437,6 +436,7 @@ public final class BlockedClients {
 
   /** Ends all waits without a reply, because the server is closing. */
   public void close() {
+    polls.close();
     var all = new ArrayList<Waiter>();
     synchronized (this) {
       closed = true;

@@ -24,6 +24,7 @@ import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -97,6 +98,7 @@ public final class GatewayLinks implements ChangeListener {
   private final boolean sharedStore;
   private final long maxUnsentBytes;
   private final KeyTurns turns;
+  private final PeriodicTask checks;
   private final CompletableFuture<Void> ready = new CompletableFuture<>();
   /** The fields below are guarded by this object. */
   private final LocalSubscriptions local = new LocalSubscriptions();
@@ -125,6 +127,7 @@ public final class GatewayLinks implements ChangeListener {
     this.complete = !shared;
     this.maxUnsentBytes = Math.min(options.outputLimitBytes(), Runtime.getRuntime().maxMemory() / HEAP_DIVISOR);
     this.turns = new KeyTurns(environment, this::report);
+    this.checks = PeriodicTask.onDemand(environment, "gateway links", CHECK_INTERVAL, this::check);
   }
 
   /** Opens links to all other gateways, now and whenever one appears. */
@@ -138,7 +141,7 @@ public final class GatewayLinks implements ChangeListener {
       sockets = transport;
     }
     registry.onRead(this::connect);
-    environment.timer().schedule(CHECK_INTERVAL, this::check);
+    checks.wake();
     environment.timer().schedule(START_TIMEOUT, () -> ready.complete(null));
   }
 
@@ -579,8 +582,7 @@ public final class GatewayLinks implements ChangeListener {
   }
 
   /** Closes silent links, and sends a SYNC over the others, to which the other end replies. */
-  private void check() {
-    if (closed) return;
+  private boolean check() {
     var links = new ArrayList<GatewayLink>();
     synchronized (this) {
       for (Peer peer : peers.values()) links.addAll(peer.links());
@@ -591,7 +593,7 @@ public final class GatewayLinks implements ChangeListener {
       else if (link.outgoing) link.sync();
     }
     warnOfUnlinked();
-    environment.timer().schedule(CHECK_INTERVAL, this::check);
+    return true;
   }
 
   /** Logs once that a gateway is running but cannot be linked. */
@@ -699,6 +701,7 @@ public final class GatewayLinks implements ChangeListener {
   /** Closes all links, which shows the other gateways at once that this one has ended. */
   public void close() {
     closed = true;
+    checks.close();
     var links = new ArrayList<GatewayLink>();
     synchronized (this) {
       for (Peer peer : peers.values()) links.addAll(peer.links());

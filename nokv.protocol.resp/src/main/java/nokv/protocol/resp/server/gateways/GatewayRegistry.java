@@ -25,6 +25,7 @@ import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import nokv.spi.Topology;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,6 +54,7 @@ public final class GatewayRegistry {
   private final Environment environment;
   private final Function<@Nullable SocketAddress, Gateway> description;
   private final boolean sharedStore;
+  private final PeriodicTask renewals;
   private final boolean tls;
   private final List<Runnable> memberListeners = new CopyOnWriteArrayList<>();
   private final List<Runnable> readListeners = new CopyOnWriteArrayList<>();
@@ -78,6 +80,7 @@ public final class GatewayRegistry {
     long instance = environment.random().getAsLong();
     this.description = address -> Gateway.self(instance, options, (InetSocketAddress) address, topology);
     this.sharedStore = shared;
+    this.renewals = PeriodicTask.onDemand(environment, "gateway records", READ_INTERVAL, this::renewOrRead);
     this.tls = options.tls() != null;
   }
 
@@ -90,7 +93,7 @@ public final class GatewayRegistry {
     Gateway own = description.apply(address);
     self = own;
     members = List.of(own);
-    if (sharedStore) renewRepeatedly();
+    if (sharedStore && renewOrRead()) renewals.wake();
   }
 
   /** Sets the status text in the record of this gateway, which is written within about a second of a change. */
@@ -197,17 +200,17 @@ public final class GatewayRegistry {
     });
   }
 
-  private void renewRepeatedly() {
-    if (closed) return;
+  /** Returns false once the store is closed. */
+  private boolean renewOrRead() {
     try {
       if (isRenewalDue()) renew();
       else read();
     } catch (ClosedException e) {
-      return;
+      return false;
     } catch (NoKVException e) {
       LOG.debug("cannot renew the record of this gateway, will retry: {}", e.getMessage());
     }
-    environment.timer().schedule(READ_INTERVAL, this::renewRepeatedly);
+    return true;
   }
 
   private boolean isRenewalDue() {
@@ -276,6 +279,7 @@ public final class GatewayRegistry {
   public void close() {
     if (closed || self == null) return;
     closed = true;
+    renewals.close();
     if (!sharedStore) return;
     try {
       store.writeAsync(new WriteBatch().delete(ColumnFamily.REDIS_SYSTEM, key(self().instance()))).toCompletableFuture()

@@ -3,7 +3,7 @@ package nokv.protocol.resp.server.statistics;
 import java.time.Duration;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.spi.Environment;
-import nokv.spi.Timer;
+import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 
 /** Samples the command and network rates and the peak heap usage once a second. Thread-safe. */
@@ -26,8 +26,7 @@ public final class LoadSampler implements AutoCloseable {
   private Totals totals;
   private Rates rates = new Rates(0, 0, 0);
   private long peakBytes;
-  private boolean closed;
-  private Timer.@Nullable Cancellable next;
+  private @Nullable PeriodicTask samples;
 
   public LoadSampler(ServerMetrics metrics, Environment environment) {
     this.metrics = metrics;
@@ -41,7 +40,7 @@ public final class LoadSampler implements AutoCloseable {
   }
 
   public synchronized void start() {
-    if (!closed) next = environment.timer().schedule(SECOND, this::sample);
+    samples = PeriodicTask.start(environment, "load", SECOND, this::sample);
   }
 
   private synchronized void sample() {
@@ -49,7 +48,6 @@ public final class LoadSampler implements AutoCloseable {
     rates = now.since(totals);
     totals = now;
     peakBytes(ServerSettings.usedMemoryBytes());
-    start();
   }
 
   public synchronized Rates rates() {
@@ -64,7 +62,6 @@ public final class LoadSampler implements AutoCloseable {
 
   @Override
   public synchronized void close() {
-    closed = true;
-    if (next != null) next.cancel();
+    if (samples != null) samples.close();
   }
 }
