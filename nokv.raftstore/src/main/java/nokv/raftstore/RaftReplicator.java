@@ -44,6 +44,7 @@ import nokv.raftstore.txn.server.TransactionScheduler;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
+import nokv.spi.PeriodicTask;
 import nokv.spi.RegionHook;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
@@ -109,10 +110,11 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       if (own == null) {
         var stores = new KnownStores(config.topology());
         var network = closeLater(parts, new GrpcNetwork(transport, 0, stores::address));
-        var client = new RaftReplicator(environment, settings, config, transport,
-            router(environment, settings, config, network, stores), null, null, null, null, parts);
-        client.refreshStoresLater();
-        return client;
+        Router router = router(environment, settings, config, network, stores);
+        // A client that is idle while all stores of its config file are replaced would find none otherwise. Stores
+        // receive the list with their reports.
+        closeLater(parts, PeriodicTask.start(environment, "list of stores", STORES_REFRESH, router::refreshStores));
+        return new RaftReplicator(environment, settings, config, transport, router, null, null, null, null, parts);
       }
       StorageEngine opened = engine.get();
       var stores = StoreListRecord.restore(opened, config.topology(), settings.placement.replicas());
@@ -163,18 +165,6 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       GrpcNetwork network, KnownStores stores) {
     return new Router(environment, network, config.topology(), stores,
         new Router.Settings(config.topology().maxRetries(), settings.deadline, settings.attemptTimeout));
-  }
-
-  /**
-   * Asks for the list of stores from time to time. A client that is idle while all stores of its config file are
-   * replaced would find none otherwise. Stores receive the list with their reports.
-   */
-  private void refreshStoresLater() {
-    environment.timer().schedule(STORES_REFRESH, () -> {
-      if (openParts.isEmpty()) return;
-      router.refreshStores();
-      refreshStoresLater();
-    });
   }
 
   private static String listenAddr(NodeConfig config, long storeId) {

@@ -14,8 +14,8 @@ import nokv.raftstore.store.RegionCatalog;
 import nokv.raftstore.store.RegionSizes;
 import nokv.raftstore.txn.server.RegionLoadStats;
 import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
-import nokv.spi.Timer;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,7 +52,7 @@ public final class RegionSplitter implements AutoCloseable {
   /** By region id: the size at which no key was found. */
   private final Map<Long, Long> indivisibleBytes = new HashMap<>();
   private long nextLogNanos;
-  private Timer.@Nullable Cancellable nextRun;
+  private @Nullable PeriodicTask checks;
   private boolean closed;
 
   /**
@@ -82,14 +82,7 @@ public final class RegionSplitter implements AutoCloseable {
 
   /** Checks the regions periodically until {@link #close}. */
   public synchronized void start() {
-    if (closed) return;
-    nextRun = environment.timer().schedule(INTERVAL, () -> {
-      try {
-        run(this::check);
-      } finally {
-        start();
-      }
-    });
+    if (!closed) checks = PeriodicTask.start(environment, "region splits", INTERVAL, () -> run(this::check));
   }
 
   private synchronized void run(Runnable step) {
@@ -161,6 +154,6 @@ public final class RegionSplitter implements AutoCloseable {
   @Override
   public synchronized void close() {
     closed = true;
-    if (nextRun != null) nextRun.cancel();
+    if (checks != null) checks.close();
   }
 }
