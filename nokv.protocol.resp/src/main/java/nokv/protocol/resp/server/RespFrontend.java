@@ -135,7 +135,7 @@ public final class RespFrontend implements ProtocolFrontend {
     warnOfFewDescriptors(settings);
     var connections = new Connections(settings, descriptors, metrics);
     var memory = new ClientMemoryLimiter(connections, settings, metrics, environment);
-    StandbyStore standby = store instanceof StandbyStore copy ? copy : null;
+    StandbyStore standby = store.unwrap(StandbyStore.class).orElse(null);
     var gateways = new GatewayRegistry(standby == null ? store : standby.unguarded(), environment, options,
         config.topology(), !local);
     Predicate<byte[]> listed = settings.isClusterNode() ? gateways::hasSlotOf : key -> true;
@@ -192,9 +192,7 @@ public final class RespFrontend implements ProtocolFrontend {
         writers.apply(List.of(replication.newFeed(), expiredFields, evictor, reclaim)), elements, blocked, runner,
         memory,
         metrics);
-    RegionLookup regions = (standby == null ? store : standby.unguarded()) instanceof RegionLookup lookup
-        ? lookup
-        : key -> 0;
+    RegionLookup regions = (standby == null ? store : standby.unguarded()).unwrap(RegionLookup.class).orElse(key -> 0);
     this.writes = new WriteExecutor(environment, blocked, links.turns(), local ? null : regions, batches,
         evictor::lags);
     this.executor = new PipelineExecutor(context, direct, keyspaces, pause, new ReadExecutor(runner, memory), writes,

@@ -143,7 +143,7 @@ public final class Acl {
   }
 
   private boolean needsPolls() {
-    return sharedStore || store instanceof StandbyStore || !loaded.isDone();
+    return sharedStore || store.unwrap(StandbyStore.class).isPresent() || !loaded.isDone();
   }
 
   private boolean isReady() {
