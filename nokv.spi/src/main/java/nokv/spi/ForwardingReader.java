@@ -11,12 +11,24 @@ import nokv.api.KeyRange;
 import nokv.api.Reader;
 import org.jspecify.annotations.Nullable;
 
-/** The reads that {@link ForwardingKvStore} and {@link ForwardingTransaction} have in common. */
-abstract class ForwardingReader<R extends Reader> implements Reader {
-  /** The wrapped store or transaction. */
+/**
+ * Base class for readers that wrap another one, such as a {@link nokv.api.Snapshot}. It forwards the basic reads; all
+ * others are built on these.
+ *
+ * <p>Preview: this class may change in any release.
+ *
+ * @param <R> the type of the wrapped reader
+ */
+public abstract class ForwardingReader<R extends Reader> implements Reader {
+  /** The wrapped reader. */
   protected final R inner;
 
-  ForwardingReader(R inner) {
+  /**
+   * Wraps a reader.
+   *
+   * @param inner the reader to forward to
+   */
+  protected ForwardingReader(R inner) {
     this.inner = inner;
   }
 
