@@ -4,14 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.Set;
-import nokv.api.KvStore;
 import nokv.api.Snapshot;
-import nokv.api.Transaction;
 import nokv.api.UnavailableException;
+import nokv.protocol.resp.server.InterceptedStore;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.spi.txn.RequestDeadline;
 import nokv.testkit.Await;
@@ -26,23 +23,40 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 final class CommandDeadlineTest {
   private static final Duration LIMIT = Duration.ofSeconds(10);
-  private static final Set<String> CALLS = Set.of("begin", "snapshot", "get", "getEntry", "multiGet", "commit",
+  private static final Set<String> CALLS = Set.of("begin", "get", "getEntry", "multiGet", "commit",
       "commitAsync", "writeAsync");
 
   private final ManualTime time = new ManualTime();
   private volatile Duration delay = Duration.ZERO;
 
-  private <T> T late(Class<T> type, T wrapped) {
-    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, args) -> {
-      if (CALLS.contains(method.getName())) answerLate();
-      try {
-        Object result = method.invoke(wrapped, args);
-        if (result instanceof Transaction begun) return late(Transaction.class, begun);
-        return result instanceof Snapshot taken ? late(Snapshot.class, taken) : result;
-      } catch (InvocationTargetException e) {
-        throw e.getCause();
+  private final class LateStore extends InterceptedStore {
+    LateStore() {
+      super(time.store(), (target, method, family, key) -> {
+        if (CALLS.contains(method)) answerLate();
+      });
+    }
+
+    @Override
+    public Snapshot snapshot() {
+      answerLate();
+      return new LateSnapshot(inner.snapshot());
+    }
+
+    private final class LateSnapshot extends Reads<Snapshot> implements Snapshot {
+      LateSnapshot(Snapshot snapshot) {
+        super(snapshot);
       }
-    }));
+
+      @Override
+      public long timestamp() {
+        return inner.timestamp();
+      }
+
+      @Override
+      public void close() {
+        inner.close();
+      }
+    }
   }
 
   /** Lets the time pass that a call takes, or that is left for it. Background tasks have no deadline to share. */
@@ -68,7 +82,7 @@ final class CommandDeadlineTest {
   @ParameterizedTest
   @ValueSource(ints = {4, 60})
   void allStepsOfACommandShareOneDeadline(int seconds) throws IOException {
-    try (var served = time.serveGateway(late(KvStore.class, time.store()));
+    try (var served = time.serveGateway(new LateStore());
         var client = served.client();
         var waiting = served.client()) {
       // The gateway executes blocked requests again when it becomes ready, with deadlines of their own.
@@ -93,7 +107,7 @@ final class CommandDeadlineTest {
 
   @Test
   void aPipelineTakesLittleLongerThanACommand() throws IOException {
-    try (var served = time.serveGateway(late(KvStore.class, time.store())); var client = served.client()) {
+    try (var served = time.serveGateway(new LateStore()); var client = served.client()) {
       assertEquals("+PONG\r\n", client.call("PING"));
       delay = Duration.ofMinutes(1);
       for (String command : new String[] {"INCR n\r\n", "GET n\r\n",

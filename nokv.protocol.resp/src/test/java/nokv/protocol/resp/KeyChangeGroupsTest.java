@@ -4,18 +4,22 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.ForwardingTransaction;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
@@ -32,27 +36,44 @@ final class KeyChangeGroupsTest {
     return "XREADGROUP GROUP g " + consumer + " " + options + " STREAMS " + STREAM + " " + id;
   }
 
-  /** Wraps a store so that it counts the reads of transactions that would be requests of their own in a cluster. */
-  private static <T> T countRequests(Class<T> type, T wrapped, AtomicInteger requests) {
-    var prefetched = new HashSet<ByteBuffer>();
-    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, args) -> {
-      if (type == Transaction.class && method.getName().equals("prefetch")) {
-        requests.incrementAndGet();
-        prefetched.clear();
-        for (Object key : (List<?>) args[1]) prefetched.add(ByteBuffer.wrap((byte[]) key));
-      } else if (type == Transaction.class && method.getName().equals("get") && args[1] instanceof byte[] key) {
-        if (prefetched.add(ByteBuffer.wrap(key))) requests.incrementAndGet();
+  /** Counts the reads that would be requests of their own in a cluster. */
+  private static final class CountingTransaction extends ForwardingTransaction {
+    private final Set<ByteBuffer> prefetched = new HashSet<>();
+    private final AtomicInteger requests;
+
+    CountingTransaction(Transaction transaction, AtomicInteger requests) {
+      super(transaction);
+      this.requests = requests;
+    }
+
+    @Override
+    public void prefetch(ColumnFamily family, List<byte[]> keys) {
+      requests.incrementAndGet();
+      prefetched.clear();
+      for (byte[] key : keys) prefetched.add(ByteBuffer.wrap(key));
+    }
+
+    @Override
+    public byte[] get(ColumnFamily family, byte[] key) {
+      if (prefetched.add(ByteBuffer.wrap(key))) requests.incrementAndGet();
+      return inner.get(family, key);
+    }
+  }
+
+  private static KvStore countRequests(KvStore store, AtomicInteger requests) {
+    return new ForwardingKvStore(store) {
+      @Override
+      public Transaction begin(TransactionOptions options) {
+        return new CountingTransaction(inner.begin(options), requests);
       }
-      Object result = method.invoke(wrapped, args);
-      return result instanceof Transaction begun ? countRequests(Transaction.class, begun, requests) : result;
-    }));
+    };
   }
 
   @Test
   void anAcknowledgementAsksEachOtherGroupOnceNotForEachEntry() throws IOException {
     var requests = new AtomicInteger();
     KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
-    try (var served = TestServer.gateway(countRequests(KvStore.class, store, requests)); var client = served.client()) {
+    try (var served = TestServer.gateway(countRequests(store, requests)); var client = served.client()) {
       for (String group : List.of("g", "h", "i")) client.call("XGROUP CREATE " + STREAM + " " + group + " $");
       for (int i = 0; i < 100; i++) client.call("SET k" + i + " 1");
       var ids = new StringBuilder();

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,10 +17,14 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import nokv.api.ChangeOption;
+import nokv.api.ChangeStream;
+import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.server.RespFrontend;
+import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
@@ -332,11 +335,13 @@ final class KeyChangesTest {
   /** Returns a store that runs an action whenever the changes of a pattern are read. */
   private static KvStore beforeLoads(Runnable action) {
     KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
-    return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (method.getName().equals("changes") && !args[1].equals(KeyRange.ALL)) action.run();
-          return method.invoke(store, args);
-        });
+    return new ForwardingKvStore(store) {
+      @Override
+      public ChangeStream changes(ColumnFamily family, KeyRange range, long after, ChangeOption... options) {
+        if (!range.equals(KeyRange.ALL)) action.run();
+        return inner.changes(family, range, after, options);
+      }
+    };
   }
 
   @Test

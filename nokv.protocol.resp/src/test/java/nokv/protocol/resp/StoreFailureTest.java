@@ -5,14 +5,15 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.Reader;
 import nokv.api.UnavailableException;
+import nokv.spi.ForwardingKvStore;
 import org.junit.jupiter.api.Test;
 
 /** Tests the errors that clients get when the store cannot write, on a disk with fault rules. */
@@ -27,13 +28,13 @@ final class StoreFailureTest {
   void readyMeansThatTheUsersAreLoadedAndATransactionBegunBeforeIsAborted() throws IOException {
     var there = new AtomicBoolean();
     KvStore store = NoKV.options().vfs("mem").open();
-    var late = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (!there.get() && args != null && ColumnFamily.REDIS_SYSTEM.equals(args[0])) {
-            throw new UnavailableException("not yet");
-          }
-          return method.invoke(store, args);
-        });
+    var late = new ForwardingKvStore(store) {
+      @Override
+      protected Reader reader(ColumnFamily family) {
+        if (!there.get() && family.equals(ColumnFamily.REDIS_SYSTEM)) throw new UnavailableException("not yet");
+        return inner;
+      }
+    };
     try (var served = TestServer.gateway(late); var client = served.client(); var other = served.client()) {
       assertEquals("+OK\r\n", client.call("MULTI"));
       assertTrue(client.call("SET k v").startsWith("-LOADING "));

@@ -1,49 +1,85 @@
 package nokv.raftstore.store;
 
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
 import nokv.api.KvStore;
+import nokv.api.Reader;
+import nokv.api.Snapshot;
 import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.ForwardingReader;
+import nokv.spi.ForwardingTransaction;
 import nokv.spi.txn.Stages;
 
 /**
  * The blocking methods of a store in a simulation, which has only one thread: they run the simulation until their
  * asynchronous counterparts complete.
- *
- * @param run runs the simulation until a stage is complete
  */
-record SteppingStore(Object target, Consumer<CompletableFuture<?>> run) implements InvocationHandler {
-  static KvStore of(KvStore store, Consumer<CompletableFuture<?>> run) {
-    return proxy(KvStore.class, new SteppingStore(store, run));
+final class SteppingStore extends ForwardingKvStore {
+  /** Runs the simulation until a stage is complete. */
+  private final Consumer<CompletableFuture<?>> run;
+
+  private SteppingStore(KvStore store, Consumer<CompletableFuture<?>> run) {
+    super(store);
+    this.run = run;
   }
 
-  private static <T> T proxy(Class<T> type, SteppingStore handler) {
-    return type.cast(Proxy.newProxyInstance(SteppingStore.class.getClassLoader(), new Class<?>[] {type}, handler));
+  static KvStore of(KvStore store, Consumer<CompletableFuture<?>> run) {
+    return new SteppingStore(store, run);
+  }
+
+  private <T> T await(CompletionStage<T> stage) {
+    CompletableFuture<T> future = stage.toCompletableFuture();
+    run.accept(future);
+    return Stages.await(future);
+  }
+
+  private Reader stepping(Reader target) {
+    return new ForwardingReader<>(target) {
+      @Override
+      public byte[] get(ColumnFamily family, byte[] key) {
+        return await(inner.getAsync(family, key));
+      }
+
+      @Override
+      public Entry getEntry(ColumnFamily family, byte[] key) {
+        return await(inner.getEntryAsync(family, key));
+      }
+    };
   }
 
   @Override
-  public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
-    try {
-      Method counterpart = proxy.getClass().getInterfaces()[0].getMethod(method.getName() + "Async",
-          method.getParameterTypes());
-      var stage = ((CompletionStage<?>) counterpart.invoke(target, arguments)).toCompletableFuture();
-      run.accept(stage);
-      Object result = Stages.await(stage);
-      return result instanceof Transaction begun
-          ? proxy(Transaction.class, new SteppingStore(begun, run))
-          : result;
-    } catch (NoSuchMethodException e) {
-      if (method.isDefault()) return InvocationHandler.invokeDefault(proxy, method, arguments);
-      try {
-        return method.invoke(target, arguments);
-      } catch (InvocationTargetException failure) {
-        throw failure.getCause();
+  protected Reader reader(ColumnFamily family) {
+    return stepping(inner);
+  }
+
+  @Override
+  public Snapshot snapshot() {
+    return await(inner.snapshotAsync());
+  }
+
+  @Override
+  public long write(WriteBatch batch) {
+    return await(inner.writeAsync(batch));
+  }
+
+  @Override
+  public Transaction begin(TransactionOptions options) {
+    return new ForwardingTransaction(await(inner.beginAsync(options))) {
+      @Override
+      protected Reader reader(ColumnFamily family) {
+        return stepping(inner);
       }
-    }
+
+      @Override
+      public long commit() {
+        return await(inner.commitAsync());
+      }
+    };
   }
 }

@@ -5,17 +5,20 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiPredicate;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.OutcomeUnknownException;
+import nokv.api.Reader;
 import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.protocol.resp.TestServer;
+import nokv.spi.ForwardingTransaction;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,28 +40,25 @@ final class BlockingFailureTest {
   private volatile boolean losesAnswers;
 
   private KvStore unreliable(KvStore store) {
-    return wrap(KvStore.class, store);
+    return new InterceptedStore(store, this::failIfWanted) {
+      @Override
+      public Transaction begin(TransactionOptions options) {
+        return new ForwardingTransaction(super.begin(options)) {
+          @Override
+          public CompletionStage<Long> commitAsync() {
+            CompletionStage<Long> outcome = inner.commitAsync();
+            if (!losesAnswers) return outcome;
+            return CompletableFuture.failedFuture(new OutcomeUnknownException("the write was not confirmed"));
+          }
+        };
+      }
+    };
   }
 
-  private <T> T wrap(Class<T> type, T wrapped) {
-    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, args) -> {
-      String key = args != null && args.length > 1 && args[1] instanceof byte[] bytes
-          ? new String(bytes, US_ASCII)
-          : "";
-      if (fails.test(method.getName(), key)) {
-        failures.incrementAndGet();
-        throw new UnavailableException("no answer from the leader");
-      }
-      try {
-        Object result = method.invoke(wrapped, args);
-        if (losesAnswers && method.getName().equals("commitAsync")) {
-          return CompletableFuture.failedFuture(new OutcomeUnknownException("the write was not confirmed"));
-        }
-        return result instanceof Transaction begun ? wrap(Transaction.class, begun) : result;
-      } catch (InvocationTargetException e) {
-        throw e.getCause();
-      }
-    }));
+  private void failIfWanted(Reader target, String method, ColumnFamily family, byte[] key) {
+    if (!fails.test(method, new String(key, US_ASCII))) return;
+    failures.incrementAndGet();
+    throw new UnavailableException("no answer from the leader");
   }
 
   private void awaitFailures(int count) {

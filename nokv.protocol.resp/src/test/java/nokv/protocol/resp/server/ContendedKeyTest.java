@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 /** Two gateways write one key, and one of them takes longer for each transaction. */
 final class ContendedKeyTest {
   private static KvStore withSlowCommits(KvStore store) {
-    return InterceptedStore.of(store, (target, method, arguments) -> {
+    return InterceptedStore.withRegions(store, (target, method, family, key) -> {
       if (method.equals("commitAsync")) Thread.sleep(100);
     });
   }

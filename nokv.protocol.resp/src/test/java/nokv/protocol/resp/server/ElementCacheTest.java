@@ -115,10 +115,10 @@ final class ElementCacheTest {
   @Test
   void aJobQueueReadsNoElementsFromTheStore() throws IOException {
     var elementReads = new AtomicInteger();
-    KvStore store = InterceptedStore.of(NoKV.options().vfs("mem").set("engine.sync", "none").open(),
-        (target, method, arguments) -> {
-          if (!(target instanceof Transaction) || arguments == null || !arguments[0].equals(ColumnFamily.REDIS)) return;
-          if (method.equals("scan") || method.startsWith("get") && arguments[1] instanceof byte[] key
+    KvStore store = InterceptedStore.withRegions(NoKV.options().vfs("mem").set("engine.sync", "none").open(),
+        (target, method, family, key) -> {
+          if (!(target instanceof Transaction) || !ColumnFamily.REDIS.equals(family)) return;
+          if (method.equals("scan") || method.startsWith("get")
               && RedisKey.kind(key, RedisKey.terminator(key)) != RedisKey.KIND_METADATA) {
             elementReads.incrementAndGet();
           }

@@ -24,7 +24,7 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
-import nokv.api.Transaction;
+import nokv.api.Reader;
 import nokv.api.UnavailableException;
 import nokv.history.HotKeyWorkload;
 import nokv.protocol.resp.TestServer;
@@ -45,15 +45,16 @@ final class GatewayBatchTest {
   private final CountDownLatch released = new CountDownLatch(1);
   private final Set<Object> writers = ConcurrentHashMap.newKeySet();
   private final List<RawClient> clients = new ArrayList<>();
-  private final TestServer gateway = TestServer.gatewayOn(InterceptedStore.of(store, (target, method, arguments) -> {
-    if (!(target instanceof Transaction) || !method.equals("put") || !arguments[0].equals(ColumnFamily.REDIS)) return;
-    byte[] key = (byte[]) arguments[1];
+  private final TestServer gateway = TestServer.gatewayOn(InterceptedStore.withRegions(store, this::holdWriters));
+
+  private void holdWriters(Reader target, String method, ColumnFamily family, byte[] key) throws InterruptedException {
+    if (!method.equals("put") || !family.equals(ColumnFamily.REDIS)) return;
     if (key[0] == 's' && key[1] == '!') throw new UnavailableException("no answer for this key");
     writers.add(target);
     if (key[0] != 's' || key[1] == '2') return;
     held.countDown();
     released.await();
-  }));
+  }
 
   @AfterEach
   void close() throws IOException {
@@ -157,9 +158,9 @@ final class GatewayBatchTest {
   @Test
   void aFailureAfterTheCommitIsRepliedAndStallsNoLaterCommand() throws Exception {
     var failing = new AtomicBoolean();
-    KvStore unreadable = InterceptedStore.of(store, (target, method, arguments) -> {
+    KvStore unreadable = InterceptedStore.withRegions(store, (target, method, family, key) -> {
       boolean readsUsers = target instanceof KvStore && method.equals("scan")
-          && arguments[0].equals(ColumnFamily.REDIS_SYSTEM);
+          && family.equals(ColumnFamily.REDIS_SYSTEM);
       if (readsUsers && failing.get()) throw new UnavailableException("no answer");
     });
     try (var server = TestServer.gatewayOn(unreadable); var client = server.client()) {
@@ -220,8 +221,8 @@ final class GatewayBatchTest {
   @ParameterizedTest
   @CsvSource({"1 hot, true", "0, true", "0, false"})
   void aLongScriptSucceedsBesideABusyWriter(String declared, boolean atAnotherGateway) throws Exception {
-    KvStore slow = InterceptedStore.of(store, (target, method, arguments) -> {
-      if (method.equals("put") && arguments[1] instanceof byte[] key && key[0] == 'w') Thread.sleep(200);
+    KvStore slow = InterceptedStore.withRegions(store, (target, method, family, key) -> {
+      if (method.equals("put") && key[0] == 'w') Thread.sleep(200);
     });
     var done = new AtomicBoolean();
     try (var one = TestServer.gatewayOn(slow);
@@ -251,7 +252,7 @@ final class GatewayBatchTest {
   @Test
   void fiftyClientsOfTwoGatewaysSeeOneServer() throws Exception {
     long seed = System.nanoTime();
-    KvStore slow = InterceptedStore.of(store, (target, method, arguments) -> {
+    KvStore slow = InterceptedStore.withRegions(store, (target, method, family, key) -> {
       boolean remote = method.equals("begin") || method.equals("commitAsync") || method.equals("writeAsync");
       if (remote) Thread.sleep(Duration.ofNanos(ThreadLocalRandom.current().nextInt(1_000_000)));
     });

@@ -4,8 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -65,15 +63,9 @@ final class GatewayLinksTest {
 
   /** Wraps a store so that reads of single Redis keys are counted. */
   private static KvStore countReads(KvStore store) {
-    return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (method.getName().equals("getEntryAsync")) READS.incrementAndGet();
-          try {
-            return method.invoke(store, args);
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        });
+    return new InterceptedStore(store, (target, method, family, key) -> {
+      if (target instanceof KvStore && method.equals("getEntryAsync")) READS.incrementAndGet();
+    });
   }
 
   static void awaitBlocked(TestServer server, int count) {

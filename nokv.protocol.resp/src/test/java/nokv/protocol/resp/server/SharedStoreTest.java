@@ -1,19 +1,23 @@
 package nokv.protocol.resp.server;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicReference;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
 import nokv.api.KvStore;
+import nokv.api.Snapshot;
 import nokv.protocol.resp.TestServer;
+import nokv.spi.ForwardingKvStore;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 
@@ -174,15 +178,22 @@ final class SharedStoreTest {
 
   /** Wraps a store so that an action runs once after the first read of a key. */
   private static KvStore runAfterFirstRead(KvStore store, AtomicReference<Callable<Void>> once) {
-    return (KvStore) Proxy.newProxyInstance(
-        KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class}, (proxy, method, args) -> {
-          Object result = method.invoke(store, args);
-          Callable<Void> between = method.getName().equals("getEntry") || method.getName().equals("snapshot")
-              ? once.getAndSet(null)
-              : null;
-          if (between != null) between.call();
-          return result;
-        });
+    return new ForwardingKvStore(store) {
+      @Override
+      public Entry getEntry(ColumnFamily family, byte[] key) {
+        return afterRead(inner.getEntry(family, key));
+      }
+
+      @Override
+      public Snapshot snapshot() {
+        return afterRead(inner.snapshot());
+      }
+
+      private <T> T afterRead(T result) {
+        if (once.getAndSet(null) instanceof Callable<Void> between) assertDoesNotThrow(between::call);
+        return result;
+      }
+    };
   }
 
   private static void replace(RawClient client) throws IOException {

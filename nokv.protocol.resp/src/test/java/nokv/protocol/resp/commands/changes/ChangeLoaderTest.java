@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -14,7 +13,10 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import nokv.api.ChangeOption;
+import nokv.api.ChangeStream;
 import nokv.api.ColumnFamily;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.WriteBatch;
@@ -25,6 +27,7 @@ import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.RedisStream.StreamEntry;
 import nokv.protocol.resp.commands.data.StreamId;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.ForwardingKvStore;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -54,11 +57,13 @@ final class ChangeLoaderTest {
   }
 
   private ChangeLoader loader(int indexBytes) {
-    var counting = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (method.getName().equals("changes") && args[1].equals(ChangesName.parse(STREAM).range())) scans++;
-          return method.invoke(store, args);
-        });
+    var counting = new ForwardingKvStore(store) {
+      @Override
+      public ChangeStream changes(ColumnFamily family, KeyRange range, long after, ChangeOption... options) {
+        if (range.equals(ChangesName.parse(STREAM).range())) scans++;
+        return inner.changes(family, range, after, options);
+      }
+    };
     return new ChangeLoader(counting, clock, indexBytes);
   }
 

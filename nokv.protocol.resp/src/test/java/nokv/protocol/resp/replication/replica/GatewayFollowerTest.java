@@ -5,9 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Method;
-import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -18,10 +15,10 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
-import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.replication.RedisReplication;
+import nokv.protocol.resp.server.InterceptedStore;
 import nokv.spi.Options;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
@@ -45,22 +42,9 @@ final class GatewayFollowerTest {
     }
 
     KvStore view() {
-      return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-          (proxy, method, args) -> {
-            Object result = call(store, method, args);
-            if (!(result instanceof Transaction transaction)) return result;
-            return Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {Transaction.class},
-                (own, inner, values) -> call(transaction, inner, values));
-          });
-    }
-
-    private Object call(Object target, Method method, Object[] args) throws Throwable {
-      if (WRITES.contains(method.getName())) awaitEnd(method.getName().equals("commitAsync"));
-      try {
-        return method.invoke(target, args);
-      } catch (InvocationTargetException e) {
-        throw e.getCause();
-      }
+      return new InterceptedStore(store, (target, method, family, key) -> {
+        if (WRITES.contains(method)) awaitEnd(method.equals("commitAsync"));
+      });
     }
 
     private synchronized void awaitEnd(boolean commit) throws InterruptedException {

@@ -7,8 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.Counter;
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,11 +21,13 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.Snapshot;
 import nokv.api.UnavailableException;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.OrphanCollector;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.primary.TestReplica;
+import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
@@ -133,18 +133,16 @@ final class LargeCommandsTest {
 
   /** Returns a store that runs an action after each step, which ends with a snapshot. */
   private static KvStore observingSteps(KvStore store, AtomicReference<Runnable> action) {
-    return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (method.getName().equals("snapshot") && StackWalker.getInstance()
-              .walk(frames -> frames.anyMatch(frame -> frame.getClassName().endsWith("SteppedTransaction")))) {
-            action.get().run();
-          }
-          try {
-            return method.invoke(store, args);
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        });
+    return new ForwardingKvStore(store) {
+      @Override
+      public Snapshot snapshot() {
+        if (StackWalker.getInstance()
+            .walk(frames -> frames.anyMatch(frame -> frame.getClassName().endsWith("SteppedTransaction")))) {
+          action.get().run();
+        }
+        return inner.snapshot();
+      }
+    };
   }
 
   /** Method: the store fails after each step in turn. In the last run, orphans are collected between the steps. */

@@ -5,8 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,12 +15,16 @@ import java.util.concurrent.locks.LockSupport;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.primary.TestReplica;
+import nokv.spi.ForwardingKvStore;
 import nokv.spi.history.RestoredRecords;
 import nokv.spi.history.UnfinishedImports;
 import nokv.testkit.Await;
@@ -153,18 +155,20 @@ final class PrimaryFollowerTest {
   /** Fails every commit after the deletion of all keys, until it is repaired. */
   private static KvStore failingAfterFlush(KvStore store, AtomicBoolean broken) {
     var flushed = new AtomicBoolean();
-    return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, args) -> {
-          if (flushed.get() && broken.get() && method.getName().equals("begin"))
-            throw new UnavailableException("broken");
-          try {
-            Object result = method.invoke(store, args);
-            if (method.getName().equals("write")) flushed.set(true);
-            return result;
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        });
+    return new ForwardingKvStore(store) {
+      @Override
+      public Transaction begin(TransactionOptions options) {
+        if (flushed.get() && broken.get()) throw new UnavailableException("broken");
+        return inner.begin(options);
+      }
+
+      @Override
+      public long write(WriteBatch batch) {
+        long version = inner.write(batch);
+        if (batch.writes().stream().anyMatch(WriteBatch.DeleteRange.class::isInstance)) flushed.set(true);
+        return version;
+      }
+    };
   }
 
   /** Method: the store fails in the middle of the load, the primary disappears for good, and the server restarts. */

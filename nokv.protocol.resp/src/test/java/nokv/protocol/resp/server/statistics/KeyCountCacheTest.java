@@ -3,8 +3,6 @@ package nokv.protocol.resp.server.statistics;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -16,6 +14,9 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.ColumnFamily;
+import nokv.api.Cursor;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
@@ -24,6 +25,7 @@ import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
+import nokv.spi.ForwardingKvStore;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 
@@ -68,18 +70,14 @@ final class KeyCountCacheTest {
     }
 
     private KvStore scanned() {
-      return (KvStore) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {KvStore.class},
-          (proxy, method, args) -> {
-            if (method.getName().equals("scan")) {
-              scans.incrementAndGet();
-              nanos.addAndGet(SECOND);
-            }
-            try {
-              return method.invoke(served.store(), args);
-            } catch (InvocationTargetException e) {
-              throw e.getCause();
-            }
-          });
+      return new ForwardingKvStore(served.store()) {
+        @Override
+        public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
+          scans.incrementAndGet();
+          nanos.addAndGet(SECOND);
+          return inner.scan(family, range, direction);
+        }
+      };
     }
 
     long recent() {
