@@ -11,6 +11,8 @@ import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -18,6 +20,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -52,6 +55,21 @@ public final class Connection extends ChannelInboundHandlerAdapter {
       + " Send smaller requests, fewer between MULTI and EXEC, or raise the limit\r\n")
       .getBytes(StandardCharsets.ISO_8859_1);
 
+  /** A connection only moves forward through these states, and may skip some. */
+  private enum State {
+    OPEN,
+    /** Accepts no more requests, and answers the pending ones: after QUIT, a protocol error, or a close by either end. */
+    DRAINING,
+    /** Has all replies, and waits until the channel has taken them. */
+    FLUSHING,
+    /** Waits until the channel has sent the last reply. */
+    CLOSING,
+    /** Has sent all replies, and discards further input until the client closes. */
+    LINGERING,
+    /** Sends nothing more. */
+    CLOSED
+  }
+
   private final ConnectionContext server;
   private final RequestParser parser;
   private @Nullable ChannelHandlerContext channelContext;
@@ -75,22 +93,17 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   private long unreadBytes;
   /** True if a callback is pending for the moment when the socket has taken its output. */
   private boolean flushAwaited;
+  /** True if the paused pipeline has asked for the memory of a reply. */
   private boolean replyAwaited;
   /** When the client last sent or read something; recorded only while it holds much memory. */
   private volatile long lastActiveNanos;
   /** When the output exceeded the client's soft limit; 0 = it does not. */
   private long softLimitExceededMillis;
-  /** No more requests are accepted: QUIT, a protocol error, or the server is closing. */
-  private volatile boolean draining;
-  private volatile boolean closed;
+  private volatile State state = State.OPEN;
   /** The client has closed its sending side and may still read. */
   private volatile boolean inputClosed;
   /** The server closes the connection; the client may still be sending. */
   private boolean lingersOnClose;
-  /** The connection is closed as soon as all replies are handed to the channel. */
-  private boolean closesWhenFlushed;
-  /** All replies are sent; further input is discarded until the client closes. */
-  private boolean lingering;
   /** Takes the place of this handler after the current replies; null = none does. */
   private volatile @Nullable ChannelHandler successor;
   /** Takes over the socket after the current request; null = none. */
@@ -137,7 +150,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     channelContext = ctx;
     output = new OutputQueue(ctx, this::onWritable);
     if (!server.connections().register(this)) {
-      draining = true;
+      advanceTo(State.DRAINING);
       byte[] refusal = "-ERR max number of clients reached\r\n".getBytes(StandardCharsets.ISO_8859_1);
       ctx.writeAndFlush(Unpooled.wrappedBuffer(refusal)).addListener(ChannelFutureListener.CLOSE);
       return;
@@ -146,16 +159,15 @@ public final class Connection extends ChannelInboundHandlerAdapter {
         addressText(ctx.channel().remoteAddress()), addressText(ctx.channel().localAddress()));
   }
 
-  private static String addressText(java.net.SocketAddress address) {
-    return address instanceof java.net.InetSocketAddress inet
+  private static String addressText(SocketAddress address) {
+    return address instanceof InetSocketAddress inet
         ? inet.getAddress().getHostAddress() + ":" + inet.getPort()
         : String.valueOf(address);
   }
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
-    draining = true;
-    closed = true;
+    advanceTo(State.CLOSED);
     server.connections().unregister(this);
     unsubscribeAll();
     server.listener().onClosed(this);
@@ -197,7 +209,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   private void parse(ByteBuf in) {
     boolean waits = false;
     try {
-      while (!draining && !waits) {
+      while (!isDraining() && !waits) {
         parser.setAuthenticated(server.acl().isAuthenticated(session()));
         byte[][] args = parser.next(in);
         if (args != null) addRequest(args);
@@ -251,7 +263,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
    */
   void onArgumentDecided(long bytes, boolean granted) {
     eventLoop().execute(() -> {
-      if (draining || parser.largeArgumentBytes() == 0) {
+      if (isDraining() || parser.largeArgumentBytes() == 0) {
         if (granted) server.memory().unreserve(bytes);
         return;
       }
@@ -267,7 +279,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     // for a whole request this is recorded at its completion
     if (pendingPipeline == null && session != null) session.lastActiveNanos = server.clock().nanos();
     if (memoryUsage.isReserved()) lastActiveNanos = server.clock().nanos();
-    if (draining) dropPartialRequest();
+    if (isDraining()) dropPartialRequest();
     dispatch();
     updateMemoryUsage();
     if (memoryUsage.isCounted()) server.memory().enforceLimit(eventLoop());
@@ -275,7 +287,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     boolean full = rest != null && rest.bytes() > server.options().inFlightBytes()
         || executingPipeline != null && blockedRequest == null && memoryUsage.isCounted()
             && server.memory().isCrowded();
-    boolean reads = !full && parser.largeArgumentBytes() == 0 && (!draining || lingering);
+    boolean reads = !full && parser.largeArgumentBytes() == 0 && (state == State.OPEN || state == State.LINGERING);
     if (ctx.channel().config().isAutoRead() != reads) ctx.channel().config().setAutoRead(reads);
   }
 
@@ -284,7 +296,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     Pipeline rest = pendingPipeline;
     MultiState queued = session == null ? null : session.transaction;
     return parser.heldBytes() + (rest == null ? 0 : rest.bytes()) + (queued == null ? 0 : queued.bytes())
-        + (session == null || draining ? 0 : session.nameBytes());
+        + (session == null || isDraining() ? 0 : session.nameBytes());
   }
 
   /** Updates the shared accounting of client memory. */
@@ -295,7 +307,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Counts the replies the client has not read, now and again once the socket has taken them. */
   private void updateUnreadBytes() {
-    long bytes = closed ? 0 : output().heldBytes();
+    long bytes = isClosed() ? 0 : output().heldBytes();
     countUnread(bytes);
     if (bytes <= ClientMemoryLimiter.UNCOUNTED_BYTES || !output().isEmpty() || flushAwaited) return;
     flushAwaited = true;
@@ -319,7 +331,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
    * @throws RedisError if all clients together would keep too much
    */
   public void keep(long bytes) {
-    if (closed || memoryUsage.keep(bytes)) return;
+    if (isClosed() || memoryUsage.keep(bytes)) return;
     server.metrics().memoryRefusals.inc();
     throw new RedisError("OOM the subscriptions and tracking prefixes of all clients exceed the memory left for "
         + "them. End some, or raise the heap (-Xmx)");
@@ -401,17 +413,17 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (!(event instanceof ChannelInputShutdownEvent)) return;
-    draining = true;
+    advanceTo(State.DRAINING);
     inputClosed = true;
     unsubscribeAll();
     dispatch();
-    if (blockedRequest != null || lingering) ctx.close();
+    if (blockedRequest != null || state == State.LINGERING) ctx.close();
     else if (executingPipeline == null && pendingPipeline == null) closeWhenFlushed();
   }
 
   /** Accepts no further requests; the connection is closed after the replies to the pending ones. */
   public void closeAfterReplies() {
-    draining = true;
+    advanceTo(State.DRAINING);
     lingersOnClose = true;
     if (pendingPipeline != null) pendingPipeline.closesConnection = true;
   }
@@ -421,7 +433,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
    * Called while a request is parsed.
    */
   public void endUnanswered() {
-    draining = true;
+    advanceTo(State.DRAINING);
     pendingPipeline().unanswered = true;
   }
 
@@ -462,16 +474,21 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Returns true if the client no longer waits for replies to blocked commands. */
   public boolean hasHungUp() {
-    return closed || inputClosed;
+    return isClosed() || inputClosed;
   }
 
   public boolean isClosed() {
-    return closed;
+    return state == State.CLOSED;
   }
 
   /** Returns true if the connection accepts no more requests or is closed. */
   public boolean isDraining() {
-    return draining || closed;
+    return state != State.OPEN;
+  }
+
+  /** Synchronized, because another thread closes the connection of a user who has lost the rights for it. */
+  private synchronized void advanceTo(State next) {
+    if (next.compareTo(state) > 0) state = next;
   }
 
   private Pipeline pendingPipeline() {
@@ -490,7 +507,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     if (!incomingPushes.isEmpty()) takePushes();
     pendingPipeline = null;
     executingPipeline = pipeline;
-    if (draining) pipeline.closesConnection = true;
+    if (isDraining()) pipeline.closesConnection = true;
     server.executor().accept(pipeline);
   }
 
@@ -502,7 +519,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     try {
       if (loop.inEventLoop()) handleExecuted(pipeline);
       else loop.execute(() -> handleExecuted(pipeline));
-    } catch (java.util.concurrent.RejectedExecutionException e) { // the server has stopped
+    } catch (RejectedExecutionException e) { // the server has stopped
       pipeline.reply.release();
     }
   }
@@ -518,7 +535,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     pipeline.reply = newReply();
     try {
       channelContext().channel().eventLoop().execute(() -> send(replies, false));
-    } catch (java.util.concurrent.RejectedExecutionException e) { // the server has stopped
+    } catch (RejectedExecutionException e) { // the server has stopped
       replies.release();
     }
   }
@@ -531,7 +548,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     incomingPushes.add(message);
     try {
       channelContext().channel().eventLoop().execute(this::takePushes);
-    } catch (java.util.concurrent.RejectedExecutionException e) { // the server has stopped, and the client is gone
+    } catch (RejectedExecutionException e) { // the server has stopped, and the client is gone
       LOG.debug("message to {} dropped: the server has stopped", session().address);
     }
   }
@@ -543,7 +560,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   void afterMessages(Runnable action) {
     try {
       eventLoop().execute(() -> {
-        if (closed || !output().isKeepingUp()) {
+        if (isClosed() || !output().isKeepingUp()) {
           action.run();
           return;
         }
@@ -557,14 +574,14 @@ public final class Connection extends ChannelInboundHandlerAdapter {
           once.run();
         });
       });
-    } catch (java.util.concurrent.RejectedExecutionException e) { // the server has stopped
+    } catch (RejectedExecutionException e) { // the server has stopped
       action.run();
     }
   }
 
   private void takePushes() {
     for (Consumer<ReplyWriter> message; (message = incomingPushes.poll()) != null;) {
-      if (closed) continue;
+      if (isClosed()) continue;
       ReplyWriter writer = newReply();
       writer.setResp3(session().resp3);
       boolean tooMuch = false;
@@ -588,7 +605,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   private void handleExecuted(Pipeline pipeline) {
-    if (!pipeline.isFinished() && !(closed && pipeline.access().compareTo(Access.READ) <= 0)) {
+    if (!pipeline.isFinished() && !(isClosed() && pipeline.access().compareTo(Access.READ) <= 0)) {
       sendAndPause(pipeline);
       return;
     }
@@ -604,7 +621,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Sends a part of the replies. The remaining requests are executed when the client has read most of them. */
   private void sendAndPause(Pipeline pipeline) {
-    boolean wasGone = closed;
+    boolean wasGone = isClosed();
     ReplyWriter replies = pipeline.reply;
     pipeline.reply = newReply();
     if (!send(replies, false) && !wasGone) pipeline.outputOverflowed = true;
@@ -614,8 +631,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   private void resumeExecution() {
     Pipeline pipeline = pausedPipeline;
-    if (pipeline == null || !closed && mustWaitForClient()) return;
-    if (pipeline.missingReplyBytes > 0 && !closed) {
+    if (pipeline == null || !isClosed() && mustWaitForClient()) return;
+    if (pipeline.missingReplyBytes > 0 && !isClosed()) {
       if (pipeline.memoryWaitRequest != pipeline.next) pipeline.memoryWaitStartNanos = server.clock().nanos();
       pipeline.memoryWaitRequest = pipeline.next;
       if (!replyAwaited) server.memory().awaitReply(this, pipeline.missingReplyBytes, pipeline.memoryWaitStartNanos);
@@ -624,7 +641,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     pipeline.missingReplyBytes = 0;
     pausedPipeline = null;
-    if (pipeline.outputOverflowed || closed && pipeline.access().compareTo(Access.READ) <= 0) handleExecuted(pipeline);
+    if (pipeline.outputOverflowed || isClosed() && pipeline.access().compareTo(Access.READ) <= 0) handleExecuted(pipeline);
     else eventLoop().execute(() -> server.executor().accept(pipeline));
   }
 
@@ -664,7 +681,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
       dispatch();
       resumeReading();
     }
-    if (closesWhenFlushed) closeWhenFlushed();
+    if (state == State.FLUSHING) closeWhenFlushed();
   }
 
   @Override
@@ -685,7 +702,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     if (!send(pipeline.reply, pipeline.outputOverflowed)) return;
     sendPushes();
-    if (successor != null && !draining) {
+    if (successor != null && !isDraining()) {
       session().replicating = true;
       channelContext().pipeline().addBefore(channelContext().name(), null, successor);
       return;
@@ -696,18 +713,19 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     dispatch();
     resumeReading();
-    if (draining && executingPipeline == null && pendingPipeline == null) closeWhenFlushed();
+    if (isDraining() && executingPipeline == null && pendingPipeline == null) closeWhenFlushed();
   }
 
   private void resumeReading() {
-    if (pendingPipeline == null && !draining && parser.largeArgumentBytes() == 0)
+    if (pendingPipeline == null && !isDraining() && parser.largeArgumentBytes() == 0)
       channelContext().channel().config().setAutoRead(true);
   }
 
   private void closeWhenFlushed() {
     unsubscribeAll();
-    closesWhenFlushed = !output().isEmpty();
-    if (closesWhenFlushed) return;
+    advanceTo(State.FLUSHING);
+    if (!output().isEmpty()) return;
+    advanceTo(State.CLOSING);
     channelContext().writeAndFlush(Unpooled.EMPTY_BUFFER)
         .addListener(lingersOnClose && !inputClosed ? sent -> linger() : ChannelFutureListener.CLOSE);
   }
@@ -718,7 +736,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
    */
   private void linger() {
     ChannelHandlerContext ctx = channelContext();
-    lingering = true;
+    advanceTo(State.LINGERING);
     SslHandler tls = ctx.pipeline().get(SslHandler.class);
     if (tls != null) tls.closeOutbound();
     else((DuplexChannel) ctx.channel()).shutdownOutput();
@@ -729,7 +747,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   /** Sends replies. Returns false if the connection is closed, or is closed now because its client does not read. */
   private boolean send(ReplyWriter reply, boolean overflowed) {
     ChannelHandlerContext ctx = channelContext();
-    if (closed || !ctx.channel().isActive()) {
+    if (isClosed() || !ctx.channel().isActive()) {
       reply.release();
       return false;
     }
@@ -793,7 +811,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     ChannelHandlerContext ctx = channelContext;
     if (ctx == null) return;
     ctx.channel().eventLoop().execute(() -> {
-      draining = true;
+      advanceTo(State.DRAINING);
       lingersOnClose |= patiently;
       ctx.channel().config().setAutoRead(false);
       if (executingPipeline == null && pendingPipeline == null) closeWhenFlushed();
@@ -802,7 +820,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Closes the connection at once and frees its unread replies, because others wait for the memory. */
   private void closeAndDropOutput() {
-    closed = true;
+    advanceTo(State.CLOSED);
     dropPendingRequests();
     output().clear();
     memoryUsage.updateUnread(0);
@@ -836,7 +854,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
 
   /** Ends the wait before it returns, so that a later write does not serve a client that cannot get the reply. */
   private void revoke() {
-    closed = true;
+    advanceTo(State.CLOSED);
     closeNow();
     if (blockedRequest instanceof BlockedRequest waiting) waiting.end(reply -> {});
   }
