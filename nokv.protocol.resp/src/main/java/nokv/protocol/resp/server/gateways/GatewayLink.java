@@ -49,7 +49,7 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   final long peer;
   final boolean outgoing;
   final long openedMillis;
-  private final GatewayLinks links;
+  private final LinkManager links;
   private final byte[] openerNonce;
   private final byte[] acceptorNonce;
   private final RequestParser parser;
@@ -64,18 +64,18 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   private boolean closed;
 
   /** Creates the handler of a link that this gateway opens. */
-  static GatewayLink outgoing(GatewayLinks links, long peer) {
+  static GatewayLink outgoing(LinkManager links, long peer) {
     return new GatewayLink(links, peer, true, GatewayAuthentication.randomBytes(GatewayAuthentication.NONCE_BYTES),
         new byte[0]);
   }
 
   /** Creates the handler of a link that another gateway has opened. */
-  static GatewayLink incoming(GatewayLinks links, long peer, byte[] openerNonce) {
+  static GatewayLink incoming(LinkManager links, long peer, byte[] openerNonce) {
     return new GatewayLink(links, peer, false, openerNonce,
         GatewayAuthentication.randomBytes(GatewayAuthentication.NONCE_BYTES));
   }
 
-  private GatewayLink(GatewayLinks links, long peer, boolean outgoing, byte[] openerNonce, byte[] acceptorNonce) {
+  private GatewayLink(LinkManager links, long peer, boolean outgoing, byte[] openerNonce, byte[] acceptorNonce) {
     this.links = links;
     this.peer = peer;
     this.outgoing = outgoing;
@@ -155,7 +155,7 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
       if (first != null) first.complete(message.count() > 1 ? message.bytes(1) : NO_REPLY);
     } else if (message.type() == LinkMessage.Type.SYNC) {
       send(message.count() > 1
-          ? LinkMessage.of(LinkMessage.Type.SYNCED, links.accesses(message.bytes(1)))
+          ? LinkMessage.of(LinkMessage.Type.SYNCED, links.listener().accesses(message.bytes(1)))
           : LinkMessage.of(LinkMessage.Type.SYNCED));
     } else {
       links.received(this, message);

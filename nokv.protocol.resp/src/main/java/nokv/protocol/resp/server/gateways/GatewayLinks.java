@@ -1,33 +1,21 @@
 package nokv.protocol.resp.server.gateways;
 
-import io.netty.bootstrap.Bootstrap;
-import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
-import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
-import java.net.InetSocketAddress;
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.Stream;
 import nokv.protocol.resp.commands.data.ChangeListener;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.server.connection.SocketTransport;
 import nokv.protocol.resp.server.connection.SubscriptionKind;
+import nokv.protocol.resp.server.gateways.LinkManager.Peer;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Environment;
-import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /*
  * How several gateways act as one server
@@ -48,101 +36,39 @@ import org.slf4j.LoggerFactory;
  * lost or established, the listener checks all keys again. Both ends close a link that has received nothing for some
  * seconds.
  *
- * Links use the port for Redis clients; `GatewayLink` describes the handshake, `LinkMessage` the messages.
+ * Links use the port for Redis clients. `LinkManager` opens and checks them, `GatewayLink` describes the handshake, and
+ * `LinkMessage` the messages.
  *
  * Thread-safe. Callbacks run without the lock, since the callers of this class hold locks of their own.
  */
 public final class GatewayLinks implements ChangeListener {
   /** The command that turns a client connection into a link. */
   public static final String COMMAND = "GATEWAY";
-  private static final Logger LOG = LoggerFactory.getLogger(GatewayLinks.class);
-  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
-  private static final long MAX_IDLE_NANOS = Duration.ofSeconds(5).toNanos();
-  /** Longer than the record of a dead gateway remains. */
-  private static final int CHECKS_BEFORE_WARNING = 15;
-  /** The unsent messages of a link may take the heap divided by this, and not more than those of a client. */
-  private static final int HEAP_DIVISOR = 16;
   /** Publishers wait if a link has more unsent bytes. */
   private static final long BUSY_BYTES = 1 << 20;
-  private static final int CONNECT_MILLIS = 2000;
-  private static final Duration START_TIMEOUT = Duration.ofSeconds(3);
   private static final CompletionStage<Void> CONFIRMED = CompletableFuture.completedStage(null);
 
-  /** Another gateway. Fields are written under the lock; volatile ones are read without it. */
-  private static final class Peer {
-    private volatile RemoteSubscriptions subscriptions = new RemoteSubscriptions();
-    private boolean connecting;
-    /** The link for messages to this gateway; null = not open. */
-    private volatile @Nullable GatewayLink outgoing;
-    /** True if it has confirmed all subscriptions that were announced when the link was opened. */
-    private boolean confirmed;
-    /** The link for its messages; null = not open. */
-    private @Nullable GatewayLink incoming;
-    /** True if it has sent READY over that link. */
-    private boolean reporting;
-    /** True if it also reports how it changes the size of the data, and can evict keys. */
-    private boolean evicts;
-
-    private boolean isLinked() {
-      return confirmed && reporting;
-    }
-
-    private List<GatewayLink> links() {
-      return Stream.of(outgoing, incoming).filter(Objects::nonNull).map(Objects::requireNonNull).toList();
-    }
-  }
-
   private final GatewayRegistry registry;
-  private final Environment environment;
-  private final RespOptions options;
   private final boolean sharedStore;
-  private final long maxUnsentBytes;
+  private final LinkManager manager;
   private final KeyTurns turns;
-  private final PeriodicTask checks;
-  private final CompletableFuture<Void> ready = new CompletableFuture<>();
   /** The fields below are guarded by this object. */
   private final LocalSubscriptions local = new LocalSubscriptions();
-  private final Map<Long, Peer> peers = new HashMap<>();
-  private final Map<Long, Integer> failedChecks = new HashMap<>();
   private CompletionStage<Void> confirmation = CONFIRMED;
   private boolean announcing;
   private @Nullable LinkMessage settings;
-  private @Nullable GatewayListener listener;
-  private @Nullable SocketTransport sockets;
-  /** The peers with an outgoing link. */
-  private volatile List<Peer> connected = List.of();
-  private volatile String lastFailure = "";
-  private volatile boolean complete;
-  /** The gateway that evicts keys; null = this one. */
-  private volatile @Nullable Peer evicting;
-  private volatile boolean growthComplete = true;
-  private volatile boolean closed;
 
   /** @param shared true if other gateways write to the store too; otherwise this object does nothing */
   public GatewayLinks(GatewayRegistry registry, Environment environment, RespOptions options, boolean shared) {
     this.registry = registry;
-    this.environment = environment;
-    this.options = options;
     this.sharedStore = shared;
-    this.complete = !shared;
-    this.maxUnsentBytes = Math.min(options.outputLimitBytes(), Runtime.getRuntime().maxMemory() / HEAP_DIVISOR);
+    this.manager = new LinkManager(this, registry, environment, options, shared);
     this.turns = new KeyTurns(environment, this::report);
-    this.checks = PeriodicTask.onDemand(environment, "gateway links", CHECK_INTERVAL, this::check);
   }
 
   /** Opens links to all other gateways, now and whenever one appears. */
-  public void start(GatewayListener receiver, SocketTransport transport) {
-    if (!sharedStore) {
-      ready.complete(null);
-      return;
-    }
-    synchronized (this) {
-      listener = receiver;
-      sockets = transport;
-    }
-    registry.onRead(this::connect);
-    checks.wake();
-    environment.timer().schedule(START_TIMEOUT, () -> ready.complete(null));
+  public void start(GatewayListener listener, SocketTransport transport) {
+    manager.start(listener, transport);
   }
 
   /**
@@ -157,23 +83,12 @@ public final class GatewayLinks implements ChangeListener {
 
   /** Returns the open links. */
   public List<Status> status() {
-    var found = new ArrayList<Status>();
-    for (Gateway gateway : registry.others()) {
-      Peer peer;
-      synchronized (this) {
-        peer = peers.get(gateway.instance());
-      }
-      if (peer == null) continue;
-      for (GatewayLink link : peer.links()) {
-        found.add(new Status(link.outgoing, gateway.nodeId(), link.openedMillis, link.unsentBytes()));
-      }
-    }
-    return found;
+    return manager.status();
   }
 
   /** Completes when all other gateways are linked, or after a few seconds if one cannot be reached. */
   public CompletionStage<Void> ready() {
-    return ready;
+    return manager.ready();
   }
 
   /** Returns true if there may be other gateways. */
@@ -184,7 +99,7 @@ public final class GatewayLinks implements ChangeListener {
 
   /** Returns true if all changes by other gateways are received. */
   public boolean isComplete() {
-    return complete;
+    return manager.isComplete();
   }
 
   // Subscriptions of the clients of this gateway
@@ -249,7 +164,7 @@ public final class GatewayLinks implements ChangeListener {
   /** Completes when all linked gateways have processed the messages so far. */
   public CompletionStage<Void> processed() {
     var all = new ArrayList<CompletableFuture<?>>();
-    for (Peer peer : connected) {
+    for (Peer peer : manager.connected()) {
       if (peer.outgoing instanceof GatewayLink link) all.add(link.sync().toCompletableFuture());
     }
     return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
@@ -257,8 +172,8 @@ public final class GatewayLinks implements ChangeListener {
 
   /** Returns true if messages are sent faster than another gateway processes them. */
   public boolean isBusy() {
-    for (Peer peer : connected) {
-      if (peer.outgoing instanceof GatewayLink link && link.unsentBytes() > Math.min(BUSY_BYTES, maxUnsentBytes / 4))
+    for (Peer peer : manager.connected()) {
+      if (peer.outgoing instanceof GatewayLink link && link.unsentBytes() > Math.min(BUSY_BYTES, manager.maxUnsentBytes() / 4))
         return true;
     }
     return false;
@@ -273,7 +188,7 @@ public final class GatewayLinks implements ChangeListener {
   /** Returns true if clients of other gateways have subscribed to keys. */
   @Override
   public boolean needsTime() {
-    for (Peer peer : connected) if (peer.subscriptions.includesKeys()) return true;
+    for (Peer peer : manager.connected()) if (peer.subscriptions.includesKeys()) return true;
     return false;
   }
 
@@ -289,7 +204,7 @@ public final class GatewayLinks implements ChangeListener {
    * @param now the store's time for which the command has read them, in milliseconds
    */
   public void reportChanges(List<ChangeSet.Change> changes, long now) {
-    for (Peer peer : connected) {
+    for (Peer peer : manager.connected()) {
       if (!peer.subscriptions.includesKeys() || !(peer.outgoing instanceof GatewayLink link)) continue;
       List<Object> words = null;
       for (ChangeSet.Change change : changes) {
@@ -305,7 +220,7 @@ public final class GatewayLinks implements ChangeListener {
   }
 
   private void reportFlush(int database) {
-    for (Peer peer : connected) {
+    for (Peer peer : manager.connected()) {
       if (peer.subscriptions.includesKeys() && peer.outgoing instanceof GatewayLink link) {
         link.send(LinkMessage.of(LinkMessage.Type.FLUSHED, database));
       }
@@ -328,7 +243,7 @@ public final class GatewayLinks implements ChangeListener {
   }
 
   private void report(LinkMessage message) {
-    for (Peer peer : connected) if (peer.outgoing instanceof GatewayLink link) link.send(message);
+    for (Peer peer : manager.connected()) if (peer.outgoing instanceof GatewayLink link) link.send(message);
   }
 
   // Eviction of keys
@@ -338,12 +253,12 @@ public final class GatewayLinks implements ChangeListener {
    * before it is {@link #ready}, because it may not have the limit yet.
    */
   public boolean isEvicting() {
-    return evicting == null && ready.isDone();
+    return manager.evicting() == null && manager.ready().isDone();
   }
 
   /** Returns true if every other process reports how it changes the size of the data. */
   public boolean isGrowthComplete() {
-    return growthComplete;
+    return manager.isGrowthComplete();
   }
 
   /**
@@ -352,7 +267,7 @@ public final class GatewayLinks implements ChangeListener {
    * @return false if that gateway is not linked yet
    */
   public boolean reportGrowth(long bytes) {
-    if (!(evicting instanceof Peer peer && peer.outgoing instanceof GatewayLink link)) return false;
+    if (!(manager.evicting() instanceof Peer peer && peer.outgoing instanceof GatewayLink link)) return false;
     link.send(LinkMessage.of(LinkMessage.Type.GREW, bytes));
     return true;
   }
@@ -370,7 +285,7 @@ public final class GatewayLinks implements ChangeListener {
    */
   public List<CompletableFuture<byte[]>> requestAccesses(byte[] hashes) {
     var replies = new ArrayList<CompletableFuture<byte[]>>();
-    for (Peer peer : connected) {
+    for (Peer peer : manager.connected()) {
       if (peer.outgoing instanceof GatewayLink link) replies.add(link.requestAccesses(hashes));
     }
     return replies;
@@ -386,15 +301,11 @@ public final class GatewayLinks implements ChangeListener {
     }
   }
 
-  byte[] accesses(byte[] hashes) {
-    return Objects.requireNonNull(listener).accesses(hashes);
-  }
-
   // Messages of clients
 
   /** Sends a message to the subscribers at other gateways. */
   public void publish(boolean shard, byte[] channel, byte[] message) {
-    for (Peer peer : connected) {
+    for (Peer peer : manager.connected()) {
       if (peer.subscriptions.receivers(shard, channel) > 0 && peer.outgoing instanceof GatewayLink link) {
         link.send(LinkMessage.of(LinkMessage.Type.PUBLISH, shard ? 1 : 0, channel, message));
       }
@@ -403,7 +314,7 @@ public final class GatewayLinks implements ChangeListener {
 
   /** Sends a message to the replicas of other gateways. */
   public void replicate(boolean shard, byte[] channel, byte[] message) {
-    for (Peer peer : connected) {
+    for (Peer peer : manager.connected()) {
       if (peer.subscriptions.hasReplicas() && peer.outgoing instanceof GatewayLink link) {
         link.send(LinkMessage.of(LinkMessage.Type.REPLICATE, shard ? 1 : 0, channel, message));
       }
@@ -413,62 +324,23 @@ public final class GatewayLinks implements ChangeListener {
   /** Returns the number of subscriptions at other gateways that match a channel. */
   public int countReceivers(boolean shard, byte[] channel) {
     int receivers = 0;
-    for (Peer peer : connected) receivers += peer.subscriptions.receivers(shard, channel);
+    for (Peer peer : manager.connected()) receivers += peer.subscriptions.receivers(shard, channel);
     return receivers;
   }
 
   /** Returns the number of subscriptions to a name at other gateways. */
   public int countSubscriptions(SubscriptionKind kind, ByteString name) {
     int count = 0;
-    for (Peer peer : connected) count += peer.subscriptions.counts(kind).getOrDefault(name, 0);
+    for (Peer peer : manager.connected()) count += peer.subscriptions.counts(kind).getOrDefault(name, 0);
     return count;
   }
 
   /** Adds the names with subscriptions at other gateways. */
   public void addNames(SubscriptionKind kind, Set<ByteString> names) {
-    for (Peer peer : connected) names.addAll(peer.subscriptions.counts(kind).keySet());
+    for (Peer peer : manager.connected()) names.addAll(peer.subscriptions.counts(kind).keySet());
   }
 
   // Links
-
-  private void connect() {
-    for (Gateway gateway : registry.others()) {
-      if (!gateway.isListening()) continue;
-      synchronized (this) {
-        Peer peer = peers.computeIfAbsent(gateway.instance(), none -> new Peer());
-        if (closed || peer.connecting || peer.outgoing != null) continue;
-        peer.connecting = true;
-      }
-      open(gateway);
-    }
-    if (update()) Objects.requireNonNull(listener).onInterrupted();
-  }
-
-  private void open(Gateway gateway) {
-    GatewayLink link = GatewayLink.outgoing(this, gateway.instance());
-    SocketTransport transport = Objects.requireNonNull(sockets);
-    var address = new InetSocketAddress(gateway.linkHost(), gateway.linkPort());
-    if (address.isUnresolved()) { // an event loop must not block on another lookup
-      lastFailure = " (unknown host)";
-      closed(link);
-      return;
-    }
-    new Bootstrap().group(transport.loops()).channel(transport.clientChannel())
-        .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
-        .option(ChannelOption.TCP_NODELAY, true)
-        .handler(new ChannelInitializer<Channel>() {
-          @Override
-          protected void initChannel(Channel channel) {
-            if (options.linkTls() != null) channel.pipeline().addLast(options.linkTls().newHandler(channel.alloc()));
-            channel.pipeline().addLast(link);
-          }
-        })
-        .connect(address).addListener(done -> {
-          if (done.isSuccess()) return;
-          lastFailure = " (" + done.cause().getMessage() + ")";
-          closed(link);
-        });
-  }
 
   /**
    * Returns the handler that turns a client connection into a link.
@@ -479,160 +351,39 @@ public final class GatewayLinks implements ChangeListener {
   public ChannelHandler accept(byte[][] words) {
     var request = new LinkMessage(words);
     if (!sharedStore || !registry.isRead() || words[3].length != GatewayAuthentication.NONCE_BYTES
-        || !request.text(2).equals(String.valueOf(self().instance()))) {
+        || !request.text(2).equals(String.valueOf(registry.self().instance()))) {
       throw new RedisError("ERR this is another gateway, or none");
     }
     try {
-      return GatewayLink.incoming(this, request.number(1), request.bytes(3));
+      return GatewayLink.incoming(manager, request.number(1), request.bytes(3));
     } catch (NumberFormatException e) {
       throw RedisError.NOT_INTEGER;
     }
   }
 
-  /** A handshake is complete. */
-  void opened(GatewayLink link) {
-    if (!link.outgoing) {
-      synchronized (this) {
-        Peer peer = peers.computeIfAbsent(link.peer, none -> new Peer());
-        peer.incoming = link;
-        peer.reporting = false;
-        peer.subscriptions = new RemoteSubscriptions(); // it announces them again
-      }
-      registry.refresh(); // the gateway may be new
-      return;
-    }
-    CompletionStage<byte[]> confirmed;
-    synchronized (this) {
-      Peer peer = Objects.requireNonNull(peers.get(link.peer));
-      peer.connecting = false;
-      peer.outgoing = link;
-      connected = peers.values().stream().filter(each -> each.outgoing != null).toList();
-      if (settings != null) link.send(settings);
-      // All writes from now on are sent
-      link.send(LinkMessage.of(LinkMessage.Type.READY, 1));
-      for (LinkMessage each : local.all()) link.send(each);
-      confirmed = link.sync();
-    }
-    confirmed.thenRun(() -> {
-      synchronized (this) {
-        Peer peer = Objects.requireNonNull(peers.get(link.peer));
-        if (peer.outgoing != link) return;
-        peer.confirmed = true;
-      }
-      registry.trust(link.peer);
-      interrupted();
-    });
-  }
-
-  /** A link was closed or could not be opened. */
-  void closed(GatewayLink link) {
-    boolean wasLinked;
-    synchronized (this) {
-      Peer peer = peers.get(link.peer);
-      if (peer == null) return;
-      wasLinked = peer.isLinked();
-      if (link.outgoing) {
-        peer.connecting = false;
-        if (peer.outgoing == link) {
-          peer.outgoing = null;
-          peer.confirmed = false;
-        }
-        connected = peers.values().stream().filter(each -> each.outgoing != null).toList();
-      } else if (peer.incoming == link) {
-        peer.incoming = null;
-        peer.reporting = false;
-        peer.subscriptions = new RemoteSubscriptions();
-      }
-      if (peer.outgoing == null && peer.incoming == null && !peer.connecting) peers.remove(link.peer);
-    }
-    if (closed || !wasLinked) return;
-    registry.suspect(link.peer);
-    interrupted();
-    updateEvents();
-  }
-
-  /** Handles a lost or new link, before which writes may have been missed. */
-  private void interrupted() {
-    var _ = update();
-    Objects.requireNonNull(listener).onInterrupted();
-  }
-
-  /** Returns true if all other gateways are linked from now on. One that was not may have ended. */
-  private boolean update() {
-    List<Gateway> others = registry.others();
-    boolean before;
-    synchronized (this) {
-      before = complete;
-      complete = registry.isRead()
-          && others.stream().allMatch(each -> peers.get(each.instance()) instanceof Peer peer && peer.isLinked());
-      growthComplete = complete && peers.values().stream().allMatch(peer -> peer.evicts);
-      evicting = peers.entrySet().stream().filter(each -> each.getValue().isLinked() && each.getValue().evicts
-          && each.getKey() < self().instance()).min(Map.Entry.comparingByKey()).map(Map.Entry::getValue).orElse(null);
-    }
-    if (complete) ready.complete(null);
-    return complete && !before;
-  }
-
-  private void updateEvents() {
-    int flags = 0;
-    synchronized (this) {
-      for (Peer peer : peers.values()) flags |= peer.subscriptions.keyspaceEvents();
-    }
-    Objects.requireNonNull(listener).onEventsWanted(flags);
-  }
-
-  /** Closes silent links, and sends a SYNC over the others, to which the other end replies. */
-  private boolean check() {
-    var links = new ArrayList<GatewayLink>();
-    synchronized (this) {
-      for (Peer peer : peers.values()) links.addAll(peer.links());
-    }
-    long now = nanos();
-    for (GatewayLink link : links) {
-      if (link.idleNanos(now) > MAX_IDLE_NANOS) link.close();
-      else if (link.outgoing) link.sync();
-    }
-    warnOfUnlinked();
-    return true;
-  }
-
-  /** Logs once that a gateway is running but cannot be linked. */
-  private synchronized void warnOfUnlinked() {
-    List<Gateway> others = registry.others();
-    failedChecks.keySet().retainAll(others.stream().map(Gateway::instance).toList());
-    for (Gateway each : others) {
-      if (!each.isListening() || peers.get(each.instance()) instanceof Peer peer && peer.isLinked()) {
-        failedChecks.remove(each.instance());
-      } else if (failedChecks.merge(each.instance(), 1, Integer::sum) == CHECKS_BEFORE_WARNING) {
-        LOG.warn("no link with gateway {}:{}{}; its messages do not arrive here, and blocked clients and client-side "
-            + "caches notice its changes later. Gateways must reach each other at their listen_addr",
-            each.linkHost(), each.linkPort(), lastFailure);
-      }
-    }
+  /**
+   * Sends a new link what was announced before it. The lock keeps an announcement from falling between the two.
+   *
+   * @return completes when the other gateway has confirmed that
+   */
+  synchronized CompletionStage<byte[]> greet(GatewayLink link) {
+    manager.addOutgoing(link);
+    if (settings != null) link.send(settings);
+    // All writes from now on are sent
+    link.send(LinkMessage.of(LinkMessage.Type.READY, 1));
+    for (LinkMessage each : local.all()) link.send(each);
+    return link.sync();
   }
 
   /** Processes a message of another gateway. */
   void received(GatewayLink link, LinkMessage message) {
-    RemoteSubscriptions subscriptions;
-    synchronized (this) {
-      Peer peer = peers.get(link.peer);
-      if (peer == null || peer.incoming != link) return; // replaced by a newer link
-      subscriptions = peer.subscriptions;
-    }
+    RemoteSubscriptions subscriptions = manager.subscriptionsOf(link);
+    if (subscriptions == null) return; // replaced by a newer link
     LinkMessage.Type type = message.type();
     if (type == null) return; // sent by a newer build
-    GatewayListener receiver = Objects.requireNonNull(listener);
+    GatewayListener receiver = manager.listener();
     switch (type) {
-      case READY -> {
-        synchronized (this) {
-          Peer peer = peers.get(link.peer);
-          if (peer != null && peer.incoming == link) {
-            peer.reporting = true;
-            peer.evicts = message.count() > 1;
-          }
-        }
-        interrupted();
-      }
+      case READY -> manager.onReady(link, message.count() > 1);
       case SUBSCRIPTIONS -> subscriptions.setSubscriptions(
           SubscriptionKind.valueOf(message.text(1)), new ByteString(message.bytes(2)), message.integer(3));
       case PREFIX -> subscriptions.setPrefix(new ByteString(message.bytes(1)), message.integer(2) == 1);
@@ -643,7 +394,7 @@ public final class GatewayLinks implements ChangeListener {
       }
       case EVENTS -> {
         subscriptions.setKeyspaceEvents(message.integer(1));
-        updateEvents();
+        manager.updateEvents();
       }
       case CHANGED -> {
         var changes = new ArrayList<ChangeSet.Change>();
@@ -678,35 +429,9 @@ public final class GatewayLinks implements ChangeListener {
     }
   }
 
-  Gateway self() {
-    return registry.self();
-  }
-
-  byte[] secret() {
-    return registry.secret();
-  }
-
-  long nanos() {
-    return environment.clock().nanos();
-  }
-
-  long millis() {
-    return environment.clock().millis();
-  }
-
-  long maxUnsentBytes() {
-    return maxUnsentBytes;
-  }
-
   /** Closes all links, which shows the other gateways at once that this one has ended. */
   public void close() {
-    closed = true;
-    checks.close();
-    var links = new ArrayList<GatewayLink>();
-    synchronized (this) {
-      for (Peer peer : peers.values()) links.addAll(peer.links());
-    }
-    for (GatewayLink link : links) link.close();
+    manager.close();
     turns.close();
   }
 }
