@@ -1,18 +1,17 @@
 package nokv.protocol.resp.server;
 
 import io.netty.channel.Channel;
-import io.netty.channel.EventLoopGroup;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiFunction;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.KvStore;
@@ -93,21 +92,33 @@ public final class RespFrontend implements ProtocolFrontend {
 
   private final Environment environment;
   private final RespOptions options;
-  private final WriteExecutor writes;
-  private final PipelineExecutor executor;
-  private final CommandTable commands;
-  private final Acl acl;
-  private final Timer.Cancellable certificateRenewal;
-  private final GatewayModules gatewayModules;
-  private final OrphanCollector reclaim;
-  private final KeyEvictor evictor;
-  private final IdleClientReaper idleClients;
-  private final OperatorQueries queries;
+  private final KvStore store;
+  private final @Nullable StandbyStore standby;
+  private final Modules modules;
+  /** True if other gateways write to the store too. */
+  private final boolean shared;
+  private final RankIndexCache rankIndexes = new RankIndexCache();
+  private final PrimaryExpiry primaryExpiry = new PrimaryExpiry();
+  private final DataSize dataSize = new DataSize();
+  private final ServerMetrics metrics;
+  private final Clients clients;
+  private final GatewayRegistry gateways;
+  private final CommandContext context;
+  private final Replication replication;
+  private final GatewayLinks links;
+  private final Events events;
+  private final Execution execution;
   private final CompletionStage<Void> prepared;
-  private final EventLoopGroup loops;
   private final ServerComponents components;
+  private final CommandTable commands;
+  private final OperatorQueries queries;
+  private final Acl acl;
+  private final GatewayModules gatewayModules;
+  private final SocketTransport sockets;
   /** Null = this server only imports data. */
   private final @Nullable Channel listening;
+  private final Timer.Cancellable certificateRenewal;
+  private final IdleClientReaper idleClients;
 
   /**
    * Opens the server on its configured address.
@@ -127,133 +138,187 @@ public final class RespFrontend implements ProtocolFrontend {
       boolean listens, ReplicationProvider replications) {
     this.environment = environment;
     this.options = options;
-    var metrics = new ServerMetrics(environment.metrics());
-    var load = new LoadSampler(metrics, environment);
-    boolean local = config.topology().embedded(); // otherwise other gateways write to the store too
-    var descriptors = new FileDescriptorLimit(environment.clock());
-    var settings = new ServerSettings(options, descriptors.maxConnections(), !local);
-    warnOfFewDescriptors(settings);
-    var connections = new Connections(settings, descriptors, metrics);
-    var memory = new ClientMemoryLimiter(connections, settings, metrics, environment);
-    StandbyStore standby = store.unwrap(StandbyStore.class).orElse(null);
-    var gateways = new GatewayRegistry(standby == null ? store : standby.unguarded(), environment, options,
-        config.topology(), !local);
-    Predicate<byte[]> listed = settings.isClusterNode() ? gateways::hasSlotOf : key -> true;
-    var context = new CommandContext(environment, options.maxBulkBytes(), settings, new ScanCursors(), listed,
-        new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
-        new KeyChanges(store, environment, key -> blocked().onChanges(key), key -> blocked().isAwaited(key)),
-        metrics.keyspaceHits,
-        metrics.keyspaceMisses);
-    var knownParts = new RankIndexCache();
-    var primaryExpiry = new PrimaryExpiry();
-    var dataSize = new DataSize();
-    Function<List<CommitListener>, Keyspace> writers = listeners -> new Keyspace(store, environment.clock(), modules,
-        knownParts, primaryExpiry, new ChangeSet(dataSize, listeners));
-    Supplier<Keyspace> keyspaces = () -> writers.apply(List.of());
-    Keyspace direct = keyspaces.get();
-
-    var replication = replications.open(new ReplicationContext(config, options, store, context, keyspaces,
-        primaryExpiry, gateways, memory.capacity(), this::components));
-    var links = new GatewayLinks(gateways, environment, options, !local);
-    var pubSub = new PubSub(replication, links, !settings.isClusterNode());
-    var monitors = new Monitors(environment.clock());
-    var watches = new AbsentKeyWatches();
-    var tracking = new TrackingTable(settings, environment, links);
-    var expiries = new ExpiryNotifier(keyspaces, this::runBetweenCommands, pubSub, tracking, replication, settings,
-        metrics, environment, !local);
-    // Expired keys are reported before the change that replaces them
-    var notifier = new KeyNotifier(settings, pubSub, watches, links, expiries, tracking);
-    var subscriptions = new ClientSubscriptions(pubSub, tracking, monitors, watches, expiries, links);
-
-    var commandStats = new CommandStats(environment.metrics());
-    var commandLog = new CommandLog();
-    var hotKeys = new HotKeys();
-    var latencyEvents = new LatencyMonitor(settings, commandStats, this::commands);
-    var runner = new CommandRunner(context, metrics, commandStats, commandLog, hotKeys, latencyEvents, notifier,
-        subscriptions, monitors);
-    var scripts = new ScriptExecutor(new ScriptCommandRunner(this::commands, runner, subscriptions, commandStats),
-        context, Math.min(options.outputLimitBytes(), memory.capacity() / 4));
+    this.store = store;
+    this.standby = store.unwrap(StandbyStore.class).orElse(null);
+    this.modules = modules;
+    this.shared = !config.topology().embedded();
+    this.metrics = new ServerMetrics(environment.metrics());
+    this.clients = new Clients();
+    warnOfFewDescriptors(clients.settings);
+    this.gateways = new GatewayRegistry(unguarded(), environment, options, config.topology(), shared);
+    this.context = newContext(nodeStats);
+    this.replication = replications.open(new ReplicationContext(config, options, store, context, this::newKeyspace,
+        primaryExpiry, gateways, clients.memory.capacity(), this::components));
+    this.links = new GatewayLinks(gateways, environment, options, shared);
+    this.events = new Events();
+    this.execution = new Execution();
     this.prepared = listens
-        ? CompletableFuture.runAsync(scripts::prepare, environment.io())
+        ? CompletableFuture.runAsync(execution.scripts::prepare, environment.io())
         : CompletableFuture.completedFuture(null);
+    this.components = newComponents();
+    this.commands = table.apply(components, config);
+    this.queries = new OperatorQueries(this::commands, context, this::newKeyspace, clients.memory);
+    this.acl = new Acl(commands, context, store, options, shared, () -> !links.isComplete(), links::reportUsers,
+        clients.connections::closeForbidden);
+    this.gatewayModules = new GatewayModules(unguarded(), gateways, modules, environment.events());
 
-    var blocked = new BlockedClients(store, environment, links, runner, this::retryBlocked, this::resume);
-    this.evictor = new KeyEvictor(store, settings, dataSize, context.sketch(),
-        new KeyDeleter(store, this::runBetweenCommands, expiries, blocked, links), links, metrics, environment);
-    var pause = new ClientPause(scripts, environment, this::resume);
-    this.reclaim = new OrphanCollector(store, environment, metrics.collectionsReclaimed, metrics.collectionsLazilyFreed,
-        (database, key, fields) -> {
+    acl.start();
+    this.sockets = SocketTransport.open(options.ioThreads());
+    if (standby == null) replication.resume();
+    else beginAsStandby(standby);
+    this.listening = listens ? sockets.listen(config.source(), clients.descriptors, newConnectionContext()) : null;
+    startBackgroundWork(config);
+    this.certificateRenewal = options.tlsOptions().watch(environment);
+    this.idleClients = new IdleClientReaper(clients.connections, clients.memory, clients.descriptors, clients.settings,
+        environment);
+  }
+
+  /** The parts that count and limit the clients. */
+  private final class Clients {
+    final FileDescriptorLimit descriptors = new FileDescriptorLimit(environment.clock());
+    final ServerSettings settings = new ServerSettings(options, descriptors.maxConnections(), shared);
+    final Connections connections = new Connections(settings, descriptors, metrics);
+    final ClientMemoryLimiter memory = new ClientMemoryLimiter(connections, settings, metrics, environment);
+  }
+
+  /** The parts that report messages and changes of keys to clients. */
+  private final class Events {
+    final PubSub pubSub = new PubSub(replication, links, !clients.settings.isClusterNode());
+    final Monitors monitors = new Monitors(environment.clock());
+    final AbsentKeyWatches watches = new AbsentKeyWatches();
+    final TrackingTable tracking = new TrackingTable(clients.settings, environment, links);
+    final ExpiryNotifier expiries = new ExpiryNotifier(RespFrontend.this::newKeyspace,
+        RespFrontend.this::runBetweenCommands, pubSub, tracking, replication, clients.settings, metrics, environment,
+        shared);
+    /** Expired keys are reported before the change that replaces them. */
+    final KeyNotifier notifier = new KeyNotifier(clients.settings, pubSub, watches, links, expiries, tracking);
+    final ClientSubscriptions subscriptions = new ClientSubscriptions(pubSub, tracking, monitors, watches, expiries,
+        links);
+  }
+
+  /** The parts that execute and measure commands, and those that act on their commits. */
+  private final class Execution {
+    final Keyspace direct = newKeyspace();
+    final CommandStats stats = new CommandStats(environment.metrics());
+    final CommandLog log = new CommandLog();
+    final HotKeys hotKeys = new HotKeys();
+    final LatencyMonitor latency = new LatencyMonitor(clients.settings, stats, RespFrontend.this::commands);
+    final CommandRunner runner = new CommandRunner(context, metrics, stats, log, hotKeys, latency, events.notifier,
+        events.subscriptions, events.monitors);
+    final ScriptExecutor scripts = new ScriptExecutor(
+        new ScriptCommandRunner(RespFrontend.this::commands, runner, events.subscriptions, stats), context,
+        Math.min(options.outputLimitBytes(), clients.memory.capacity() / 4));
+    final BlockedClients blocked = new BlockedClients(store, environment, links, runner, this::retryBlocked,
+        this::resume);
+    final KeyEvictor evictor = new KeyEvictor(store, clients.settings, dataSize, context.sketch(),
+        new KeyDeleter(store, RespFrontend.this::runBetweenCommands, events.expiries, blocked, links), links, metrics,
+        environment);
+    final ClientPause pause = new ClientPause(scripts, environment, this::resume);
+    final OrphanCollector reclaim = new OrphanCollector(store, environment, metrics.collectionsReclaimed,
+        metrics.collectionsLazilyFreed, (database, key, fields) -> {
           metrics.expiredFields.inc(fields.size());
           replication.onFieldsExpired(database, key, fields);
         });
-    CommitListener expiredFields = changes -> metrics.expiredFields.inc(changes.expiredFields());
-    ElementCache elements = local ? null : new ElementCache();
-    Supplier<CommandBatch> batches = () -> new CommandBatch(context, store,
-        writers.apply(List.of(replication.newFeed(), expiredFields, evictor, reclaim)), elements, blocked, runner,
-        memory,
-        metrics);
-    RegionLookup regions = (standby == null ? store : standby.unguarded()).unwrap(RegionLookup.class).orElse(key -> 0);
-    this.writes = new WriteExecutor(environment, blocked, links.turns(), local ? null : regions, batches,
-        evictor::lags);
-    this.executor = new PipelineExecutor(context, direct, keyspaces, pause, new ReadExecutor(runner, memory), writes,
-        local);
+    final CommitListener expiredFields = changes -> metrics.expiredFields.inc(changes.expiredFields());
+    final @Nullable ElementCache elements = shared ? new ElementCache() : null;
+    final WriteExecutor writes = new WriteExecutor(environment, blocked, links.turns(),
+        shared ? unguarded().unwrap(RegionLookup.class).orElse(key -> 0) : null, this::newBatch, evictor::lags);
+    final PipelineExecutor executor = new PipelineExecutor(context, direct, RespFrontend.this::newKeyspace, pause,
+        new ReadExecutor(runner, clients.memory), writes, !shared);
 
+    private CommandBatch newBatch() {
+      return new CommandBatch(context, store,
+          newKeyspace(List.of(replication.newFeed(), expiredFields, evictor, reclaim)), elements, blocked, runner,
+          clients.memory, metrics);
+    }
+
+    private Keyspace newImportKeyspace() {
+      return newKeyspace(List.of(replication.newFeed(), expiredFields, evictor));
+    }
+
+    private void resume(Pipeline pipeline) {
+      executor.execute(pipeline);
+    }
+
+    private void retryBlocked(ByteString key) {
+      writes.retryBlocked(key);
+    }
+  }
+
+  /** Returns the store for the records of this server, which a standby writes too. */
+  private KvStore unguarded() {
+    return standby == null ? store : standby.unguarded();
+  }
+
+  private Keyspace newKeyspace() {
+    return newKeyspace(List.of());
+  }
+
+  private Keyspace newKeyspace(List<CommitListener> listeners) {
+    return new Keyspace(store, environment.clock(), modules, rankIndexes, primaryExpiry,
+        new ChangeSet(dataSize, listeners));
+  }
+
+  /** Returns the filter for the keys that SCAN and its like show. */
+  private Predicate<byte[]> listedKeys() {
+    return clients.settings.isClusterNode() ? gateways::hasSlotOf : key -> true;
+  }
+
+  private CommandContext newContext(Supplier<Map<String, Object>> nodeStats) {
+    return new CommandContext(environment, options.maxBulkBytes(), clients.settings, new ScanCursors(), listedKeys(),
+        new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
+        new KeyChanges(store, environment, key -> blocked().onChanges(key), key -> blocked().isAwaited(key)),
+        metrics.keyspaceHits, metrics.keyspaceMisses);
+  }
+
+  private ServerComponents newComponents() {
     // An empty batch writes nothing and returns the newest version. Other gateways' writes cannot be noticed.
-    var calls = new AtomicLong();
-    var keyCounts = new KeyCountCache(keyspaces, listed,
-        local ? () -> store.write(new WriteBatch()) : calls::incrementAndGet, environment);
-    this.components = new ServerComponents(this::commands, this::address, environment.clock().millis(), context,
-        scripts, runner, connections, pubSub, tracking, replication, monitors, watches, expiries, writes,
-        () -> writers.apply(List.of(replication.newFeed(), expiredFields, evictor)), blocked, pause, metrics,
-        commandStats, commandLog, hotKeys, latencyEvents, keyCounts, load, gateways, links, modules);
-    this.commands = table.apply(components, config);
-    this.queries = new OperatorQueries(this::commands, context, keyspaces, memory);
-    this.acl = new Acl(commands, context, store, options, !local, () -> !links.isComplete(), links::reportUsers,
-        connections::closeForbidden);
-    acl.start();
-    var intake = new CommandPreprocessor(commands, acl, scripts, context, direct, runner, monitors, watches,
-        memory.capacity(), options.outputLimitBytes());
-    var connectionContext = new ConnectionContext(options, settings, environment.clock(), metrics, acl, memory,
-        connections, intake, executor::execute, subscriptions);
+    var keyCounts = new KeyCountCache(this::newKeyspace, listedKeys(),
+        shared ? new AtomicLong()::incrementAndGet : () -> store.write(new WriteBatch()), environment);
+    return new ServerComponents(this::commands, this::address, environment.clock().millis(), context, execution.scripts,
+        execution.runner, clients.connections, events.pubSub, events.tracking, replication, events.monitors,
+        events.watches, events.expiries, execution.writes, execution::newImportKeyspace, execution.blocked,
+        execution.pause, metrics, execution.stats, execution.log, execution.hotKeys, execution.latency, keyCounts,
+        new LoadSampler(metrics, environment), gateways, links, modules);
+  }
 
-    SocketTransport sockets = SocketTransport.open(options.ioThreads());
-    this.loops = sockets.loops();
-    var remote = new RemoteChanges(components, acl, evictor);
-    if (standby == null) replication.resume();
-    else beginAsStandby(standby, primaryExpiry);
-    this.listening = listens ? sockets.listen(config.source(), descriptors, connectionContext) : null;
-    links.announceEvents(settings.ownKeyspaceEvents());
+  private ConnectionContext newConnectionContext() {
+    var intake = new CommandPreprocessor(commands, acl, execution.scripts, context, execution.direct, execution.runner,
+        events.monitors, events.watches, clients.memory.capacity(), options.outputLimitBytes());
+    return new ConnectionContext(options, clients.settings, environment.clock(), metrics, acl, clients.memory,
+        clients.connections, intake, execution.executor::execute, events.subscriptions);
+  }
+
+  private void startBackgroundWork(NodeConfig config) {
+    var remote = new RemoteChanges(components, acl, execution.evictor);
+    links.announceEvents(clients.settings.ownKeyspaceEvents());
     links.start(remote, sockets);
-    this.gatewayModules = new GatewayModules(standby == null ? store : standby.unguarded(), gateways, modules,
-        environment.events());
     gateways.onRead(gatewayModules::check);
     gateways.start(listening == null ? null : listening.localAddress());
     if (standby == null) startWriters(!config.readOnly());
     else followSource(standby, remote);
-    if (local || listening != null) evictor.start();
-    certificateRenewal = options.tlsOptions().watch(environment);
-    load.start();
-    this.idleClients = new IdleClientReaper(connections, memory, descriptors, settings, environment);
-    expiries.scanStore();
+    if (!shared || listening != null) execution.evictor.start();
+    components.load().start();
+    events.expiries.scanStore();
   }
 
   /** Starts the parts that write to the store by themselves. */
   private void startWriters(boolean reclaims) {
-    if (reclaims) reclaim.start(components.gateways()::isFirst);
-    if (listening != null) components.replication().start(((InetSocketAddress) address()).getPort());
+    if (reclaims) execution.reclaim.start(gateways::isFirst);
+    if (listening != null) replication.start(((InetSocketAddress) address()).getPort());
   }
 
-  private void beginAsStandby(StandbyStore standby, PrimaryExpiry primaryExpiry) {
+  private void beginAsStandby(StandbyStore standby) {
     standby.refresh();
-    components.context().settings().setStandby(standby);
-    components.context().settings().setLoading(true); // until it has learned the phase
+    clients.settings.setStandby(standby);
+    clients.settings.setLoading(true); // until it has learned the phase
     primaryExpiry.setExists(true); // the source may follow a Redis
   }
 
   /** Until its promotion, a standby does not act on the records of its source. Then it continues as after a crash. */
   private void followSource(StandbyStore standby, RemoteChanges remote) {
     standby.listen(new SourceChanges(remote, () -> {
-      components.replication().resume();
+      replication.resume();
       startWriters(true);
     }));
   }
@@ -265,18 +330,9 @@ public final class RespFrontend implements ProtocolFrontend {
         options.maxConnections(), settings.maxClients());
   }
 
-  // The parts below need each other, so these two are bound late.
-
-  private void resume(Pipeline pipeline) {
-    executor.execute(pipeline);
-  }
-
+  /** Bound late, because the parts that call it are needed to create the executor. */
   private void runBetweenCommands(List<ByteString> keys, Runnable task) {
-    writes.runBetweenCommands(keys, task);
-  }
-
-  private void retryBlocked(ByteString key) {
-    writes.retryBlocked(key);
+    execution.writes.runBetweenCommands(keys, task);
   }
 
   private ServerComponents components() {
@@ -285,12 +341,12 @@ public final class RespFrontend implements ProtocolFrontend {
 
   /** Sends changes to replicas, and follows a primary. For imports and tests. */
   public Replication replication() {
-    return components.replication();
+    return replication;
   }
 
   @Override
   public List<Command> operatorCommands() {
-    return components.replication().operatorCommands();
+    return replication.operatorCommands();
   }
 
   /** All commands of this server. */
@@ -300,32 +356,32 @@ public final class RespFrontend implements ProtocolFrontend {
 
   /** The clients that wait for a key. For tests. */
   public BlockedClients blocked() {
-    return components.blocked();
+    return execution.blocked;
   }
 
   /** For tests. */
   GatewayLinks links() {
-    return components.links();
+    return links;
   }
 
   /** For tests. */
   int waitingWrites() {
-    return writes.waiting();
+    return execution.writes.waiting();
   }
 
   /** For tests. */
   OrphanCollector reclaim() {
-    return reclaim;
+    return execution.reclaim;
   }
 
   @Override
   public SocketAddress address() {
-    return java.util.Objects.requireNonNull(listening).localAddress();
+    return Objects.requireNonNull(listening).localAddress();
   }
 
   @Override
   public CompletionStage<Void> ready() {
-    return acl.loaded().thenCombine(components.links().ready(), (users, linked) -> null)
+    return acl.loaded().thenCombine(links.ready(), (users, linked) -> null)
         .thenCombine(prepared, (open, scripts) -> null);
   }
 
@@ -336,8 +392,8 @@ public final class RespFrontend implements ProtocolFrontend {
 
   @Override
   public Map<String, Object> stats() {
-    Map<String, Object> figures = components.metrics().toTree();
-    String problem = components.replication().problem();
+    Map<String, Object> figures = metrics.toTree();
+    String problem = replication.problem();
     if (problem == null) problem = gatewayModules.problem();
     if (problem != null) figures.put("warning", problem);
     return Map.of("resp", figures);
@@ -345,32 +401,32 @@ public final class RespFrontend implements ProtocolFrontend {
 
   @Override
   public void close() {
-    components.gateways().close();
+    gateways.close();
     if (listening != null) listening.close().awaitUninterruptibly();
     acl.close();
     certificateRenewal.cancel();
-    components.pause().end();
-    components.scripts().stop();
-    components.blocked().close();
-    components.context().changes().close();
-    reclaim.close();
-    evictor.close();
+    execution.pause.end();
+    execution.scripts.stop();
+    execution.blocked.close();
+    context.changes().close();
+    execution.reclaim.close();
+    execution.evictor.close();
     components.load().close();
     idleClients.close();
-    Connections connections = components.connections();
+    Connections connections = clients.connections;
     long deadline = environment.clock().nanos() + options.closeTimeout().toNanos();
     for (Connection connection : connections.all()) if (!connection.isReplicating()) connection.close();
     while (connections.all().stream().anyMatch(connection -> !connection.isReplicating())
         && environment.clock().nanos() < deadline) {
       LockSupport.parkNanos(1_000_000);
     }
-    components.replication().close(deadline);
+    replication.close(deadline);
     for (Connection connection : connections.all()) connection.close();
     while (connections.size() > 0 && environment.clock().nanos() < deadline) LockSupport.parkNanos(1_000_000);
     for (Connection connection : connections.all()) connection.closeNow();
-    components.links().close(); // now that nothing is left to report
-    components.commandStats().close();
-    loops.shutdownGracefully(0, options.closeTimeout().toMillis(), TimeUnit.MILLISECONDS).awaitUninterruptibly();
-    components.scripts().close();
+    links.close(); // now that nothing is left to report
+    execution.stats.close();
+    sockets.loops().shutdownGracefully(0, options.closeTimeout().toMillis(), TimeUnit.MILLISECONDS).awaitUninterruptibly();
+    execution.scripts.close();
   }
 }
