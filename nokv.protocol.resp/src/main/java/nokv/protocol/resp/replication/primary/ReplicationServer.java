@@ -17,6 +17,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
+import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.CommitListener;
@@ -343,6 +344,16 @@ public class ReplicationServer implements Replication {
   protected synchronized void restart(String reason) {
     for (Replica replica : replicas) replica.close(reason);
     stream = new ReplicationStream(stream.end());
+    renewId();
+  }
+
+  @Override
+  public void changeId(Call call) {
+    renewId();
+    call.reply().ok();
+  }
+
+  private synchronized void renewId() {
     id = newId();
     previousId = "";
     previousEnd = -1;

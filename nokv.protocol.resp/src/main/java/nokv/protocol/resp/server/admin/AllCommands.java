@@ -95,7 +95,7 @@ public final class AllCommands {
 
   private static void addServer(CommandTableBuilder commands, ServerComponents server) {
     var admin = new ServerCommands(server);
-    var debug = new DebugCommands(server.scripts(), server.expiries());
+    var debug = new DebugCommands(server.scripts(), server.expiries(), server.replication());
     commands.add("time", ServerCommands::time);
     commands.add("info", admin::info);
     commands.add("dbsize", admin::dbsize);

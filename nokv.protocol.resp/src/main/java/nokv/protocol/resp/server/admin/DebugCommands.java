@@ -17,6 +17,7 @@ import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.StringValue;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.server.events.ExpiryNotifier;
+import nokv.protocol.resp.server.events.Replication;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
@@ -37,7 +38,7 @@ final class DebugCommands {
   private record Subcommand(int arity, Access access, RedisCommand.Handler handler) {}
 
   private final Map<String, Subcommand> subcommands = new TreeMap<>(Map.ofEntries(
-      entry("change-repl-id", 2, Access.NONE, DebugCommands::noReplication),
+      entry("change-repl-id", 2, Access.NONE, this::changeReplicationId),
       entry("digest", 2, Access.READ, DatasetDigest::ofAll),
       entry("digest-value", -2, Access.READ, DatasetDigest::ofValues),
       entry("error", 3, Access.NONE, DebugCommands::error), entry("help", 2, Access.NONE, this::help),
@@ -56,10 +57,12 @@ final class DebugCommands {
 
   private final ScriptExecutor scripts;
   private final ExpiryNotifier expiries;
+  private final Replication replication;
 
-  DebugCommands(ScriptExecutor scripts, ExpiryNotifier expiries) {
+  DebugCommands(ScriptExecutor scripts, ExpiryNotifier expiries, Replication replication) {
     this.scripts = scripts;
     this.expiries = expiries;
+    this.replication = replication;
   }
 
   private static Map.Entry<String, Subcommand> entry(String name, int arity, Access access,
@@ -222,8 +225,8 @@ final class DebugCommands {
     call.reply().verbatim("heap in use: " + ServerSettings.usedMemoryBytes() + " bytes");
   }
 
-  static void noReplication(Call call) {
-    throw new RedisError("ERR there is no replication ID: this server has no replicas of Redis's kind");
+  private void changeReplicationId(Call call) {
+    replication.changeId(call);
   }
 
   void setDisableDenyScripts(Call call) {

@@ -51,6 +51,11 @@ public interface Replication {
     refuse(call);
   }
 
+  /** Executes DEBUG CHANGE-REPL-ID: a replica that connects later cannot continue the stream that it knows. */
+  default void changeId(Call call) {
+    refuse(call);
+  }
+
   private static void refuse(Call call) {
     throw new RedisError("ERR this server was built without replication");
   }

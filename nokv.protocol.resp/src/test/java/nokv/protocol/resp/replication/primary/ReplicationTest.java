@@ -155,6 +155,20 @@ final class ReplicationTest {
   }
 
   @Test
+  void aChangedIdKeepsConnectedReplicasButEndsTheContinuationOfOthers() throws IOException {
+    try (var client = primary.client(); var replica = new TestReplica(primary); var later = new TestReplica(primary)) {
+      replica.synchronize();
+      String position = replica.id + " " + (replica.offset + 1);
+      assertEquals("+OK\r\n", client.call("DEBUG CHANGE-REPL-ID"));
+      client.call("SET a 1");
+      assertEquals("SELECT 0", TestReplica.text(replica.command()));
+      assertEquals("SET a 1", TestReplica.text(replica.command()));
+      String reply = later.call("PSYNC " + position);
+      assertTrue(reply.startsWith("+FULLRESYNC") && !reply.contains(replica.id), reply);
+    }
+  }
+
+  @Test
   void aReplicaContinuesWhereItWasInterrupted() throws IOException {
     String position;
     try (var client = primary.client(); var later = new TestReplica(primary)) {
