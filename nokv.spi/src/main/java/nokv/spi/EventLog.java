@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What an operator should know of happens here, in words: a new leader, a full disk, a store out of reach. Each event
+ * Collects the events that concern an operator, as text: a new leader, a full disk, a store out of reach. Each event
  * is one line in the log of the process, and one entry of {@code GET /events} while it is among the last
  * {@value #MAX_EVENTS}. Thread-safe.
  *

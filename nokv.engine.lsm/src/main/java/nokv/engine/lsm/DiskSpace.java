@@ -156,7 +156,7 @@ final class DiskSpace {
     return releasedFailure;
   }
 
-  /** What users notice of a full disk, or null. */
+  /** Returns the warning about a full disk; null = there is none. */
   synchronized @Nullable String warning() {
     if (releasedFailure != null) return "the disk is full; only deletes are accepted";
     return refusedBytes == 0 ? null : "the disk has no space for a write of " + refusedBytes + " bytes";

@@ -33,7 +33,7 @@ final class EngineMemory {
   /** The memory is divided anew before the memtables together have grown by this part of their allowance. */
   private static final int GROWTH_STEPS = 16;
 
-  /** What the shared memory depends on in an engine that takes writes. */
+  /** The figures of a writable engine that determine its share of the memory. */
   private record OpenEngine(RowCache rowCache, CommitQueue commitQueue, VersionSet versions, ManualFlush manualFlush) {}
 
   private final MemoryBudget budget;
@@ -123,7 +123,7 @@ final class EngineMemory {
     }
   }
 
-  /** What one engine may use at present. */
+  /** The current memory limits of one engine. */
   final class Share implements AutoCloseable {
     private final EngineOptions options;
     private final MemtablePool memtables;

@@ -9,15 +9,17 @@ import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Numbers the periods in which the data of a standby are complete: each has the version of the commit that began it. A
- * read is valid if the number was the same at some time before it, and after it. Thread-safe.
+ * Detects whether a read of a standby may have seen incomplete data. A period is a span of time in which the data are
+ * complete; its number is the version of the commit that began it. The reader compares the number before and after its
+ * read, as with a sequence lock: if both are equal, no incomplete state lay between them. Thread-safe.
  */
 final class Periods {
+  /** The data are incomplete, so no period is running. */
   static final long INCOMPLETE = 0;
-  /** The last period. */
+  /** The period after the promotion, which never ends. */
   static final long PROMOTED = -1;
 
-  /** Null = only this process changes the phase, and reports it. */
+  /** The cluster to read the phase from; null = the store is embedded, and {@link #begin} reports each change. */
   private final @Nullable KvStore cluster;
   private volatile long known;
 
@@ -25,7 +27,7 @@ final class Periods {
     this.cluster = cluster;
   }
 
-  /** Reports the phase that a commit has begun. */
+  /** Records that the commit with this version has changed the phase. */
   void begin(Phase phase, long version) {
     known = number(phase, version);
   }
@@ -38,7 +40,7 @@ final class Periods {
     };
   }
 
-  /** Returns the present period or an earlier one, without a request. */
+  /** Returns the number that was last seen, without a request. It may be out of date. */
   long known() {
     return known;
   }
@@ -61,7 +63,7 @@ final class Periods {
   }
 
   private synchronized long learn(long number) {
-    // An answer from before the promotion can arrive after one from later.
+    // Responses can arrive out of order, and an older one must not undo the promotion.
     if (known != PROMOTED) known = number;
     return known;
   }

@@ -64,7 +64,7 @@ final class AdaptiveRadixTree implements MemtableIndex {
   private final AtomicInteger lastInserted = new AtomicInteger();
   private final MemorySegment rootSegment;
   private final long rootCell;
-  /** Where {@link #prefetch} is, by entry: node or entry, and its depth. */
+  /** The position of {@link #prefetch} for each key: a node or an entry, and its depth. */
   private final int[] prefetched = new int[PREFETCHED_ENTRIES];
   private final int[] prefetchedDepths = new int[PREFETCHED_ENTRIES];
   /** Accumulates what is read, so that the compiler does not remove the reads. */

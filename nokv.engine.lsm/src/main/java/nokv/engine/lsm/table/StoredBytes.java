@@ -6,30 +6,31 @@ import java.util.List;
 import java.util.function.ToLongFunction;
 
 /**
- * Where the values lie that a table has in the value log: at some of its keys, the size of the values before them. The
- * data blocks do not tell, as a pointer takes 32 bytes whether the value has 2 KiB or 500 MiB. Immutable.
+ * An index of the value log bytes that a table points to, for estimating the size of a key range. It samples keys and
+ * records the total size of the values before each. The data blocks cannot give this size, because a pointer takes 32
+ * bytes whether its value has 2 KiB or 500 MiB. Immutable.
  *
  * @param marks ascending by key, the first one before all values
  * @param total size of all values
  */
 public record StoredBytes(List<Mark> marks, long total) {
   /**
-   * A key and what is before it.
+   * A sampled key.
    *
    * @param before size of the values with smaller keys
    * @param key family byte and user key, of which only the first {@value #MAX_KEY_BYTES} bytes are kept
    */
   public record Mark(long before, byte[] key) {}
 
-  /** Half of them remain when there are too many, so there is one for each 32nd part of the values at least. */
+  /** At this number, every second mark is dropped. So marks are about a 32nd of the total size apart, or closer. */
   private static final int MAX_MARKS = 64;
   private static final int MAX_KEY_BYTES = 64;
   private static final int MARK_OVERHEAD_BYTES = 40;
   static final StoredBytes NONE = new StoredBytes(List.of(), 0);
 
   /**
-   * Returns the size of the values before a key, exact to one mark. Where a mark stands for many values, they count as
-   * spread evenly over the data blocks up to the next one: a table can point to many times the size of a region.
+   * Returns the size of the values before a key, exact to one mark. Between two marks it interpolates by the offsets
+   * of the data blocks, because a table can point to many times the size of a region.
    *
    * @param userLength length of family byte and user key
    * @param offset returns the size of the data blocks before a family byte and user key
@@ -48,7 +49,7 @@ public record StoredBytes(List<Mark> marks, long total) {
     Mark last = marks.get(low - 1);
     long untilNext = low < marks.size() ? marks.get(low).before : total;
     long spread = untilNext - last.before;
-    // The rest of a larger step is the value at the mark itself.
+    // A larger distance between two marks comes from one large value at the first, which is not interpolated.
     if (last.key.length < MAX_KEY_BYTES) spread = marks.size() < MAX_MARKS / 2 ? 0 : Math.min(spread, total / 16);
     if (spread == 0) return untilNext;
     long from = offset.applyAsLong(last.key);

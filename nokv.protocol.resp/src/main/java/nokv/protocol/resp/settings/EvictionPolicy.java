@@ -9,7 +9,7 @@ import java.util.Locale;
  * @param onlyExpiring true if only keys with an expiry are evicted
  */
 public record EvictionPolicy(Order order, boolean onlyExpiring) {
-  /** What makes a key a better candidate. */
+  /** The criterion by which candidates are ranked. */
   public enum Order {
     /** No key is. */
     NONE,

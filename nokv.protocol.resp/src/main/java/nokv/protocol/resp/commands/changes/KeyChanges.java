@@ -44,19 +44,19 @@ import org.slf4j.LoggerFactory;
  *
  * - A client that waits for new changes (BLOCK) is served by the tail: one reader of all changes for all clients. It
  *   keeps the latest ones in a window, and wakes the clients whose pattern matches.
- * - Any other client, and one that begins before the window, causes a load of what follows its ID.
+ * - Any other client, and one that begins before the window, starts a load of the entries after its ID.
  *
- * What is known to follow an ID is remembered, mostly that nothing does up to some version. A client whose pattern
- * rarely matches repeats an ID of yesterday, from which the store has no history left, and can still continue without a
- * gap.
+ * A place is a stream and an ID in it. For each recent place, the server caches the version up to which the stream has
+ * no entry after that ID. A client whose pattern rarely matches repeats an old ID, from which the store may have no
+ * history left. It then continues from the cached version, without a gap.
  *
- * The wait begins after the commit that registers the waiting client, so no wake-up comes too early.
+ * Loads and watches start after the commit that registers the blocked client, so they cannot wake it before it waits.
  */
 
 /** The changes of keys as streams, for all clients of a server. Thread-safe. */
 public final class KeyChanges implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(KeyChanges.class);
-  /** Time for which a client can be away and still continue. */
+  /** How long the history is kept for a client between two reads. */
   private static final Duration PAUSE = Duration.ofMinutes(5);
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
   private static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(1);
@@ -72,7 +72,7 @@ public final class KeyChanges implements AutoCloseable {
   /** @param stream the encoded key of the stream's name, for which clients wait */
   private record Place(ByteString stream, StreamId after) {}
 
-  /** What follows a place. */
+  /** The cached state of a place, and of the load of its entries. */
   private static final class Known {
     private enum State { WANTED, LOADING, COMPLETE }
 
@@ -93,11 +93,11 @@ public final class KeyChanges implements AutoCloseable {
     }
   }
 
-  /** A stream for which clients wait, or did so lately. */
+  /** The recent matches of a stream on which clients are blocked, or were lately. */
   private static final class Watch {
     private static final int MAX_MATCHES = 100;
 
-    /** Versions between which keys have matched. */
+    /** The first and last version of a batch of matching changes. */
     private record Match(long first, long last) {}
 
     final ChangesName name;
@@ -187,7 +187,7 @@ public final class KeyChanges implements AutoCloseable {
       quiet = quietUpTo(place, places.get(place));
     }
     if (!isMuchLater(quiet, after)) return after;
-    // An idle store stays idle: without a write, there is nothing to release.
+    // Moving the group is a write. An idle store has no history to release, so it is spared that write.
     return isMuchLater(store.write(new WriteBatch()), after) ? ChangeIds.last(quiet) : after;
   }
 
@@ -241,7 +241,7 @@ public final class KeyChanges implements AutoCloseable {
         List<StreamEntry> found = latest == null ? List.of() : latest.entries(name, after, from, count);
         if (!found.isEmpty()) return found;
         long seen = latest == null ? from : Math.max(from, latest.to());
-        // No client comes back with the ID of a $
+        // An ID at the present comes from $, which a client does not repeat, so it is not cached.
         if (from < present) put(place, new Known(name, seen, seen, Known.State.COMPLETE));
         keys.changes.afterCommit(() -> watch(place, name, seen));
         return null;
@@ -262,14 +262,14 @@ public final class KeyChanges implements AutoCloseable {
 
   private RedisError tooOld(StreamId after, long present) {
     long oldest = history.oldest(present);
-    history.keep(oldest); // so that the client can use it
+    history.keep(oldest); // the error suggests this ID, so it must stay readable
     return new RedisError("ERR changes after " + after + " may be missing: they are kept for clients that come back "
         + "within " + PAUSE.toMinutes() + " minutes, and for consumer groups, within the limits of feeds, "
         + "but not over a restore, a promotion, or a return to a checkpoint. "
         + "A group can continue after XGROUP SETID. The oldest possible ID is " + ChangeIds.last(oldest));
   }
 
-  /** Returns the version up to which nothing follows a place. */
+  /** Returns the version up to which the stream has no entry after the ID of a place. */
   private long quietUpTo(Place place, @Nullable Known known) {
     long version = known != null ? known.upTo : ChangeIds.versionBefore(place.after);
     Watch watch = watches.get(place.stream);
@@ -284,8 +284,8 @@ public final class KeyChanges implements AutoCloseable {
   }
 
   /**
-   * Removes a place that was not used for long. If nothing has followed a place for a while, the store may have no
-   * history since then, so these are the last to go.
+   * Evicts the least recently used place, but prefers one whose ID is recent. A client at an old ID needs its place,
+   * because the store may have dropped the history after that ID.
    */
   private void evict() {
     for (int kept = 0; kept < MAX_PLACES; kept++) {
@@ -296,7 +296,7 @@ public final class KeyChanges implements AutoCloseable {
     places.pollFirstEntry();
   }
 
-  /** Returns the first of the loaded entries. If these are all, remembers up to where nothing follows them. */
+  /** Returns up to {@code count} loaded entries. If these are all, caches the place after the last one. */
   private List<StreamEntry> take(ByteString stream, ChangesName name, ChangeLoad.Loaded loaded, long count) {
     List<StreamEntry> entries = loaded.entries();
     if (count >= 0 && count < entries.size()) return entries.subList(0, (int) count);
@@ -305,7 +305,7 @@ public final class KeyChanges implements AutoCloseable {
     return entries;
   }
 
-  /** Loads what follows a place, or wakes the clients if that is known by now. */
+  /** Queues the load of a place, or wakes its clients if it is loaded already. */
   private void load(Place place) {
     synchronized (this) {
       Known known = places.get(place);
@@ -367,7 +367,7 @@ public final class KeyChanges implements AutoCloseable {
 
   // ---- the tail
 
-  /** Wakes the clients of a stream when it has entries after a version, which a client at this place has seen. */
+  /** Makes the tail wake the clients of a stream at its first entry after the version {@code seen}. */
   private void watch(Place place, ChangesName name, long seen) {
     synchronized (this) {
       ChangeWindow latest = window;
@@ -400,7 +400,7 @@ public final class KeyChanges implements AutoCloseable {
         LOG.error("the changes of keys cannot be read, will retry", e);
       }
       synchronized (this) {
-        // What the tail knows is forgotten with it
+        // The window and the matches end with the tail, so the places keep their result.
         places.forEach((place, known) -> known.upTo = quietUpTo(place, known));
         tail = null;
         window = null;
@@ -424,7 +424,7 @@ public final class KeyChanges implements AutoCloseable {
       waiting = List.copyOf(watches.keySet());
     }
     present.close();
-    // What was written before the beginning has to be loaded.
+    // The tail lacks the changes before its start. The woken clients load them.
     waiting.forEach(wake);
     while (true) {
       ChangeBatch batch = changes.next();
@@ -469,7 +469,7 @@ public final class KeyChanges implements AutoCloseable {
     });
   }
 
-  // ---- the end
+  // ---- cleanup
 
   private boolean cleanUp() {
     history.expire();

@@ -57,7 +57,7 @@ final class KeyLoader implements RdbFileReader.Contents {
     }
   }
 
-  /** What a change does with the current key. */
+  /** The effect of a change on the current key. */
   private interface KeyChange {
     void apply(Keyspace keys, byte[] key);
   }

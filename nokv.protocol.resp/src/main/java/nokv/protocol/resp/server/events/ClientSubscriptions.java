@@ -14,7 +14,7 @@ import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
 
 /**
- * What clients want to hear of: channels, and the keys that tracking clients read. Ends that, monitoring and watches
+ * The subscriptions of clients: channels, and the keys that tracking clients read. Ends that, monitoring and watches
  * when a connection closes. Thread-safe.
  */
 public record ClientSubscriptions(PubSub pubSub, TrackingTable tracking, Monitors monitors, AbsentKeyWatches watches,

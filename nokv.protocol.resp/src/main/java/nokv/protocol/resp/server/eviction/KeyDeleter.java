@@ -17,7 +17,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.txn.Stages;
 
 /**
- * Deletes evicted keys and reports that to all who wait for changes, like a DEL. Thread-safe.
+ * Deletes evicted keys and notifies blocked, watching and tracking clients, like a DEL. Thread-safe.
  *
  * @param betweenCommands runs a task while no command runs that writes these keys
  */

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * A script may use keys that it does not declare. The batch claims those of its failed attempts too, also at its own
  * gateway, where it does not own them.
  *
- * Claims only change who goes first. Transactions make the commands atomic, also when a message is lost.
+ * Claims only change the order of the gateways. Transactions make the commands atomic, also when a message is lost.
  */
 
 /** Lets the gateways that write a key take turns. Thread-safe. */

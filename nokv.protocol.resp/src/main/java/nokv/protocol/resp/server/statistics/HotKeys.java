@@ -27,7 +27,7 @@ public final class HotKeys {
   private static final int MAX_SHOWN = 64;
   private static final int MAX_DURATION_SECONDS = 1_000_000;
 
-  /** What the commands on a key have taken. */
+  /** The resources that the commands on a key have used. */
   private static final class Usage {
     long micros;
     long bytes;
