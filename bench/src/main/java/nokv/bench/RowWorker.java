@@ -40,7 +40,7 @@ final class RowWorker {
   private final boolean cold;
   private @Nullable Path directory;
   private @Nullable Engine engine;
-  private @Nullable Workload workload;
+  private @Nullable RowOperations workload;
   private long openingNanos;
   private long openingCpuNanos;
 
@@ -98,7 +98,7 @@ final class RowWorker {
     openingNanos = System.nanoTime() - before;
     openingCpuNanos = ProcessMetrics.cpuNanos() - cpu;
     engine = opened;
-    workload = new Workload(row, opened, keys);
+    workload = new RowOperations(row, opened, keys);
     if (warmsUp && row.readsOnly()) new WarmUp(row, keys).warmUp(workload);
   }
 
@@ -169,7 +169,7 @@ final class RowWorker {
   record Result(long operations, long nanos, long userBytes, Histogram latency) {}
 
   /** Runs operations, starting with number {@code from}, on the row's threads. */
-  static Result run(Workload workload, int from, int operations, long seed) throws Exception {
+  static Result run(RowOperations workload, int from, int operations, long seed) throws Exception {
     Row row = workload.row;
     var stop = new AtomicBoolean();
     try (var pool = Executors.newCachedThreadPool()) {
@@ -200,7 +200,7 @@ final class RowWorker {
     }
   }
 
-  private static Result runOperations(Workload workload, int thread, SplittableRandom random, int from,
+  private static Result runOperations(RowOperations workload, int thread, SplittableRandom random, int from,
       int operations) {
     var latency = new Histogram(3);
     long userBytes = 0;
@@ -215,7 +215,7 @@ final class RowWorker {
    * Runs as many operations as a step of the warm-up. The JIT compiler would compile a longer loop during the
    * measurement.
    */
-  private static long runStep(Workload workload, int thread, SplittableRandom random, int from, int to,
+  private static long runStep(RowOperations workload, int thread, SplittableRandom random, int from, int to,
       Histogram latency) {
     long userBytes = 0;
     long before = System.nanoTime();

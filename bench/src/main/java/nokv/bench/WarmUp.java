@@ -25,7 +25,7 @@ final class WarmUp {
     this.keys = keys;
   }
 
-  void warmUp(Workload workload) throws Exception {
+  void warmUp(RowOperations workload) throws Exception {
     long start = System.nanoTime();
     int from = 0;
     int quiet = 0;
@@ -59,7 +59,7 @@ final class WarmUp {
             engine.put(BenchData.key(i), BenchData.createValue(i, 0, row.valueBytes));
           engine.settle();
         }
-        var workload = new Workload(row, engine, small.keys, inserted);
+        var workload = new RowOperations(row, engine, small.keys, inserted);
         small.warmUp(workload);
         inserted = workload.inserted();
         engine.settle();

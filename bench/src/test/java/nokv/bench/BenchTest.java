@@ -57,7 +57,7 @@ final class BenchTest {
   @Test
   void aBatchIsOneLatencyAndAThousandEntries() throws Exception {
     try (var engine = Engines.open("nokv", directory, false)) {
-      var result = RowWorker.run(new Workload(Row.FILLBATCH, engine, 4500), 0, 4500, 1);
+      var result = RowWorker.run(new RowOperations(Row.FILLBATCH, engine, 4500), 0, 4500, 1);
       assertEquals(4500, result.operations());
       assertEquals(4500 * 116, result.userBytes());
       assertEquals(5, result.latency().getTotalCount());

@@ -21,11 +21,11 @@ import org.slf4j.LoggerFactory;
 abstract class AbstractStore implements StateStore {
   private static final Logger LOG = LoggerFactory.getLogger(AbstractStore.class);
 
-  final StoreState state;
+  final StoreLifecycle state;
   /** True if reads see only committed writes. */
   final boolean committed;
 
-  AbstractStore(StoreState state, boolean committed) {
+  AbstractStore(StoreLifecycle state, boolean committed) {
     this.state = state;
     this.committed = committed;
   }

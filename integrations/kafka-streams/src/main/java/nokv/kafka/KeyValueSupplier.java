@@ -34,7 +34,7 @@ sealed class KeyValueSupplier implements KeyValueBytesStoreSupplier {
 
   @Override
   public KeyValueStore<Bytes, byte[]> get() {
-    var state = new StoreState(name, new Layout(Layout.Kind.KEY_VALUE, format, 0), null);
+    var state = new StoreLifecycle(name, new Layout(Layout.Kind.KEY_VALUE, format, 0), null);
     if (format == ValueFormat.HEADERS) return new HeadersStore(state);
     if (format == ValueFormat.TIMESTAMPED) return new TimestampedStore(state);
     return new NoKVKeyValueStore(state, false);
@@ -47,13 +47,13 @@ sealed class KeyValueSupplier implements KeyValueBytesStoreSupplier {
   }
 
   private static final class TimestampedStore extends NoKVKeyValueStore implements TimestampedBytesStore {
-    TimestampedStore(StoreState state) {
+    TimestampedStore(StoreLifecycle state) {
       super(state, false);
     }
   }
 
   private static final class HeadersStore extends NoKVKeyValueStore implements HeadersBytesStore {
-    HeadersStore(StoreState state) {
+    HeadersStore(StoreLifecycle state) {
       super(state, false);
     }
   }

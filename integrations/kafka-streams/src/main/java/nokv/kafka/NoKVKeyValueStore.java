@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A key-value store. Keys and values are stored as they are. */
 class NoKVKeyValueStore extends AbstractStore implements KeyValueStore<Bytes, byte[]> {
-  NoKVKeyValueStore(StoreState state, boolean committed) {
+  NoKVKeyValueStore(StoreLifecycle state, boolean committed) {
     super(state, committed);
   }
 
@@ -93,7 +93,7 @@ class NoKVKeyValueStore extends AbstractStore implements KeyValueStore<Bytes, by
 
   @Override
   public long approximateNumEntries() {
-    Storage storage = state.storage();
+    StoreEngine storage = state.storage();
     try {
       return storage.approximateEntries(committed);
     } catch (RuntimeException e) {

@@ -16,7 +16,7 @@ class NoKVSessionStore extends AbstractStore implements SessionStore<Bytes, byte
 
   private final Segments segments;
 
-  NoKVSessionStore(StoreState state, Segments segments, boolean committed) {
+  NoKVSessionStore(StoreLifecycle state, Segments segments, boolean committed) {
     super(state, committed);
     this.segments = segments;
   }

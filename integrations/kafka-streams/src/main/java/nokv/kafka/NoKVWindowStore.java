@@ -37,7 +37,7 @@ class NoKVWindowStore extends AbstractStore implements WindowStore<Bytes, byte[]
   private final Windows windows;
   private final Segments segments;
 
-  NoKVWindowStore(StoreState state, Windows windows, boolean committed) {
+  NoKVWindowStore(StoreLifecycle state, Windows windows, boolean committed) {
     super(state, committed);
     this.windows = windows;
     segments = windows.segments;

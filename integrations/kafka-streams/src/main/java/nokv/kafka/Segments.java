@@ -55,7 +55,7 @@ final class Segments {
   }
 
   /** Finds the segments of a store that has opened. */
-  void open(Storage storage) {
+  void open(StoreEngine storage) {
     oldestSegment = Long.MAX_VALUE;
     newestSegment = 0;
     firstKeptSegment = firstLiveSegment();

@@ -49,7 +49,7 @@ sealed class SessionSupplier implements SessionBytesStoreSupplier {
     var layout = new Layout(Layout.Kind.SESSION, headers ? ValueFormat.HEADERS : ValueFormat.PLAIN,
         segmentIntervalMs());
     var segments = new Segments(retention, segmentIntervalMs(), NoKVSessionStore.SUFFIX_BYTES);
-    var state = new StoreState(name, layout, segments);
+    var state = new StoreLifecycle(name, layout, segments);
     if (KafkaVersion.ASKS_FOR_RETENTION) {
       if (headers) return new HeadersWithRetention(state, segments);
       return new PlainWithRetention(state, segments);
@@ -65,19 +65,19 @@ sealed class SessionSupplier implements SessionBytesStoreSupplier {
   }
 
   private static class HeadersStore extends NoKVSessionStore implements HeadersBytesStore {
-    HeadersStore(StoreState state, Segments segments) {
+    HeadersStore(StoreLifecycle state, Segments segments) {
       super(state, segments, false);
     }
   }
 
   private static final class PlainWithRetention extends NoKVSessionStore implements WithRetentionPeriod {
-    PlainWithRetention(StoreState state, Segments segments) {
+    PlainWithRetention(StoreLifecycle state, Segments segments) {
       super(state, segments, false);
     }
   }
 
   private static final class HeadersWithRetention extends HeadersStore implements WithRetentionPeriod {
-    HeadersWithRetention(StoreState state, Segments segments) {
+    HeadersWithRetention(StoreLifecycle state, Segments segments) {
       super(state, segments);
     }
   }

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Returns the entries of a scan as they were when it began. Not thread-safe. */
 class StoreIterator<K> implements KeyValueIterator<K, byte[]> {
-  private final StoreState state;
-  private final Storage storage;
+  private final StoreLifecycle state;
+  private final StoreEngine storage;
   private final Scan scan;
   private final EngineCursor cursor;
   private final Function<byte[], K> decodeKey;

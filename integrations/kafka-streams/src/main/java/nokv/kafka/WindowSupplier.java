@@ -73,7 +73,7 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
   public WindowStore<Bytes, byte[]> get() {
     long kept = emitsOnClose && retention < Long.MAX_VALUE ? retention + 1 : retention;
     var segments = new Segments(kept, segmentIntervalMs(), NoKVWindowStore.SUFFIX_BYTES);
-    var state = new StoreState(name, new Layout(Layout.Kind.WINDOW, format, segmentIntervalMs()), segments);
+    var state = new StoreLifecycle(name, new Layout(Layout.Kind.WINDOW, format, segmentIntervalMs()), segments);
     var windows = new NoKVWindowStore.Windows(segments, windowSize, retainDuplicates);
     if (KafkaVersion.ASKS_FOR_RETENTION) {
       if (format == ValueFormat.HEADERS) return new HeadersWithRetention(state, windows);
@@ -92,31 +92,31 @@ sealed class WindowSupplier implements WindowBytesStoreSupplier {
   }
 
   private static class TimestampedStore extends NoKVWindowStore implements TimestampedBytesStore {
-    TimestampedStore(StoreState state, Windows windows) {
+    TimestampedStore(StoreLifecycle state, Windows windows) {
       super(state, windows, false);
     }
   }
 
   private static class HeadersStore extends TimestampedStore implements HeadersBytesStore {
-    HeadersStore(StoreState state, Windows windows) {
+    HeadersStore(StoreLifecycle state, Windows windows) {
       super(state, windows);
     }
   }
 
   private static final class PlainWithRetention extends NoKVWindowStore implements WithRetentionPeriod {
-    PlainWithRetention(StoreState state, Windows windows) {
+    PlainWithRetention(StoreLifecycle state, Windows windows) {
       super(state, windows, false);
     }
   }
 
   private static final class TimestampedWithRetention extends TimestampedStore implements WithRetentionPeriod {
-    TimestampedWithRetention(StoreState state, Windows windows) {
+    TimestampedWithRetention(StoreLifecycle state, Windows windows) {
       super(state, windows);
     }
   }
 
   private static final class HeadersWithRetention extends HeadersStore implements WithRetentionPeriod {
-    HeadersWithRetention(StoreState state, Windows windows) {
+    HeadersWithRetention(StoreLifecycle state, Windows windows) {
       super(state, windows);
     }
   }

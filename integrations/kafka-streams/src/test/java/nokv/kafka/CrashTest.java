@@ -125,7 +125,7 @@ class CrashTest {
           store.commit(Map.of(CHANGELOG, committed - 1L));
         }
         if (!jobs.isEmpty() && (jobs.size() > 2 || random.nextInt(40) == 0)) jobs.remove().run();
-        if (random.nextInt(500) == 0) clock.advance(Storage.MAINTENANCE_INTERVAL);
+        if (random.nextInt(500) == 0) clock.advance(StoreEngine.MAINTENANCE_INTERVAL);
         if (guarantee == Guarantee.TRANSACTIONAL && random.nextInt(300) == 0)
           assertState(committed, changelog.size(), IsolationLevel.READ_COMMITTED, "committed state");
       }

@@ -336,12 +336,12 @@ class StoreTest {
         () -> NoKVStores.window("s", Duration.ofMillis(1), Duration.ofMillis(2), false, PLAIN));
 
     var store = windows(new TestTask(host, Guarantee.AT_LEAST_ONCE), Duration.ofDays(1));
-    Bytes longest = Bytes.wrap(new byte[StoreState.MAX_KEY_BYTES]);
+    Bytes longest = Bytes.wrap(new byte[StoreLifecycle.MAX_KEY_BYTES]);
     store.put(longest, bytes("v"), 0);
     clock.advance(Duration.ofMinutes(1));
     assertArrayEquals(bytes("v"), store.fetch(longest, 0));
     assertRefused(ProcessorStateException.class, "the limit is 65000",
-        () -> store.put(Bytes.wrap(new byte[StoreState.MAX_KEY_BYTES + 1]), bytes("v"), 0));
+        () -> store.put(Bytes.wrap(new byte[StoreLifecycle.MAX_KEY_BYTES + 1]), bytes("v"), 0));
     assertNull(store.fetch(Bytes.wrap(new byte[100_000]), 0));
   }
 

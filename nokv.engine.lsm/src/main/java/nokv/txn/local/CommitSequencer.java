@@ -73,7 +73,7 @@ final class CommitSequencer {
   private long written;
   final SnapshotList snapshots;
   final WritePauses pauses;
-  private final FeedRetention feeds;
+  private final LocalFeedRetention feeds;
   /** Completed by the next commit; null = nothing waits for one. */
   private final AtomicReference<@Nullable CompletableFuture<Void>> awaited = new AtomicReference<>();
 
@@ -88,7 +88,7 @@ final class CommitSequencer {
   }
 
   CommitSequencer(StorageEngine engine, Oracle oracle, Clock clock, LocalStore.Settings settings,
-      FeedRetention feeds) {
+      LocalFeedRetention feeds) {
     this.engine = engine;
     this.oracle = oracle;
     lastGiven = engine.maxVersion();
@@ -137,7 +137,7 @@ final class CommitSequencer {
   @SuppressWarnings("NonAtomicOperationOnVolatileField") // only here, one at a time
   void prepare(CommitBatch commit) {
     if (commit.start != null) checkConflicts(commit, commit.start);
-    if (commit.givenVersion != 0 && commit.givenVersion <= lastGiven && feeds.oldest() != FeedRetention.NONE) {
+    if (commit.givenVersion != 0 && commit.givenVersion <= lastGiven && feeds.oldest() != LocalFeedRetention.NONE) {
       throw new InvalidArgumentException("commit version " + commit.givenVersion + " is not above the last one, "
           + lastGiven + ", so the feeds of this store could miss it");
     }

@@ -75,7 +75,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
   private final EventLog events;
   private final Clock clock;
   private final long openedNanos;
-  private final FeedRetention feedRetention;
+  private final LocalFeedRetention feedRetention;
   private final Feeds feeds;
   /** Null = the store is read-only. */
   private final @Nullable PeriodicTask retention;
@@ -89,7 +89,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     events = environment.events();
     clock = environment.clock();
     openedNanos = clock.nanos();
-    feedRetention = new FeedRetention(engine, settings.feedHistory(), settings.feedHistoryBytes());
+    feedRetention = new LocalFeedRetention(engine, settings.feedHistory(), settings.feedHistoryBytes());
     sequencer = new CommitSequencer(engine, oracle, clock, settings, feedRetention);
     feeds = new Feeds(this, new LocalChangeSource(this), environment);
     snapshots = sequencer.snapshots;

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotList {
   private final StorageEngine engine;
   private final CommitSequencer versions;
-  private final FeedRetention feeds;
+  private final LocalFeedRetention feeds;
   private final Clock clock;
   private final long maxAgeNanos;
   private final long keepMillis;
@@ -71,7 +71,7 @@ final class SnapshotList {
   }
 
   SnapshotList(StorageEngine engine, CommitSequencer versions, Clock clock, LocalStore.Settings settings,
-      FeedRetention feeds) {
+      LocalFeedRetention feeds) {
     this.engine = engine;
     this.versions = versions;
     this.clock = clock;

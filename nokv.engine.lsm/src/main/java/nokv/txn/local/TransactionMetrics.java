@@ -13,7 +13,7 @@ final class TransactionMetrics implements AutoCloseable {
   final Counter conflicts;
   private final OwnMetrics metrics;
 
-  TransactionMetrics(MetricRegistry registry, SnapshotList snapshots, FeedRetention feeds,
+  TransactionMetrics(MetricRegistry registry, SnapshotList snapshots, LocalFeedRetention feeds,
       LongSupplier newestVersion) {
     metrics = new OwnMetrics(registry);
     begun = metrics.counter("txn.begun");

@@ -35,7 +35,7 @@ final class CacheEntries {
   private final boolean nullValues;
   private final CacheRange range;
   private final SizeLimit limit;
-  private final WriteQueue writes;
+  private final PendingWrites writes;
   private final AtomicBoolean warned = new AtomicBoolean();
 
   CacheEntries(String name, KvStore store, CacheSettings settings, CacheValues values, OwnMetrics metrics,
@@ -52,7 +52,7 @@ final class CacheEntries {
     range = new CacheRange(name, store, settings.timesToLive().getOrDefault(name, settings.timeToLive()));
     count = new EntryCount(range, executor, System::nanoTime);
     limit = new SizeLimit(range, settings.maxSizes().getOrDefault(name, settings.maxSize()), evictions, executor);
-    writes = new WriteQueue(range, limit, loads, evictions, executor);
+    writes = new PendingWrites(range, limit, loads, evictions, executor);
   }
 
   String name() {

@@ -1,5 +1,5 @@
 /**
- * The commands on data, by type. The classes named {@code …Commands} execute them; {@code DataCommands} binds them to
+ * The commands on data, by type. The classes named {@code …Commands} execute them; {@code DataHandlers} binds them to
  * their names. The resource {@code commands.txt} describes all commands of the server. Those of the packages
  * {@code set}, {@code hyperloglog} and {@code geo} use the interface for plugins.
  */

@@ -1,6 +1,6 @@
 package nokv.protocol.resp.server.admin;
 
-import nokv.protocol.resp.commands.DataCommands;
+import nokv.protocol.resp.commands.DataHandlers;
 import nokv.protocol.resp.commands.KeyCommands;
 import nokv.protocol.resp.commands.ObjectCommands;
 import nokv.protocol.resp.commands.acl.AclCommands;
@@ -36,7 +36,7 @@ public final class AllCommands {
     addSentinel(commands, new SentinelCommands(server.gateways(), server.pubSub()));
     server.replication().addCommands(commands);
     AclCommands.addTo(commands);
-    DataCommands.addTo(commands);
+    DataHandlers.addTo(commands);
     ScriptCommands.addTo(commands, server.scripts());
     ModuleCommands.addTo(commands, server.modules(), config, server.context().environment());
     CommandTable table = commands.build();

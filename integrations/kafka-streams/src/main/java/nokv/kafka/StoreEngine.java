@@ -49,10 +49,10 @@ import org.slf4j.LoggerFactory;
  * The engine of one store, with commits and rollback. Reads are thread-safe. Callers of all other methods synchronize
  * on this object.
  */
-final class Storage {
+final class StoreEngine {
   /** A write that is not in a table after a whole interval is flushed. */
   static final Duration MAINTENANCE_INTERVAL = Duration.ofSeconds(30);
-  private static final Logger LOG = LoggerFactory.getLogger(Storage.class);
+  private static final Logger LOG = LoggerFactory.getLogger(StoreEngine.class);
   private static final int DATA = ColumnFamily.DEFAULT.id();
   private static final int COMMITS = ColumnFamily.FIRST_APPLICATION_ID;
   private static final byte[] COMMIT_KEY = {};
@@ -84,7 +84,7 @@ final class Storage {
   private long sequenceAtLastMaintenance;
   private @Nullable PeriodicTask maintenance;
 
-  private Storage(String directory, Environment environment, ValueStore values, StorageEngine engine,
+  private StoreEngine(String directory, Environment environment, ValueStore values, StorageEngine engine,
       boolean transactional) {
     this.directory = directory;
     this.environment = environment;
@@ -102,14 +102,14 @@ final class Storage {
   }
 
   /** Opens or creates the engine. The caller deals with uncommitted writes, then calls {@link #start}. */
-  static Storage open(String directory, StoreSettings settings) {
+  static StoreEngine open(String directory, StoreSettings settings) {
     StoreHost host = settings.host();
     Environment environment = host.environment(settings.memory());
     ValueStore values = StoreHost.VALUES.open(environment, settings.values(), host.vfs(), directory, false);
     StorageEngine engine = null;
     try {
       engine = StoreHost.ENGINE.open(environment, settings.engine(), host.vfs(), values, directory, false);
-      return new Storage(directory, environment, values, engine, settings.transactional());
+      return new StoreEngine(directory, environment, values, engine, settings.transactional());
     } catch (RuntimeException e) {
       try (values; StorageEngine _ = engine) {
         throw e;

@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.HdrHistogram.Histogram;
 
 /** Operations of each row. Verifies every value that it reads; a missing key, a wrong value or a wrong count throws. */
-final class Workload {
+final class RowOperations {
   final Row row;
   private final Engine engine;
   private final int keys;
@@ -22,7 +22,7 @@ final class Workload {
   /** Number of measurements so far. */
   int rounds;
 
-  Workload(Row row, Engine engine, int keys) {
+  RowOperations(Row row, Engine engine, int keys) {
     this(row, engine, keys, keys);
   }
 
@@ -31,7 +31,7 @@ final class Workload {
    *
    * @param inserted number of keys in the store, including inserted ones
    */
-  Workload(Row row, Engine engine, int keys, long inserted) {
+  RowOperations(Row row, Engine engine, int keys, long inserted) {
     this.row = row;
     this.engine = engine;
     this.keys = keys;

@@ -41,10 +41,10 @@ import org.slf4j.LoggerFactory;
  * What all kinds of store have in common: opening and closing, offsets, position and restoring. Kafka may open a store
  * again after it has closed it. Thread-safe: one thread writes, and interactive queries read from others.
  */
-final class StoreState {
+final class StoreLifecycle {
   /** Leaves room in a key of the engine for the segment and the times. */
   static final int MAX_KEY_BYTES = 65_000;
-  private static final Logger LOG = LoggerFactory.getLogger(StoreState.class);
+  private static final Logger LOG = LoggerFactory.getLogger(StoreLifecycle.class);
 
   /**
    * The store from one {@link #open} to the next {@link #close}.
@@ -52,7 +52,7 @@ final class StoreState {
    * @param position changes with every write
    * @param dropped counts writes of expired windows and sessions; null if the context has no metrics
    */
-  private record Opened(Storage storage, StateStoreContext context, StoreSettings settings, Position position,
+  private record Opened(StoreEngine storage, StateStoreContext context, StoreSettings settings, Position position,
       @Nullable Sensor dropped) {}
 
   final String name;
@@ -62,7 +62,7 @@ final class StoreState {
   private volatile String directory = "";
 
   /** @param segments null for a key-value store */
-  StoreState(String name, Layout layout, @Nullable Segments segments) {
+  StoreLifecycle(String name, Layout layout, @Nullable Segments segments) {
     this.name = name;
     this.layout = layout;
     this.segments = segments;
@@ -75,10 +75,10 @@ final class StoreState {
     String task = context.stateDir().getAbsolutePath().replace(File.separatorChar, '/');
     directory = task + "/nokv/" + name;
     var files = new TaskFiles(context, name, layout.kind());
-    Storage storage;
+    StoreEngine storage;
     try {
       files.discardIfOutdated(Path.of(directory));
-      storage = Storage.open(directory, settings);
+      storage = StoreEngine.open(directory, settings);
     } catch (IOException e) {
       throw failure("open", new NoKVException(e.toString(), e));
     } catch (NoKVException e) {
@@ -103,7 +103,7 @@ final class StoreState {
   }
 
   /** Returns the commit that the store begins with. */
-  private CommitRecord start(Storage storage, StoreSettings settings, TaskFiles files) {
+  private CommitRecord start(StoreEngine storage, StoreSettings settings, TaskFiles files) {
     try {
       CommitRecord commit = recover(storage, settings, files.hasChangelog());
       if (commit == null) {
@@ -120,7 +120,7 @@ final class StoreState {
   }
 
   /** Returns the commit to continue from, after adding the writes that lead to its state; null = begin empty. */
-  private @Nullable CommitRecord recover(Storage storage, StoreSettings settings, boolean hasChangelog) {
+  private @Nullable CommitRecord recover(StoreEngine storage, StoreSettings settings, boolean hasChangelog) {
     CommitRecord last = storage.lastCommit();
     if (last == null) return null;
     if (!last.layout().equals(layout)) {
@@ -163,7 +163,7 @@ final class StoreState {
     }
   }
 
-  private static void close(Storage storage) {
+  private static void close(StoreEngine storage) {
     synchronized (storage) {
       if (!storage.isClosed()) storage.close();
     }
@@ -181,12 +181,12 @@ final class StoreState {
 
   // Reads
 
-  Storage storage() {
+  StoreEngine storage() {
     return opened().storage;
   }
 
   byte @Nullable [] get(byte[] key, boolean committed) {
-    Storage storage = storage();
+    StoreEngine storage = storage();
     try {
       return storage.get(key, committed);
     } catch (RuntimeException e) {
@@ -194,7 +194,7 @@ final class StoreState {
     }
   }
 
-  EngineCursor scan(Storage storage, KeyRange range, Direction direction, boolean committed) {
+  EngineCursor scan(StoreEngine storage, KeyRange range, Direction direction, boolean committed) {
     try {
       return storage.scan(range, direction, committed);
     } catch (RuntimeException e) {
@@ -220,7 +220,7 @@ final class StoreState {
 
   @Nullable
   Long committedOffset(TopicPartition partition) {
-    Storage storage = storage();
+    StoreEngine storage = storage();
     synchronized (storage) {
       return offsets(storage).get(partition);
     }
@@ -231,7 +231,7 @@ final class StoreState {
   /** @param key as it is stored, so with its segment in a window or session store */
   void put(byte[] key, byte @Nullable [] value) {
     Opened store = opened();
-    Storage storage = store.storage;
+    StoreEngine storage = store.storage;
     synchronized (storage) {
       try {
         if (segments == null || admit(store, segments, key)) storage.add(key, value);
@@ -356,7 +356,7 @@ final class StoreState {
     }
   }
 
-  private static Map<TopicPartition, Long> offsets(Storage storage) {
+  private static Map<TopicPartition, Long> offsets(StoreEngine storage) {
     CommitRecord last = storage.lastCommit();
     return last == null ? Map.of() : last.offsets();
   }
@@ -370,7 +370,7 @@ final class StoreState {
   // Failures
 
   /** A query that races with the migration of its task gets the exception on which Kafka's users try again. */
-  RuntimeException readFailure(Storage storage, RuntimeException cause) {
+  RuntimeException readFailure(StoreEngine storage, RuntimeException cause) {
     return storage.isClosed() ? closed() : failure("read", cause);
   }
 

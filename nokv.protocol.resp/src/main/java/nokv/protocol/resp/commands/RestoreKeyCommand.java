@@ -23,8 +23,8 @@ import nokv.protocol.resp.wire.RedisError;
 import nokv.redis.ValueType;
 
 /** RESTORE: reads a value in every encoding that Redis and Valkey write. */
-final class RestoreCommand {
-  private RestoreCommand() {}
+final class RestoreKeyCommand {
+  private RestoreKeyCommand() {}
 
   static void restore(Call call) {
     boolean replace = false;

@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  */
 
 /** The writes of one cache that the store has not acknowledged yet. Thread-safe. */
-final class WriteQueue {
-  private static final Logger LOG = LoggerFactory.getLogger(WriteQueue.class);
+final class PendingWrites {
+  private static final Logger LOG = LoggerFactory.getLogger(PendingWrites.class);
   /** Beyond this, puts that do not wait become deletions; beyond twice as much, a clearing. */
   static final long MAX_BYTES = 32 << 20;
   /** While the store fails, each further write queues all of these again. */
@@ -86,7 +86,7 @@ final class WriteQueue {
     }
   }
 
-  WriteQueue(CacheRange range, SizeLimit limit, Load.Running loads, Counter evictions, Executor executor) {
+  PendingWrites(CacheRange range, SizeLimit limit, Load.Running loads, Counter evictions, Executor executor) {
     this.range = range;
     this.limit = limit;
     this.loads = loads;

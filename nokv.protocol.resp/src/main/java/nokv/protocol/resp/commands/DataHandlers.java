@@ -9,8 +9,8 @@ import nokv.protocol.resp.commands.module.ModuleBinder;
 import nokv.protocol.resp.commands.set.SetCommands;
 
 /** The handlers of the commands on data, by type. */
-public final class DataCommands {
-  private DataCommands() {}
+public final class DataHandlers {
+  private DataHandlers() {}
 
   public static void addTo(CommandTableBuilder commands) {
     addKeys(commands);
@@ -45,8 +45,8 @@ public final class DataCommands {
     commands.add("copy", withoutChanges(1, KeyCommands::copy));
     commands.add("move", withoutChanges(1, KeyCommands::move));
     commands.add("dump", withoutChanges(1, DumpCommand::dump));
-    commands.add("restore restore-asking", RestoreCommand::restore);
-    commands.add("restore-records", RestoreCommand::restoreRecords);
+    commands.add("restore restore-asking", RestoreKeyCommand::restore);
+    commands.add("restore-records", RestoreKeyCommand::restoreRecords);
     commands.add("sort", SortCommand::sort, SortCommand::access);
     commands.add("sort_ro", SortCommand::sort);
     commands.add("randomkey", KeyCommands::randomkey);

@@ -38,7 +38,7 @@ import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
 /** Goal: no event loop waits for the store, and no replaced value returns. Method: a store that hangs or fails. */
-final class WriteQueueTest {
+final class PendingWritesTest {
   private static final CacheSettings SETTINGS = new CacheSettings(Duration.ZERO, Map.of(), true, "");
 
   private final KvStore store = NoKV.options().vfs("mem").set("engine.memory_budget", "16MiB").open();
@@ -194,13 +194,13 @@ final class WriteQueueTest {
     NoKVCacheManager manager = manager(task -> {}, true);
     Cache cache = manager.getCache("a");
     onLoop(() -> {
-      cache.put("large", new byte[(int) WriteQueue.MAX_BYTES]);
+      cache.put("large", new byte[(int) PendingWrites.MAX_BYTES]);
       cache.put("replaced", "new");
     });
     assertNull(cache.get("replaced"));
     assertNotNull(cache.get("other"));
     onLoop(() -> {
-      for (int key = 0; key < WriteQueue.MAX_BYTES / 1000; key++) cache.evict("k".repeat(1000));
+      for (int key = 0; key < PendingWrites.MAX_BYTES / 1000; key++) cache.evict("k".repeat(1000));
     });
     assertNull(cache.get("other"));
     manager.destroy();
@@ -270,7 +270,7 @@ final class WriteQueueTest {
       if (!method.equals("get")) throw new UnavailableException("down");
     };
     onLoop(() -> {
-      for (int key = 1; key < WriteQueue.MAX_FAILED_KEYS; key++) cache.evict(key);
+      for (int key = 1; key < PendingWrites.MAX_FAILED_KEYS; key++) cache.evict(key);
     });
     assertThrows(UnavailableException.class, () -> cache.evict("last"));
     assertNotNull(cache.get("other"));

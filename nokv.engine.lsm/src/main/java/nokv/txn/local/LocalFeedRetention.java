@@ -29,7 +29,7 @@ import nokv.spi.feed.WriteTotals;
  */
 
 /** The versions that must be kept for feeds, and which feeds exceed their limits. Thread-safe. */
-final class FeedRetention {
+final class LocalFeedRetention {
   /** Above every version: no feed needs any. */
   static final long NONE = Long.MAX_VALUE;
 
@@ -46,7 +46,7 @@ final class FeedRetention {
    * @param maxAge a feed that holds older versions is ended
    * @param maxBytes a feed is ended when this much was written after its position
    */
-  FeedRetention(StorageEngine engine, Duration maxAge, long maxBytes) {
+  LocalFeedRetention(StorageEngine engine, Duration maxAge, long maxBytes) {
     totals = new WriteTotals(engine, TOTALS, maxBytes);
     this.maxAgeMillis = maxAge.toMillis();
     this.maxBytes = maxBytes;
