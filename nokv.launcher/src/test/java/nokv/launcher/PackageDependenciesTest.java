@@ -1,6 +1,7 @@
 package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -18,25 +20,25 @@ import org.junit.jupiter.api.Test;
 /** The packages of the product depend on each other in one direction. */
 final class PackageDependenciesTest {
   private static final Path TOP = Path.of("..").toAbsolutePath().normalize();
+  private static final Pattern MODULE = Pattern.compile("<module>(.*?)</module>");
   private static final Pattern PACKAGE = Pattern.compile("(?m)^package ([\\w.]+);");
   private static final Pattern IMPORT = Pattern.compile("(?m)^import (?:static )?(nokv(?:\\.[a-z]\\w*)+)\\.[A-Z]");
   /** The groups of packages of the Redis front, each using only those before it. */
   private static final List<String> REDIS_FRONT = Stream.of("wire", "settings", "commands", "server", "replication")
       .map("nokv.protocol.resp."::concat).toList();
-  /** {@code NoKV.open} in the API assembles a store from plugins, which implement the API. */
-  private static final Set<String> API = Set.of("nokv.api", "nokv.spi", "nokv.spi.assembly", "nokv.spi.feed",
-      "nokv.spi.history", "nokv.spi.standby", "nokv.spi.txn");
+  /** Their cycles cannot be removed: {@code NoKV.open} in the API assembles plugins, which implement the API. */
+  private static final Set<String> RELEASED = Set.of("nokv.api", "nokv.spi", "nokv.spi.feed", "nokv.spi.standby",
+      "nokv.spi.txn");
 
   /** The packages that each package imports. */
   private final Map<String, Set<String>> imports = new TreeMap<>();
 
   PackageDependenciesTest() throws IOException {
-    for (String folder : List.of(".", "services", "testing")) {
-      try (Stream<Path> modules = Files.list(TOP.resolve(folder))) {
-        for (Path module : modules.filter(each -> each.getFileName().toString().startsWith("nokv.")).toList()) {
-          readImports(module.resolve("src/main/java"));
-        }
-      }
+    Matcher modules = MODULE.matcher(Files.readString(TOP.resolve("pom.xml")));
+    while (modules.find()) {
+      Path sources = TOP.resolve(modules.group(1)).resolve("src/main/java");
+      // The benchmarks join packages of the engine, to reach its internals.
+      if (Files.isDirectory(sources) && !modules.group(1).equals("bench")) readImports(sources);
     }
   }
 
@@ -55,16 +57,17 @@ final class PackageDependenciesTest {
 
   private boolean uses(String user, String used, Set<String> visited) {
     for (String each : imports.getOrDefault(user, Set.of())) {
+      if (RELEASED.contains(each)) continue;
       if (each.equals(used) || visited.add(each) && uses(each, used, visited)) return true;
     }
     return false;
   }
 
   @Test
-  void noPackageDependsOnItself() {
+  void packagesThatAreNotReleasedHaveNoCycles() {
+    assertTrue(imports.keySet().containsAll(Set.of("nokv.engine.lsm", "nokv.spring", "nokv.testkit")));
     var inCycles = new TreeSet<>(imports.keySet());
     inCycles.removeIf(each -> !uses(each, each, new HashSet<>()));
-    inCycles.removeAll(API);
     assertEquals(Set.of(), inCycles);
   }
 

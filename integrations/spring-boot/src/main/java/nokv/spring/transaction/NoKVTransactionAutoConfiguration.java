@@ -1,6 +1,5 @@
 package nokv.spring.transaction;
 
-import nokv.spring.NoKVAutoConfiguration;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigureOrder;
@@ -24,7 +23,7 @@ import org.springframework.transaction.support.TransactionTemplate;
  */
 // Spring Boot creates a manager only if it finds none, so this runs after all that do. It must then switch on
 // @Transactional itself.
-@AutoConfiguration(after = NoKVAutoConfiguration.class, afterName = {
+@AutoConfiguration(afterName = {
     "org.springframework.boot.autoconfigure.transaction.TransactionAutoConfiguration",
     "org.springframework.boot.transaction.autoconfigure.TransactionAutoConfiguration"})
 @AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE)
