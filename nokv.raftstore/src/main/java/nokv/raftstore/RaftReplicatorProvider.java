@@ -114,7 +114,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
         StoreOptions.of(config.source() + ": raft", options), config, engine);
   }
 
-  private static RaftReplicator.ReplicatorSettings settings(Options options, NodeConfig config) {
+  static RaftReplicator.ReplicatorSettings settings(Options options, NodeConfig config) {
     if (config.topology().embedded()) {
       throw new ConfigException(config.source() + ": replicator raft needs stores and regions; list them as in "
           + "raft_config.example.json, or set plugins.replicator = local");

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.codahale.metrics.MetricRegistry;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
@@ -18,10 +19,13 @@ import nokv.api.ReadOnlyException;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
+import nokv.spi.Environment;
 import nokv.spi.ForwardingVfs;
+import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.vfs.MemVfs;
+import nokv.vlog.VlogProvider;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -57,6 +61,29 @@ class CompactionTest {
     for (int i = 1; i <= KEYS; i++) put(node, i, Timestamp.of(i, 0), expiry);
     node.await(node.engine.flush());
     return node;
+  }
+
+  /** Method: the limiter waits for the real clock, so this engine has threads. A busy machine only adds time. */
+  @Test
+  void aCompactionWritesNoFasterThanTheCompactionRate() {
+    var vlog = new VlogProvider();
+    var lsm = new LsmEngineProvider();
+    Vfs disk = MemVfs.plain();
+    try (var threads = Environment.system(1, 1L << 30, new MetricRegistry());
+        var values = vlog.open(threads.environment(), Options.parse("vlog", vlog.options(), Map.of()), disk, "db", false);
+        var engine = lsm.open(threads.environment(),
+            Options.parse("engine", lsm.options(), Map.of("compaction_rate", "1MiB")), disk, values, "db", false)) {
+      for (int table = 0; table < 2; table++) {
+        var batch = new EngineBatch();
+        for (int i = table; i < 8000; i += 2) batch.put(0, key(i), Timestamp.of(i + 1, 0), 0, 0, value(i));
+        engine.write(batch);
+        engine.flush().toCompletableFuture().join();
+      }
+      long start = System.nanoTime();
+      engine.compact(KeyRange.ALL).toCompletableFuture().join();
+      long millis = (System.nanoTime() - start) / 1_000_000;
+      assertTrue(millis >= 500, "800 kB were written in " + millis + " ms");
+    }
   }
 
   private static List<Long> levels(SingleThreadedNode node, String figure) {

@@ -134,6 +134,21 @@ final class TlsTest {
   }
 
   @Test
+  void aReplicaTakesTlsAndItsUserFromTheOptions() {
+    try (var primary = served("require");
+        var writer = jedis(primary, true);
+        var served = TestServer.inMemory("requirepass", "pw", "tls_replication", "true", "masteruser", "copier",
+            "masterauth", "other", "tls_ca", ca(), "tls_cert", cert(), "tls_key", key());
+        var client = jedis(served, true)) {
+      writer.aclSetUser("copier", "on", ">other", "~*", "&*", "+@all");
+      writer.set("k", "1");
+      client.replicaof("127.0.0.1", port(primary));
+      Await.until("the link is up", () -> client.info("replication").contains("master_link_status:up"));
+      assertEquals("1", client.get("k"));
+    }
+  }
+
+  @Test
   void plainTextIsRejected() throws IOException {
     try (var served = served("none"); var client = served.client()) {
       client.send("PING\r\n");

@@ -1,0 +1,21 @@
+package nokv.raftstore;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.List;
+import nokv.spi.NodeConfig;
+import nokv.spi.Topology;
+import org.junit.jupiter.api.Test;
+
+/** Goal: options reach the parts that their own tests create with plain numbers. */
+final class RaftReplicatorProviderTest {
+  @Test
+  void theLimitsOfCommandsAndOfARegionsLoadAreThoseOfTheOptions() {
+    var store = new Topology.Store(1, "h:1", "h:1", "h:1", "h:1");
+    NodeConfig config = NodeConfig.embedded("unused").withTopology(new Topology(8, null, List.of(store), List.of()))
+        .with("raft", "commands_size", "3MiB").with("raft", "region_max_load", "77");
+    var settings = RaftReplicatorProvider.settings(config.options(new RaftReplicatorProvider()), config);
+    assertEquals(3 << 20, settings.commandBytes());
+    assertEquals(77, settings.regionMaxPerSecond());
+  }
+}
