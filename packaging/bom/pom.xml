@@ -27,6 +27,7 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.net</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis.json</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId><version>${project.version}</version></dependency>

@@ -7,6 +7,7 @@ module nokv.launcher {
   requires nokv.metrics;
   requires nokv.service;
   requires nokv.spi;
+  requires nokv.net;
   requires info.picocli;
   requires java.logging;
   requires java.management;

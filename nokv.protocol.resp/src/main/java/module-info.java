@@ -3,6 +3,7 @@
 module nokv.protocol.resp {
   requires nokv.redis;
   requires nokv.spi;
+  requires nokv.net;
   requires io.netty.buffer;
   requires io.netty.common;
   requires io.netty.handler;

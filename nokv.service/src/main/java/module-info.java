@@ -2,6 +2,7 @@
 @SuppressWarnings("module") // the launcher is built later
 module nokv.service {
   requires transitive nokv.spi;
+  requires nokv.net;
   requires org.slf4j;
   requires tools.jackson.core;
 

@@ -12,7 +12,6 @@ module nokv.spi {
   exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.service;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
-  exports nokv.spi.tls to nokv.launcher, nokv.protocol.resp, nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.txn;
 
   uses nokv.spi.VfsProvider;

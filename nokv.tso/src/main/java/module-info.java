@@ -2,6 +2,7 @@
 module nokv.tso {
   requires nokv.changes;
   requires nokv.spi;
+  requires nokv.net;
   requires com.google.protobuf;
   requires com.google.common;
   requires io.grpc;

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
 import nokv.metrics.MetricsOptions;
+import nokv.net.tls.TlsFiles;
 import nokv.service.Failures;
 import nokv.service.ServiceProvider;
 import nokv.service.host.ServiceHost;
@@ -26,7 +27,6 @@ import nokv.spi.Security;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
-import nokv.spi.tls.TlsFiles;
 
 /** Finds what a server would refuse at its start although each value is valid. Opens no data and no port. */
 final class StartCheck {

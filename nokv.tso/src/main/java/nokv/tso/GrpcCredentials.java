@@ -19,8 +19,8 @@ import java.util.concurrent.Executor;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
+import nokv.net.tls.TlsFiles;
 import nokv.spi.Security;
-import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -5,11 +5,11 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
+import nokv.net.tls.TlsFiles;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.Security;
 import nokv.spi.Timer.Cancellable;
-import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
 /**

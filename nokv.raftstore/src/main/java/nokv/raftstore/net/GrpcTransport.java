@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import nokv.net.grpc.HostResolver;
 import nokv.spi.Environment;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Security;

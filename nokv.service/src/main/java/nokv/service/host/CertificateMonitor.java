@@ -9,12 +9,12 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import nokv.api.ConfigException;
+import nokv.net.tls.TlsFiles;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
 import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PeriodicTask;
-import nokv.spi.tls.TlsFiles;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,5 +1,5 @@
 /** Certificates and keys for all ports with TLS: read from PEM files, checked, and renewed while the process runs. */
 @NullMarked
-package nokv.spi.tls;
+package nokv.net.tls;
 
 import org.jspecify.annotations.NullMarked;

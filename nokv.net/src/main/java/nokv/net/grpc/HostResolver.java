@@ -1,4 +1,4 @@
-package nokv.raftstore.net;
+package nokv.net.grpc;
 
 import io.grpc.ChannelCredentials;
 import io.grpc.EquivalentAddressGroup;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Looks up the host of a channel. The resolver of gRPC takes only hosts that {@link URI} takes, and so none with an
  * underscore, as Compose and Swarm name them.
  */
-final class HostResolver extends NameResolver {
+public final class HostResolver extends NameResolver {
   /** As in gRPC. */
   private static final int DEFAULT_PORT = 443;
 
@@ -36,7 +36,7 @@ final class HostResolver extends NameResolver {
 
   /** Returns the builder of a direct channel to {@code host:port}, whatever {@code https.proxyHost} says. */
   @SuppressWarnings("deprecation") // The other way is a registry for the whole JVM.
-  static NettyChannelBuilder channel(String address, ChannelCredentials credentials, Executor io) {
+  public static NettyChannelBuilder channel(String address, ChannelCredentials credentials, Executor io) {
     return NettyChannelBuilder.forTarget("host:///peer", credentials).nameResolverFactory(new Factory() {
       @Override
       public NameResolver newNameResolver(URI target, Args args) {

@@ -1,4 +1,4 @@
-package nokv.spi.tls;
+package nokv.net.tls;
 
 import java.net.Socket;
 import java.security.cert.CertificateException;

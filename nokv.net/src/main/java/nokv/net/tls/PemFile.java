@@ -1,4 +1,4 @@
-package nokv.spi.tls;
+package nokv.net.tls;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;

@@ -1,4 +1,4 @@
-package nokv.spi.tls;
+package nokv.net.tls;
 
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package nokv.raftstore.net;
+package nokv.net.grpc;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

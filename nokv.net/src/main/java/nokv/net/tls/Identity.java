@@ -1,4 +1,4 @@
-package nokv.spi.tls;
+package nokv.net.tls;
 
 import java.security.AlgorithmParameters;
 import java.security.GeneralSecurityException;
