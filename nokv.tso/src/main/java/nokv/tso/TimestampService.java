@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
+import nokv.net.grpc.GrpcCredentials;
 import nokv.tso.proto.TimestampRequest;
 import nokv.tso.proto.TimestampResponse;
 import nokv.tso.proto.TimestampsGrpc;
@@ -47,13 +48,13 @@ final class TimestampService implements AutoCloseable {
    * @throws ConfigException if the address cannot be bound
    */
   TimestampService(String what, String address, GrpcCredentials protection, TimestampServer timestamps) {
-    ServerCredentials credentials = protection.serverCredentials();
+    ServerCredentials credentials = protection.serverCredentials("a timestamp server");
     loops = new MultiThreadIoEventLoopGroup(
         LOOPS, new DefaultThreadFactory("nokv-tso", true), NioIoHandler.newFactory());
     try {
       server = NettyServerBuilder.forAddress(socket(address), credentials)
           .bossEventLoopGroup(loops).workerEventLoopGroup(loops).channelType(NioServerSocketChannel.class)
-          .intercept(protection.tokenInterceptor())
+          .intercept(protection.tokenInterceptor(() -> {}))
           .directExecutor().maxInboundMessageSize(MAX_MESSAGE_BYTES)
           .permitKeepAliveTime(1, TimeUnit.SECONDS).permitKeepAliveWithoutCalls(true)
           .addService(new GrpcHandler(timestamps)).build().start();

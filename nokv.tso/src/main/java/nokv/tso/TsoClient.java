@@ -21,6 +21,7 @@ import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
+import nokv.net.grpc.GrpcCredentials;
 import nokv.net.grpc.HostResolver;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;

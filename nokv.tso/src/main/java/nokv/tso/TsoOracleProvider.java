@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import nokv.api.ConfigException;
+import nokv.net.grpc.GrpcCredentials;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;

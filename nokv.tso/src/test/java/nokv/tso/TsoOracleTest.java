@@ -22,6 +22,7 @@ import nokv.api.ConfigException;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.conformance.InMemoryRegisters;
+import nokv.net.grpc.GrpcCredentials;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;

@@ -1,4 +1,4 @@
-/** Channels of gRPC, for the clients of stores and of the timestamp service. */
+/** Name lookup and credentials of gRPC, for stores, the timestamp service and their clients. */
 @NullMarked
 package nokv.net.grpc;
 

@@ -1,10 +1,11 @@
 package nokv.raftstore.net;
 
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
-import javax.net.ssl.KeyManager;
-import javax.net.ssl.TrustManager;
+import javax.net.ssl.SSLException;
+import nokv.net.grpc.GrpcCredentials;
 import nokv.net.tls.TlsFiles;
 import nokv.spi.Environment;
 import nokv.spi.EventLog.Level;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * outside their period of validity. Thread-safe.
  */
 final class CertificateVerifier implements AutoCloseable {
+  final GrpcCredentials credentials;
   private final Environment environment;
   private final @Nullable Path file;
   private final TlsFiles files;
@@ -27,6 +29,7 @@ final class CertificateVerifier implements AutoCloseable {
     this.environment = environment;
     file = security.cert();
     files = TlsFiles.of(security);
+    credentials = new GrpcCredentials(security, files, this::report);
     renewal = files.watch(environment);
   }
 
@@ -61,16 +64,19 @@ final class CertificateVerifier implements AutoCloseable {
         "refused " + peer + ": its certificate (" + name(refused) + ") " + problem + "; replace it there");
   }
 
-  /** Returns null if this process has no certificate. */
-  @Nullable
-  KeyManager keyManager() {
-    return files.keyManager();
-  }
-
-  /** Returns null if no authorities are set. */
-  @Nullable
-  TrustManager trustManager() {
-    return files.trustManager(this::report);
+  /**
+   * Returns the certificate error that caused a connection to fail, or null. A connection that merely broke during the
+   * handshake is not a certificate error.
+   */
+  static @Nullable String certificateError(Throwable failure) {
+    for (Throwable each = failure; each != null; each = each.getCause()) {
+      String message = each.getMessage();
+      if (each instanceof GeneralSecurityException) return message;
+      if (each instanceof SSLException && message != null
+          && (message.contains("certificate") || message.contains("not an SSL/TLS record")))
+        return message;
+    }
+    return null;
   }
 
   @Override

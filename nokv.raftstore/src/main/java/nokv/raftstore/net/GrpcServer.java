@@ -33,7 +33,7 @@ public final class GrpcServer implements AutoCloseable {
     var address = new InetSocketAddress(listenAddr.substring(0, colon),
         Integer.parseInt(listenAddr.substring(colon + 1)));
     var builder = NettyServerBuilder
-        .forAddress(address, TlsCredentials.forServer(transport.security, transport.certificates))
+        .forAddress(address, transport.certificates.credentials.serverCredentials("a store"))
         .bossEventLoopGroup(transport.loops).workerEventLoopGroup(transport.loops)
         .channelType(NioServerSocketChannel.class).directExecutor().withOption(ChannelOption.SO_BACKLOG, BACKLOG)
         .withOption(ChannelOption.SO_REUSEADDR, true)
@@ -43,7 +43,7 @@ public final class GrpcServer implements AutoCloseable {
         .permitKeepAliveTime(LEAST_KEEPALIVE_SECONDS, TimeUnit.SECONDS).permitKeepAliveWithoutCalls(true)
         .addService(new KvService(transport, receiver, memory))
         .addService(new RaftService(transport, receiver, memory)).intercept(new RequestSize());
-    if (transport.credentials instanceof BearerToken token) builder.intercept(token.interceptor(transport.metrics));
+    builder.intercept(transport.certificates.credentials.tokenInterceptor(() -> transport.metrics.refused().inc()));
     try {
       server = builder.build().start();
     } catch (IOException e) {

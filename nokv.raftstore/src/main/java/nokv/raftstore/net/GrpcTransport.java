@@ -63,7 +63,7 @@ public final class GrpcTransport implements Executor, AutoCloseable {
     this.environment = environment;
     this.security = security;
     certificates = new CertificateVerifier(environment, security);
-    credentials = security.token() == null ? null : new BearerToken(security.token());
+    credentials = certificates.credentials.callCredentials();
     metrics = new TransportMetrics(environment.metrics());
     storeMetrics = new OwnMetrics(environment.metrics());
     loops = new MultiThreadIoEventLoopGroup(
@@ -123,7 +123,7 @@ public final class GrpcTransport implements Executor, AutoCloseable {
    * external connections, while the stores of a cluster reach each other directly.
    */
   private NettyChannelBuilder builder(String address, EventLoop loop) {
-    return HostResolver.channel(address, TlsCredentials.forClient(security, certificates), environment.io())
+    return HostResolver.channel(address, certificates.credentials.channelCredentials(), environment.io())
         .eventLoopGroup(loop).channelType(NioSocketChannel.class).directExecutor()
         .offloadExecutor(environment.io()).withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
         .withOption(ChannelOption.TCP_NODELAY, true)

@@ -566,7 +566,7 @@ final class StoreConnection {
     if (status.getCode() == Status.Code.UNAUTHENTICATED)
       return new ConfigException(
           this + " refuses this client: " + status.getDescription() + "; see security.token_file", cause);
-    String distrust = TlsCredentials.certificateError(cause);
+    String distrust = CertificateVerifier.certificateError(cause);
     if (distrust != null)
       return new ConfigException(
           this + " and this process do not trust each other (" + distrust + "); see security.tls_ca", cause);

@@ -1,4 +1,4 @@
-package nokv.tso;
+package nokv.net.grpc;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -15,7 +15,9 @@ import io.grpc.Status;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.TlsServerCredentials;
 import java.security.MessageDigest;
+import java.security.cert.X509Certificate;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
 import nokv.api.ConfigException;
@@ -24,42 +26,45 @@ import nokv.spi.Security;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates gRPC credentials from {@link Security} for the timestamp service: TLS in both directions, and the token as
- * header {@code authorization: Bearer TOKEN} of every call.
+ * Creates gRPC credentials from {@link Security}: TLS in both directions, and the token as header
+ * {@code authorization: Bearer TOKEN} of every call.
+ *
+ * @param onRefused see {@link TlsFiles#trustManager}
  */
-record GrpcCredentials(Security security, TlsFiles files) {
+public record GrpcCredentials(Security security, TlsFiles files,
+    BiConsumer<X509Certificate, @Nullable String> onRefused) {
   private static final Metadata.Key<String> AUTHORIZATION = Metadata.Key.of("authorization",
       Metadata.ASCII_STRING_MARSHALLER);
   private static final String SCHEME = "Bearer ";
 
   /** @throws ConfigException if a file cannot be used */
-  GrpcCredentials(Security security) {
-    this(security, TlsFiles.of(security));
+  public GrpcCredentials(Security security) {
+    this(security, TlsFiles.of(security), (refused, server) -> {});
   }
 
-  ChannelCredentials channelCredentials() {
+  public ChannelCredentials channelCredentials() {
     if (!security.tls()) return InsecureChannelCredentials.create();
     var tls = TlsChannelCredentials.newBuilder();
-    if (files.trustManager((refused, server) -> {}) instanceof TrustManager trust) tls.trustManager(trust);
+    if (files.trustManager(onRefused) instanceof TrustManager trust) tls.trustManager(trust);
     if (files.keyManager() instanceof KeyManager keys) tls.keyManager(keys);
     return tls.build();
   }
 
-  ServerCredentials serverCredentials() {
+  /** @param server names the kind of server in an error, such as "a store" */
+  public ServerCredentials serverCredentials(String server) {
     if (!security.tls()) return InsecureServerCredentials.create();
     if (!(files.keyManager() instanceof KeyManager keys)) {
       throw new ConfigException(
-          "security.tls_cert and security.tls_key are missing: a timestamp server needs a certificate to use TLS");
+          "security.tls_cert and security.tls_key are missing: " + server + " needs a certificate to use TLS");
     }
     var tls = TlsServerCredentials.newBuilder().keyManager(keys);
-    if (files.trustManager((refused, server) -> {}) instanceof TrustManager trust) tls.trustManager(trust);
+    if (files.trustManager(onRefused) instanceof TrustManager trust) tls.trustManager(trust);
     if (security.clientCertificates()) tls.clientAuth(TlsServerCredentials.ClientAuth.REQUIRE);
     return tls.build();
   }
 
   /** Returns the credentials that a client attaches to its calls; null = none. */
-  @Nullable
-  CallCredentials callCredentials() {
+  public @Nullable CallCredentials callCredentials() {
     String token = security.token();
     if (token == null) return null;
     return new CallCredentials() {
@@ -72,8 +77,11 @@ record GrpcCredentials(Security security, TlsFiles files) {
     };
   }
 
-  /** Returns an interceptor that rejects calls without the token. Accepts all calls if no token is configured. */
-  ServerInterceptor tokenInterceptor() {
+  /**
+   * Returns an interceptor that rejects calls without the token. Without a configured token, it accepts all. The
+   * comparison takes constant time, so that response times reveal nothing about the token.
+   */
+  public ServerInterceptor tokenInterceptor(Runnable onRejected) {
     byte[] expected = security.token() == null ? null : (SCHEME + security.token()).getBytes(UTF_8);
     return new ServerInterceptor() {
       @Override
@@ -82,6 +90,7 @@ record GrpcCredentials(Security security, TlsFiles files) {
         String shown = headers.get(AUTHORIZATION);
         if (expected == null || (shown != null && MessageDigest.isEqual(expected, shown.getBytes(UTF_8))))
           return next.startCall(call, headers);
+        onRejected.run();
         call.close(Status.UNAUTHENTICATED.withDescription(shown == null ? "no token was sent" : "the token is wrong"),
             new Metadata());
         return new ServerCall.Listener<>() {};
