@@ -58,7 +58,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   /** A connection only moves forward through these states, and may skip some. */
   private enum State {
     OPEN,
-    /** Accepts no more requests, and answers the pending ones: after QUIT, a protocol error, or a close by either end. */
+    /** Accepts no more requests, but answers the pending ones: after QUIT, a protocol error, or a close. */
     DRAINING,
     /** Has all replies, and waits until the channel has taken them. */
     FLUSHING,

@@ -219,18 +219,8 @@ public final class Pipeline {
     return isFinished() || isReplyFull() || missingReplyBytes > 0;
   }
 
-  /** Returns true if the next request must run in a batch of its own. */
-  public boolean isNextExclusive() {
-    return nextAccess().compareTo(Access.ALONE) >= 0;
-  }
-
   public Access nextAccess() {
     return requests.get(next).access();
-  }
-
-  /** Returns the end of the requests that may run in one batch. */
-  public int batchEnd() {
-    return endBefore(Access.ALONE);
   }
 
   /** Returns the index of the first request with at least this access. */
