@@ -95,7 +95,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     snapshots = sequencer.snapshots;
     metrics = new TransactionMetrics(environment.metrics(), snapshots, feedRetention, sequencer::visible);
     maxTransactionBytes = settings.maxTransactionBytes();
-    retention = settings.readOnly() ? null : PeriodicTask.start(environment, "versions", ADVANCE_INTERVAL, this::advance);
+    retention = settings.readOnly()
+        ? null
+        : PeriodicTask.start(environment, "versions", ADVANCE_INTERVAL, this::advance);
   }
 
   /**

@@ -70,7 +70,8 @@ class CompactionTest {
     var lsm = new LsmEngineProvider();
     Vfs disk = MemVfs.plain();
     try (var threads = Environment.system(1, 1L << 30, new MetricRegistry());
-        var values = vlog.open(threads.environment(), Options.parse("vlog", vlog.options(), Map.of()), disk, "db", false);
+        var values = vlog.open(threads.environment(), Options.parse("vlog", vlog.options(), Map.of()), disk, "db",
+            false);
         var engine = lsm.open(threads.environment(),
             Options.parse("engine", lsm.options(), Map.of("compaction_rate", "1MiB")), disk, values, "db", false)) {
       for (int table = 0; table < 2; table++) {

@@ -426,7 +426,8 @@ public final class RespFrontend implements ProtocolFrontend {
     for (Connection connection : connections.all()) connection.closeNow();
     links.close(); // now that nothing is left to report
     execution.stats.close();
-    sockets.loops().shutdownGracefully(0, options.closeTimeout().toMillis(), TimeUnit.MILLISECONDS).awaitUninterruptibly();
+    sockets.loops().shutdownGracefully(0, options.closeTimeout().toMillis(), TimeUnit.MILLISECONDS)
+        .awaitUninterruptibly();
     execution.scripts.close();
   }
 }

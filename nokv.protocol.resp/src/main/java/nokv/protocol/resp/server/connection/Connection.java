@@ -641,8 +641,10 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     pipeline.missingReplyBytes = 0;
     pausedPipeline = null;
-    if (pipeline.outputOverflowed || isClosed() && pipeline.access().compareTo(Access.READ) <= 0) handleExecuted(pipeline);
-    else eventLoop().execute(() -> server.executor().accept(pipeline));
+    if (pipeline.outputOverflowed || isClosed() && pipeline.access().compareTo(Access.READ) <= 0)
+      handleExecuted(pipeline);
+    else
+      eventLoop().execute(() -> server.executor().accept(pipeline));
   }
 
   /**

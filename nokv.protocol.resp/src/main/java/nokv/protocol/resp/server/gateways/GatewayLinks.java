@@ -173,7 +173,8 @@ public final class GatewayLinks implements ChangeListener {
   /** Returns true if messages are sent faster than another gateway processes them. */
   public boolean isBusy() {
     for (Peer peer : manager.connected()) {
-      if (peer.outgoing instanceof GatewayLink link && link.unsentBytes() > Math.min(BUSY_BYTES, manager.maxUnsentBytes() / 4))
+      if (peer.outgoing instanceof GatewayLink link
+          && link.unsentBytes() > Math.min(BUSY_BYTES, manager.maxUnsentBytes() / 4))
         return true;
     }
     return false;
