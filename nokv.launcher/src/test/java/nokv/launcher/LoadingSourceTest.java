@@ -10,7 +10,7 @@ import java.util.List;
 import nokv.api.ColumnFamily;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
-import nokv.spi.history.RestoredRecords;
+import nokv.spi.RestoredRecords;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;

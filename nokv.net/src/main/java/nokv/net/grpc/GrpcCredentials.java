@@ -37,7 +37,7 @@ public record GrpcCredentials(Security security, TlsFiles files,
       Metadata.ASCII_STRING_MARSHALLER);
   private static final String SCHEME = "Bearer ";
 
-  /** @throws ConfigException if a file cannot be used */
+  /** Reads the files. Throws {@link ConfigException} if one cannot be used. */
   public GrpcCredentials(Security security) {
     this(security, TlsFiles.of(security), (refused, server) -> {});
   }
@@ -50,7 +50,7 @@ public record GrpcCredentials(Security security, TlsFiles files,
     return tls.build();
   }
 
-  /** @param server names the kind of server in an error, such as "a store" */
+  /** Returns the credentials of a server, which an error calls by this name, such as "a store". */
   public ServerCredentials serverCredentials(String server) {
     if (!security.tls()) return InsecureServerCredentials.create();
     if (!(files.keyManager() instanceof KeyManager keys)) {

@@ -25,7 +25,7 @@ import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.primary.TestReplica;
 import nokv.spi.ForwardingKvStore;
-import nokv.spi.history.RestoredRecords;
+import nokv.spi.RestoredRecords;
 import nokv.spi.history.UnfinishedImports;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
