@@ -31,7 +31,7 @@ public final class RestoredRecords {
   }
 
   /** Returns the key in {@link ColumnFamily#REDIS_SYSTEM} of the record of the followed Redis. */
-  static byte[] replicaKey() {
+  public static byte[] replicaKey() {
     return new byte[] {7};
   }
 
