@@ -1,6 +1,10 @@
 package nokv.service;
 
-/** Words a failure for operators. Preview. */
+/**
+ * Describes failures for operators.
+ *
+ * <p>Preview.
+ */
 public final class Failures {
   private Failures() {}
 

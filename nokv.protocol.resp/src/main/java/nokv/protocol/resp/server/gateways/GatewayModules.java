@@ -26,6 +26,8 @@ public final class GatewayModules {
   private static final byte RECORD = 5;
   private static final byte FORMAT_VERSION = 1;
   private static final long LIFETIME_MILLIS = 3_600_000;
+  /** A gateway registers before it writes its modules, so only a difference that lasts so long counts. */
+  private static final long PATIENCE_MILLIS = 3_000;
   private static final String PART = "modules";
 
   private final KvStore store;
@@ -40,6 +42,7 @@ public final class GatewayModules {
   private List<Gateway> agreeing = List.of();
   /** The difference that the last check has found; null = none. */
   private @Nullable String suspected;
+  private long suspectedMillis;
   private volatile @Nullable String problem;
 
   public GatewayModules(KvStore store, GatewayRegistry gateways, Modules modules, EventLog events) {
@@ -63,8 +66,8 @@ public final class GatewayModules {
       List<Gateway> others = gateways.others();
       if (suspected == null && others.equals(agreeing)) return;
       String found = findDifference(others);
-      // A gateway registers before it writes its modules, so a difference counts from the second check on.
-      if (found == null || found.equals(suspected)) report(found);
+      if (found != null && !found.equals(suspected)) suspectedMillis = store.now();
+      if (found == null || store.now() - suspectedMillis >= PATIENCE_MILLIS) report(found);
       if (found == null) agreeing = others;
       suspected = found;
     } catch (NoKVException e) {
