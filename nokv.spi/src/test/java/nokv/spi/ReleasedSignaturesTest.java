@@ -199,7 +199,8 @@ final class ReleasedSignaturesTest {
     var signatures = new TreeSet<String>();
     for (Class<?> type : exportedTypes()) {
       for (Class<?> parent = type.getSuperclass(); parent != null; parent = parent.getSuperclass()) {
-        for (Type each : parent.getGenericInterfaces()) signatures.add(type.getName() + " extends " + each.getTypeName());
+        for (Type each : parent.getGenericInterfaces())
+          signatures.add(type.getName() + " extends " + each.getTypeName());
         for (Method method : parent.getDeclaredMethods()) {
           if (!isAccessible(method.getModifiers()) || method.isSynthetic()) continue;
           signatures.add(type.getName() + signature(method).substring(parent.getName().length()));

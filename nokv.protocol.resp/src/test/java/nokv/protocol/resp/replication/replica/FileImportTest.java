@@ -181,7 +181,7 @@ final class FileImportTest {
           last -> assertThrows(InvalidArgumentException.class, () -> another.runWithExpiredKeys(late -> {})));
       another.runWithExpiredKeys(last -> {});
     }
-    assertTrue(FileImport.hasCommands(List.of()), "a manifest may name no files");
+    assertTrue(FileImport.hasCommands(List.of(), Files::newInputStream), "a manifest may name no files");
   }
 
   /** Another gateway has let the expired keys end, so this import must not write further ones. */
