@@ -113,6 +113,8 @@
                 <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>${spring-boot-3.version}</version></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>org.springframework</groupId><artifactId>spring-jdbc</artifactId><version>${spring-6.version}</version></additionalClasspathDependency>
                 <additionalClasspathDependency><groupId>org.springframework</groupId><artifactId>spring-context-support</artifactId><version>${spring-6.version}</version></additionalClasspathDependency>
+                <!-- As the web starters of Boot 3 bring it. -->
+                <additionalClasspathDependency><groupId>com.fasterxml.jackson.datatype</groupId><artifactId>jackson-datatype-jdk8</artifactId><version>2.21.4</version></additionalClasspathDependency>
               </additionalClasspathDependencies>
               <systemPropertyVariables><expected.boot>${spring-boot-3.version}</expected.boot></systemPropertyVariables>
             </configuration>
