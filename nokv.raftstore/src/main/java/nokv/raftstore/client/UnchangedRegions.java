@@ -16,6 +16,12 @@ public final class UnchangedRegions {
   /** No region is known to be unchanged. */
   public static final UnchangedRegions NONE = new UnchangedRegions();
 
+  /**
+   * Regions that a long pass reads in vain before it asks the stores again. Those that had no leader at the last time,
+   * as most have after a start, may be confirmed now.
+   */
+  public static final int RENEW_AFTER_READS = 128;
+
   private final TreeMap<byte[], Route> byStart = new TreeMap<>(Arrays::compareUnsigned);
 
   private UnchangedRegions() {}

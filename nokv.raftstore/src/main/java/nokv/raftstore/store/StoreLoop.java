@@ -7,6 +7,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import nokv.raftstore.net.ByteLimit;
@@ -110,7 +111,13 @@ final class StoreLoop {
   }
 
   private void wake() {
-    if (!running.get() && running.compareAndSet(false, true)) tasks.execute(this::runRound);
+    if (running.get() || !running.compareAndSet(false, true)) return;
+    try {
+      tasks.execute(this::runRound);
+    } catch (RejectedExecutionException e) {
+      // With many regions, the last rounds can outlast the threads of a process that stops.
+      if (!closed) throw e;
+    }
   }
 
   private void runRound() {

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -390,6 +391,24 @@ final class SleepingRegionsTest {
     cluster.start();
     get(ALL_REGIONS, sweep());
     assertCommitted(20);
+  }
+
+  /** Method: the first requests for a confirmation are lost, which is like one before the regions have leaders. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aLongPassThatGotNoConfirmationAsksAgainAndLetsTheRestSleep(boolean sweeps) {
+    start(400, null);
+    commitHalf(4, regions - 1);
+    var reads = new AtomicInteger();
+    cluster.network.filter = (from, to, said) -> {
+      if (!(said instanceof Request request)) return false;
+      if (request.hasScan() || request.hasScanLocks()) reads.incrementAndGet();
+      return request.hasFindChanges() && reads.get() < 20;
+    };
+    if (sweeps) get(ALL_REGIONS, sweep());
+    else get(ALL_REGIONS, client.scanAsync(FAMILY, KeyRange.ALL, Direction.FORWARD, Integer.MAX_VALUE));
+    assertTrue(reads.get() < regions / 2, reads + " regions were read");
+    assertCommitted(regions - 1);
   }
 
   @Test

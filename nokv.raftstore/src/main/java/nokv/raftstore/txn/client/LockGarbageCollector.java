@@ -36,12 +36,18 @@ public final class LockGarbageCollector {
    * Completes when every region was found without such a lock. Fails if a lock cannot be resolved now.
    */
   public CompletionStage<@Nullable Void> resolveLocksBelow(long version) {
-    return Stages
-        .plain(router.storeChanges().empty(router.stores().ids(), ColumnFamily.LOCK.id(), KeyRange.ALL, version)
-            .thenCompose(unlocked -> resolveFrom(new byte[0], version, unlocked)));
+    return Stages.plain(askAndResolveFrom(new byte[0], version));
   }
 
-  private CompletableFuture<@Nullable Void> resolveFrom(byte[] from, long version, UnchangedRegions unlocked) {
+  private CompletableFuture<@Nullable Void> askAndResolveFrom(byte[] from, long version) {
+    return router.storeChanges().empty(router.stores().ids(), ColumnFamily.LOCK.id(), KeyRange.ALL, version)
+        .thenCompose(unlocked -> resolveFrom(from, version, unlocked, 0)).toCompletableFuture();
+  }
+
+  /** @param scans number of requests since the stores were asked */
+  private CompletableFuture<@Nullable Void> resolveFrom(byte[] from, long version, UnchangedRegions unlocked,
+      int scans) {
+    if (scans == UnchangedRegions.RENEW_AFTER_READS) return askAndResolveFrom(from, version);
     KeyRange unknown = unlocked.skip(KeyRange.from(from));
     if (unknown == null) return CompletableFuture.completedFuture(null);
     byte[] key = unknown.start();
@@ -57,7 +63,7 @@ public final class LockGarbageCollector {
       var ended = CompletableFuture.allOf(found.stream().map(this::forceResolve).toArray(CompletableFuture[]::new));
       return next == null
           ? ended.<@Nullable Void>thenApply(ignored -> null)
-          : ended.thenCompose(ignored -> resolveFrom(next, version, unlocked));
+          : ended.thenCompose(ignored -> resolveFrom(next, version, unlocked, scans + 1));
     }).toCompletableFuture();
   }
 

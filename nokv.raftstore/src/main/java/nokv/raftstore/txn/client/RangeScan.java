@@ -13,7 +13,7 @@ import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the pages of one scan. A forward scan that finds region after region empty asks each store once for the other
+ * Reads the pages of one scan. A forward scan that finds region after region empty asks each store for the other
  * empty ones, and passes them without waking them. Thread-safe; never blocks the caller.
  */
 final class RangeScan {
@@ -39,11 +39,13 @@ final class RangeScan {
   /** Reads the next entries of a part of the range. The page may be empty. */
   CompletionStage<Page<Entry>> page(KeyRange rest, int limit) {
     var empty = emptyRegions;
-    if (empty == null) {
-      if (direction == Direction.REVERSE || emptyPages.get() < EMPTY_PAGES) return read(rest, limit);
+    if (direction == Direction.FORWARD
+        && emptyPages.get() >= (empty == null ? EMPTY_PAGES : UnchangedRegions.RENEW_AFTER_READS)) {
+      emptyPages.set(0);
       empty = reader.emptyRegions(family, range, version);
       emptyRegions = empty;
     }
+    if (empty == null) return read(rest, limit);
     return empty.thenCompose(RequestDeadline.inherit(regions -> {
       KeyRange unknown = regions.skip(rest);
       return unknown == null
