@@ -73,6 +73,8 @@ public final class CommandBatch {
    * delayed by all others.
    */
   private static final long MAX_NANOS = 10_000_000;
+  /** On a cluster, that time includes round trips for reads, and each further batch costs three more. */
+  private static final long MAX_CLUSTER_NANOS = 50_000_000;
   /**
    * When the served requests have written this much, those on streams wait for the next transaction: each group may
    * write megabytes, and together they must not exceed the limit of a transaction.
@@ -406,7 +408,7 @@ public final class CommandBatch {
     if (!limitsTime) return false;
     long now = context.clock().nanos();
     if (first) startNanos = now;
-    return now - startNanos > MAX_NANOS;
+    return now - startNanos > (sharedStore ? MAX_CLUSTER_NANOS : MAX_NANOS);
   }
 
   /** Executes the requests blocked on the written keys, and those that are unblocked by them in turn. */
