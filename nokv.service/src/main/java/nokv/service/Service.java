@@ -38,7 +38,8 @@ public interface Service extends AutoCloseable {
 
   /**
    * Returns commands that work on this running service. The admin endpoint offers them, and the launcher runs them in
-   * place of those of {@link ServiceProvider#commands} with the same names while the node runs. Called like {@link #routes}.
+   * place of those of {@link ServiceProvider#commands} with the same names while the node runs.
+   * Called like {@link #routes}.
    *
    * @return the commands
    */

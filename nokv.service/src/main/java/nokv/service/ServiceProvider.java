@@ -5,8 +5,8 @@ import nokv.spi.Provider;
 
 /**
  * Opens a {@link Service}. A process runs the services that {@code plugins.services} names. They open by
- * {@link Stage} and before the frontends; within a stage NoKV's own first, then in the order of that list. They close in
- * reverse order.
+ * {@link Stage} and before the frontends; within a stage NoKV's own first, then in the order of that list. They close
+ * in reverse order.
  *
  * <p>Preview.
  */

@@ -34,7 +34,7 @@ sealed interface Selector {
   /** A term alone: true if it has a value. */
   record Exists(Term term) implements Condition {}
 
-  /** True if any value on the left and any on the right have this relation; {@code !=} is the opposite of {@code ==}. */
+  /** True if any value on the left and any on the right have this relation; {@code !=} negates {@code ==}. */
   record Comparison(Term left, Operator operator, Term right) implements Condition {}
 
   /** An operand of a condition. */

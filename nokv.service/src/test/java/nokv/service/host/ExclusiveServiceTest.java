@@ -19,7 +19,9 @@ import nokv.spi.Register;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
 
-/** Goal: at most one process runs the service, and one does soon. Method: processes that share a clock and a register. */
+/**
+ * Goal: at most one process runs the service, and one does soon. Method: processes that share a clock and a register.
+ */
 final class ExclusiveServiceTest {
   private final ManualClock clock = new ManualClock();
   private final AtomicLong value = new AtomicLong();

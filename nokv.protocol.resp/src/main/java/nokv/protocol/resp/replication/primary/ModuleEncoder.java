@@ -16,8 +16,9 @@ import nokv.redis.RedisFormat;
 import nokv.redis.ValueType;
 
 /**
- * Encodes the change of a module's value. A type with a {@link RedisFormat} is sent as its handlers or that format say, or
- * whole by RESTORE. Any other is sent as its changed records, by RESTORE-RECORDS, which needs no module on either side.
+ * Encodes the change of a module's value. A type with a {@link RedisFormat} is sent as its handlers or that format
+ * say, or whole by RESTORE. Any other is sent as its changed records, by RESTORE-RECORDS, which needs no
+ * module on either side.
  */
 record ModuleEncoder(CommitEncoder encoder, CommitEncoder.KeyChange change, Keyspace keys) {
   /** Bytes of records in one command; more are divided. */

@@ -486,7 +486,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     return state != State.OPEN;
   }
 
-  /** Synchronized, because another thread closes the connection of a user who has lost the rights for it. */
+  /** Synchronized, because another thread closes the connection when its user's permissions are revoked. */
   private synchronized void advanceTo(State next) {
     if (next.compareTo(state) > 0) state = next;
   }
