@@ -58,6 +58,7 @@ import org.jspecify.annotations.Nullable;
 /** Commits one set of mutations (Percolator: Peng and Dabek, OSDI 2010). For a single use. */
 final class Committer {
   private static final Duration LOCK_TTL = Duration.ofSeconds(3);
+  private static final Duration HEARTBEAT = Duration.ofMillis(LOCK_TTL.toMillis() / 2);
   /** Limits for the secondaries in the primary's lock, because every read of that lock includes them. */
   private static final int MAX_SECONDARIES = 256;
   private static final int MAX_SECONDARY_BYTES = 8 << 10;
@@ -73,6 +74,8 @@ final class Committer {
   private final long givenVersion;
   private final boolean asyncCommit;
   private final AtomicBoolean finished = new AtomicBoolean();
+  /** True once a prewrite has asked for locks. */
+  private final AtomicBoolean locks = new AtomicBoolean();
   private long startNanos;
   /** Age of the transaction when the commit started. */
   private long ageMillis;
@@ -130,7 +133,6 @@ final class Committer {
   private CompletionStage<Long> commit(long now) {
     startNanos = operation.parts.environment().clock().nanos();
     ageMillis = Math.max(0, now - Timestamp.physicalMillis(start));
-    if (mutations.size() > 1) keepAlive();
     return prewrite(mutations).handle((version, error) -> {
       if (error != null) return handlePrewriteFailure(Stages.cause(error));
       if (version != 0) return CompletableFuture.completedFuture(version);
@@ -189,6 +191,7 @@ final class Committer {
   private Request.Builder request(Region region, List<Mutation> group) {
     boolean inOnePhase = isOnePhase(region, group);
     if (inOnePhase) sentOnePhase = true;
+    else if (mutations.size() > 1 && !locks.getAndSet(true)) keepAlive();
     var prewrite = Prewrite.newBuilder().addAllMutations(group).setPrimary(primary).setStartVersion(start)
         .setLockTtlMillis(timeToLiveMillis())
         .setOnePhase(inOnePhase).setBlind(blind && inOnePhase).setAsyncCommit(asyncCommit && !inOnePhase);
@@ -217,7 +220,7 @@ final class Committer {
 
   /** Extends the life of the primary's lock while the commit is in progress. */
   private void keepAlive() {
-    operation.parts.environment().timer().schedule(LOCK_TTL.dividedBy(2), () -> {
+    operation.parts.environment().timer().schedule(HEARTBEAT, () -> {
       if (finished.get()) return;
       var beat = TxnHeartBeat.newBuilder().setPrimary(primary).setStartVersion(start)
           .setLockTtlMillis(timeToLiveMillis());

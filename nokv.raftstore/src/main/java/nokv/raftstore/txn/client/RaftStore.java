@@ -4,8 +4,8 @@ import com.codahale.metrics.Counter;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -234,23 +234,20 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
     return checked(() -> {
       // The transaction limit does not apply to a single write; its value may have the maximum value size.
       if (batch.size() > 1) Limits.checkSize(batch.byteSize(), maxTransactionBytes);
-      var mutations = new ArrayList<Mutation>(batch.size());
+      var sorted = new TreeMap<FamilyKey, Mutation>();
       var ranges = new ArrayList<WriteBatch.DeleteRange>();
       for (WriteBatch.Write write : batch.size() > 1 ? LastWrites.of(batch.writes()) : batch.writes()) {
         switch (write) {
           case WriteBatch.Put put -> {
             Limits.checkPut(put.family().id(), put.key(), put.value(), put.expiryMillis());
-            mutations.add(
-                Mutation.newBuilder().setOp(Mutation.Op.PUT).setKey(ProtoConversions.key(put.family().id(), put.key()))
-                    .setValue(ProtoConversions.bytes(put.value()))
-                    .setExpiryMillis(put.expiryMillis()).build());
+            var key = new FamilyKey(put.family().id(), put.key());
+            sorted.put(key, Mutation.newBuilder().setOp(Mutation.Op.PUT).setKey(ProtoConversions.key(key))
+                .setValue(ProtoConversions.bytes(put.value())).setExpiryMillis(put.expiryMillis()).build());
           }
           case WriteBatch.Delete delete -> {
             Limits.checkKey(delete.key());
-            mutations.add(
-                Mutation.newBuilder().setOp(Mutation.Op.DELETE)
-                    .setKey(ProtoConversions.key(delete.family().id(), delete.key()))
-                    .build());
+            var key = new FamilyKey(delete.family().id(), delete.key());
+            sorted.put(key, Mutation.newBuilder().setOp(Mutation.Op.DELETE).setKey(ProtoConversions.key(key)).build());
           }
           case WriteBatch.DeleteRange delete -> {
             Limits.checkRange(delete.range());
@@ -258,22 +255,15 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
           }
         }
       }
+      List<Mutation> mutations = List.copyOf(sorted.values());
       Operation operation = operationParts.begin();
       if (ranges.isEmpty())
-        return mutations.isEmpty() ? oracle.next() : writeBlind(operation, sorted(mutations), BLIND_ATTEMPTS);
+        return mutations.isEmpty() ? oracle.next() : writeBlind(operation, mutations, BLIND_ATTEMPTS);
       return deleteRanges(operation, ranges, 0).thenCompose(
           version -> mutations.isEmpty()
               ? CompletableFuture.completedFuture(version)
-              : writeBlind(operation, sorted(mutations), BLIND_ATTEMPTS));
+              : writeBlind(operation, mutations, BLIND_ATTEMPTS));
     });
-  }
-
-  private static List<Mutation> sorted(List<Mutation> mutations) {
-    if (mutations.size() > 1)
-      mutations.sort(
-          Comparator.comparing(
-              mutation -> new FamilyKey(mutation.getKey().getFamily(), mutation.getKey().getKey().toByteArray())));
-    return mutations;
   }
 
   /**

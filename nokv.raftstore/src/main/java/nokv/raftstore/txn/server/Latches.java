@@ -43,8 +43,10 @@ final class Latches {
     int[] slots = new int[keys.size()];
     int count = 0;
     for (RegionOrderedKey key : keys) slots[count++] = (key.hashCode() * 0x9E3779B1) >>> (32 - SLOT_BITS);
-    if (count > 1) slots = Arrays.stream(slots).sorted().distinct().toArray();
-    return new LatchRequest(slots, then);
+    Arrays.sort(slots);
+    int distinct = 0;
+    for (int slot : slots) if (distinct == 0 || slot != slots[distinct - 1]) slots[distinct++] = slot;
+    return new LatchRequest(distinct == count ? slots : Arrays.copyOf(slots, distinct), then);
   }
 
   /** Creates a request for the latches of all keys. */

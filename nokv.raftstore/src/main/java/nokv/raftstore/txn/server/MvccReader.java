@@ -339,6 +339,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       Lock lock = records.lock(key);
       if (lock != null && lock.start() != refresh.getStartVersion() && blocks(lock, refresh.getTo()))
         return KeyResult.newBuilder().setError(locked(key, lock)).build();
+      if (!records.hasVersionsAbove(refresh.getFrom())) continue;
       Version newest = records.newest(key, refresh.getTo());
       if (newest != null && newest.version() > refresh.getFrom())
         return KeyResult.newBuilder()
@@ -350,6 +351,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       KeyError locked = firstBlockingLock(each.getFamily(), range, Direction.FORWARD, refresh.getTo(),
           refresh.getStartVersion());
       if (locked != null) return KeyResult.newBuilder().setError(locked).build();
+      if (!records.hasVersionsAbove(refresh.getFrom())) continue;
       try (EngineCursor cursor = records.engine.versionsAfter(refresh.getFrom(), each.getFamily(), range, null)) {
         while (cursor.next()) {
           if (cursor.version() > refresh.getTo() || cursor.version() <= refresh.getFrom()) continue;

@@ -44,6 +44,14 @@ final class MvccRecords {
     return engine.find(key.family(), key.key(), version);
   }
 
+  /**
+   * Returns false if no key has a version above this one. Then a check for conflicts need not look its keys up, which
+   * may take a page from the disk for each.
+   */
+  boolean hasVersionsAbove(long version) {
+    return engine.maxVersion() > version;
+  }
+
   @Nullable
   OutcomeRecord outcome(RegionOrderedKey key, long start) {
     Version found = engine.find(LOCK_FAMILY, LockKey.outcome(key, start), Timestamp.MAX);

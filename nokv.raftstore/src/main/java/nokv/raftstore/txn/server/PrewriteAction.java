@@ -1,10 +1,9 @@
 package nokv.raftstore.txn.server;
 
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
@@ -30,26 +29,30 @@ final class PrewriteAction {
   private final MvccRecords records;
   private final MaxReadTimestamp timestamps;
   private final Prewrite request;
+  private final List<RegionOrderedKey> keys;
   private final Region region;
   private final SafePoint safePoint;
   private final boolean retried;
   private final MemoryLockTable.@Nullable MemoryLock memoryLock;
   private final List<Entry> writes = new ArrayList<>();
   private final PrewriteResult.Builder result = PrewriteResult.newBuilder();
-  private final Set<RegionOrderedKey> keysToLock = new HashSet<>();
+  /** Indexes of the mutations. */
+  private final BitSet toLock = new BitSet();
   private boolean alreadyLocked;
 
   /**
+   * @param keys the key of each mutation
    * @param retried true if the request was sent before with an unknown outcome
    * @param pending the keys' memory locks, published before; null unless the leader chooses the commit version
    *     (one-phase or asynchronous commit)
    */
-  PrewriteAction(MvccReader reader, Prewrite request, boolean retried, Region region,
+  PrewriteAction(MvccReader reader, Prewrite request, List<RegionOrderedKey> keys, boolean retried, Region region,
       MemoryLockTable.@Nullable MemoryLock pending) {
     this.reader = reader;
     this.records = reader.records();
     this.timestamps = reader.maxReadTimestamp();
     this.request = request;
+    this.keys = keys;
     this.safePoint = reader.safePoint();
     this.retried = retried;
     this.region = region;
@@ -57,8 +60,9 @@ final class PrewriteAction {
   }
 
   WriteResult run() {
-    for (Mutation mutation : request.getMutationsList()) {
-      long committed = mutation.getOp() == Op.DELETE_RANGE ? checkRange(mutation) : check(mutation);
+    for (int i = 0; i < keys.size(); i++) {
+      Mutation mutation = request.getMutations(i);
+      long committed = mutation.getOp() == Op.DELETE_RANGE ? checkRange(mutation) : check(i);
       if (committed != 0) return alreadyCommitted(committed);
     }
     // Below the safe point neither a conflict nor an earlier execution of this request may be detectable.
@@ -97,8 +101,8 @@ final class PrewriteAction {
    * Checks a key and records what prevents its lock. Returns the version at which this transaction has already
    * committed the key, or 0.
    */
-  private long check(Mutation mutation) {
-    var key = RegionOrderedKey.of(mutation.getKey());
+  private long check(int index) {
+    RegionOrderedKey key = keys.get(index);
     long start = request.getStartVersion();
     Lock lock = records.lock(key);
     if (lock != null && lock.start() == start) {
@@ -106,7 +110,7 @@ final class PrewriteAction {
       result.setMinCommitVersion(Math.max(result.getMinCommitVersion(), lock.minCommitVersion()));
       return 0;
     }
-    Version newest = records.newest(key, nokv.api.Timestamp.MAX);
+    Version newest = records.hasVersionsAbove(start) ? records.newest(key, nokv.api.Timestamp.MAX) : null;
     long committed = records.commitVersion(key, start, newest);
     if (committed != 0) return committed;
     OutcomeRecord outcome = records.outcome(key, start);
@@ -120,7 +124,7 @@ final class PrewriteAction {
       // A version above it could be more than one above the oracle's timestamps. The client retries with a newer one.
       result.addErrors(conflict(key, start, newest.version()));
     } else {
-      keysToLock.add(key);
+      toLock.set(index);
     }
     return 0;
   }
@@ -171,8 +175,9 @@ final class PrewriteAction {
       result.addErrors(changed);
       return;
     }
-    for (Mutation mutation : request.getMutationsList()) {
-      var key = RegionOrderedKey.of(mutation.getKey());
+    for (int i = 0; i < keys.size(); i++) {
+      Mutation mutation = request.getMutations(i);
+      RegionOrderedKey key = keys.get(i);
       if (mutation.getOp() == Op.DELETE_RANGE) {
         writes.add(MvccRecords.rangeDelete(key.family(), range(mutation, region), version));
         MvccRecords.outcome(writes, key, start, new OutcomeRecord(version));
@@ -188,15 +193,15 @@ final class PrewriteAction {
   private void lock() {
     // All locks exist already. They keep their minimum versions, because other clients may have used them to decide the
     // commit version.
-    if (keysToLock.isEmpty()) return;
+    if (toLock.isEmpty()) return;
     long minimum = request.getAsyncCommit()
         ? chooseCommitVersion()
         : Math.max(request.getStartVersion() + 1, request.getMinCommitVersion());
     var primary = RegionOrderedKey.of(request.getPrimary());
     var secondaries = request.getSecondariesList().stream().map(RegionOrderedKey::of).toList();
-    for (Mutation mutation : request.getMutationsList()) {
-      var key = RegionOrderedKey.of(mutation.getKey());
-      if (!keysToLock.contains(key)) continue;
+    for (int i = toLock.nextSetBit(0); i >= 0; i = toLock.nextSetBit(i + 1)) {
+      Mutation mutation = request.getMutations(i);
+      RegionOrderedKey key = keys.get(i);
       var lock = new Lock(mutation.getOp(), primary, request.getStartVersion(), request.getLockTtlMillis(), minimum,
           request.getAsyncCommit(),
           key.equals(primary) ? secondaries : List.of(), mutation.getExpiryMillis(), mutation.getValue().toByteArray());

@@ -380,7 +380,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
           ? memoryLocks.publish(keys, hasRangeDelete ? ranges(prewrite, lead.region()) : List.of())
           : null;
       var done = evaluate(brief,
-          () -> new PrewriteAction(mvccReader, prewrite, context.getAgain(), lead.region(), published).run())
+          () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published).run())
           .thenCompose(effect -> propose(context, lead, effect));
       return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
     }));
