@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -25,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  * that takes long, because of a lock or a slow script, holds its group for GATHER only; from then on just the jobs on
  * its keys wait. A job that takes all keys runs alone, and later jobs wait behind it: on a node every job does.
  *
- * Clients that wait for their replies would settle into two halves that alternate, and each half would pay for a whole
- * commit. So on a cluster a batch that follows a large one lets the clients of that one come back first, for at most
- * half the time that it has taken (`awaitReturns`).
+ * Clients that wait for their replies would settle into parts that alternate, and each part would pay for a whole
+ * commit. So on a cluster the clients of a large batch get half the time that it has taken to come back. A batch of the
+ * same group that starts meanwhile waits for them (`awaitReturns`).
  *
  * A job that has to wait reserves its keys against later ones, so a command on several busy keys gets its turn.
  *
@@ -53,10 +55,6 @@ final class WriteQueue {
     /** The group that gathers behind this batch, and since when; null = none does. */
     private @Nullable Object group;
     private long startNanos;
-    /** Number of jobs of its group that it still expects, for how long, and what completes when they have come. */
-    private int expected;
-    private long patienceNanos;
-    private @Nullable CompletableFuture<@Nullable Void> complete;
 
     private Batch(@Nullable Set<ByteString> keys) {
       this.keys = keys;
@@ -66,6 +64,9 @@ final class WriteQueue {
       return jobs.getFirst();
     }
   }
+
+  /** @param over completes when the missing clients have come back, or their time is up */
+  private record Returns(AtomicInteger missing, CompletableFuture<@Nullable Void> over) {}
 
   private final Environment environment;
   private final Clock clock;
@@ -78,6 +79,8 @@ final class WriteQueue {
   private final Set<ByteString> reserved = new HashSet<>();
   /** The last running batch of each group. */
   private final Map<Object, Batch> newest = new HashMap<>();
+  /** By group: the clients of its last batch, while they are expected. */
+  private final Map<Object, Returns> returning = new ConcurrentHashMap<>();
   private int running;
   private boolean allOwned;
   private boolean timerSet;
@@ -98,8 +101,8 @@ final class WriteQueue {
   /** Adds a job, and returns the batches that start now. */
   synchronized List<Batch> add(WriteJob job) {
     waiting.add(job);
-    Batch last = allOwned || job.group == null ? null : newest.get(job.group);
-    if (last != null && last.complete != null && --last.expected == 0) last.complete.complete(null);
+    Returns returns = job.group == null || returning.isEmpty() ? null : returning.get(job.group);
+    if (returns != null && returns.missing.decrementAndGet() == 0) returns.over.complete(null);
     boolean waits = allOwned || job.keys != null && !isFree(job.keys, Set.of()) || isGathering(job);
     return waits ? List.of() : start();
   }
@@ -117,26 +120,23 @@ final class WriteQueue {
     if (batch.group != null) newest.remove(batch.group, batch);
     for (int i = unexecuted.size() - 1; i >= 0; i--) waiting.addFirst(unexecuted.get(i));
     waiting.addAll(following);
-    List<Batch> started = start();
-    Batch next = batch.group == null || started.isEmpty() ? null : newest.get(batch.group);
     int answered = batch.jobs.size() - unexecuted.size() - following.size();
-    if (next != null && answered >= MIN_AWAITED && started.contains(next)) {
-      next.expected = answered;
-      next.patienceNanos = Math.min(MAX_PATIENCE_NANOS, (next.startNanos - batch.startNanos) / 2);
-      next.complete = new CompletableFuture<>();
-    }
-    return started;
+    if (batch.group != null && answered >= MIN_AWAITED) expect(batch.group, answered, clock.nanos() - batch.startNanos);
+    return start();
   }
 
-  /**
-   * Waits for the jobs that a new batch expects. Call it on the thread that executes the batch, before {@link #fill}.
-   */
+  private void expect(Object group, int clients, long batchNanos) {
+    var patience = Duration.ofNanos(Math.min(MAX_PATIENCE_NANOS, batchNanos / 2));
+    var returns = new Returns(new AtomicInteger(clients),
+        environment.timer().completeAfter(patience).exceptionally(closed -> null).toCompletableFuture());
+    returning.put(group, returns);
+    var _ = returns.over.thenRun(() -> returning.remove(group, returns));
+  }
+
+  /** Waits for the clients that a new batch expects. Call it on the thread that executes it, before {@link #fill}. */
   void awaitReturns(Batch batch) {
-    CompletableFuture<@Nullable Void> complete = batch.complete;
-    if (complete == null) return;
-    environment.timer().completeAfter(Duration.ofNanos(batch.patienceNanos))
-        .whenComplete((over, closed) -> complete.complete(null));
-    complete.join();
+    Returns returns = batch.group == null ? null : returning.get(batch.group);
+    if (returns != null) returns.over.join();
   }
 
   synchronized int size() {

@@ -16,6 +16,8 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.testkit.Await;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The queue with jobs that the test makes up, and a clock that stands still. */
 final class WriteQueueTest {
@@ -63,32 +65,38 @@ final class WriteQueueTest {
     }
   }
 
-  /** Runs a batch of five jobs for four milliseconds, and returns the thread that waits for the next batch. */
-  private Thread awaitAfterFiveJobs() {
+  /**
+   * Runs a batch of five jobs for four milliseconds, and returns the thread that waits for the next batch.
+   *
+   * @param early true = the first job of that batch comes during the commit, false = after it
+   */
+  private Thread awaitAfterFiveJobs(boolean early) {
     for (int i = 0; i < 5; i++) add("group", 1);
     Batch first = running.getFirst();
     queue.fill(first, job -> true);
-    add("group", 1);
+    if (early) add("group", 1);
     clock.advance(Duration.ofMillis(4));
     finish(first);
+    if (!early) add("group", 1);
     Thread next = Thread.ofPlatform().daemon().start(() -> queue.awaitReturns(running.getFirst()));
     Await.until("the batch waits", () -> next.getState() == Thread.State.WAITING);
     return next;
   }
 
-  @Test
-  void aBatchWaitsForTheClientsOfTheLastOne() {
-    Thread next = awaitAfterFiveJobs();
+  @ParameterizedTest
+  @CsvSource({"true, 5", "false, 4"})
+  void aBatchWaitsForTheClientsOfTheLastOne(boolean early, int missing) {
+    Thread next = awaitAfterFiveJobs(early);
     var returned = new ArrayList<WriteJob>();
-    for (int i = 0; i < 5; i++) returned.add(add("group", 1));
+    for (int i = 0; i < missing; i++) returned.add(add("group", 1));
     Await.until("the batch goes on", () -> !next.isAlive());
     queue.fill(running.getFirst(), job -> true);
-    assertEquals(returned, running.getFirst().jobs.subList(1, 6));
+    assertEquals(returned, running.getFirst().jobs.subList(1, 1 + missing));
   }
 
   @Test
   void aBatchWaitsHalfAsLongAsTheLastOneTook() {
-    Thread next = awaitAfterFiveJobs();
+    Thread next = awaitAfterFiveJobs(true);
     clock.advance(Duration.ofMillis(2));
     Await.until("the batch goes on", () -> !next.isAlive());
   }
