@@ -43,8 +43,9 @@ import org.slf4j.LoggerFactory;
  * within this gateway, and `KeyTurns` those with others: a command that uses further keys may be repeated.
  * The time limit of a request includes its wait in the queue.
  *
- * Scripts and EXEC may take long, so they are batched only with each other, unless a script was short so far or a
- * transaction has few commands. WATCH and FLUSHALL run alone. Pipelines that only read never come here.
+ * Scripts and EXEC may take long, so they are batched only with each other or with commands on their keys, unless a
+ * script was short so far or a transaction has few commands. WATCH and FLUSHALL run alone. Pipelines that only read
+ * never come here.
  *
  * Invariants:
  * - A batch is complete before its transaction begins, so each request sees every write acknowledged before it came.
@@ -220,14 +221,14 @@ public final class WriteExecutor {
         ? first.shortenedDeadline
         : RequestDeadline.since(clock, first.sinceNanos);
     Set<ByteString> keys = batch.keys == null ? Set.of() : batch.keys;
-    List<PipelineSlice> slices;
-    boolean executed;
-    try (KeyTurns.Turn turn = turns.await(keys)) {
-      if (turn.hasWaited()) queue.fill(batch, job -> job.keys != null && keys.containsAll(job.keys));
-      List<PipelineSlice> all = slices(batch);
-      executed = deadline.call(() -> batches.get().execute(all, turn::onConflict));
-      slices = all;
-    }
+    var slices = new ArrayList<PipelineSlice>();
+    boolean executed = deadline.call(() -> {
+      try (KeyTurns.Turn turn = turns.await(keys)) {
+        if (turn.hasWaited()) queue.fill(batch, job -> job.keys != null && keys.containsAll(job.keys));
+        slices.addAll(slices(batch));
+        return batches.get().execute(slices, turn::onConflict);
+      }
+    });
     return finish(batch, slices, executed, deadline.isShortened() ? deadline : null);
   }
 

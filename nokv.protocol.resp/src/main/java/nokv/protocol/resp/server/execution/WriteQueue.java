@@ -3,6 +3,7 @@ package nokv.protocol.resp.server.execution;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -26,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * on its way. So the jobs of a group gather during a commit, and the next batch takes them together (`fill`). A batch
  * that takes long, because of a lock or a slow script, holds its group for GATHER only; from then on just the jobs on
  * its keys wait. A job that takes all keys runs alone, and later jobs wait behind it: on a node every job does.
+ *
+ * Jobs that share a key wait for each other anyway, so they share a batch even if their groups differ. Such a batch
+ * takes no jobs on other keys, which would then depend on further regions or on a script.
  *
  * Clients that wait for their replies would settle into parts that alternate, and each part would pay for a whole
  * commit. So on a cluster the clients of a large batch get half the time that it has taken to come back. A batch of the
@@ -196,16 +200,23 @@ final class WriteQueue {
     return batch;
   }
 
-  /** Adds waiting jobs of its group to a batch that has not begun to execute. */
+  /** Adds waiting jobs to a batch that has not begun to execute. */
   synchronized void fill(Batch batch, Predicate<WriteJob> admits) {
-    WriteJob first = batch.first();
-    if (first.group == null) return;
+    Object group = batch.first().group;
+    Set<ByteString> keys = batch.keys;
+    if (group == null) return;
+    if (keys != null) take(batch, job -> job.keys != null && !Collections.disjoint(keys, job.keys) && admits.test(job));
+    for (WriteJob job : batch.jobs) if (!group.equals(job.group)) return;
+    take(batch, job -> group.equals(job.group) && admits.test(job));
+  }
+
+  private void take(Batch batch, Predicate<WriteJob> fits) {
     long bytes = 0;
     for (WriteJob job : batch.jobs) bytes += job.bytes;
     for (int left = waiting.size(); left > 0; left--) {
       WriteJob job = waiting.remove();
-      if (bytes < maxBatchBytes && first.group.equals(job.group) && job.sinceNanos - first.sinceNanos < MAX_SPREAD_NANOS
-          && (batch.keys == null || job.keys != null && isFree(job.keys, batch.keys)) && admits.test(job)) {
+      if (bytes < maxBatchBytes && job.group != null && job.sinceNanos - batch.first().sinceNanos < MAX_SPREAD_NANOS
+          && fits.test(job) && (batch.keys == null || job.keys != null && isFree(job.keys, batch.keys))) {
         join(batch, job);
         bytes += job.bytes;
       } else {

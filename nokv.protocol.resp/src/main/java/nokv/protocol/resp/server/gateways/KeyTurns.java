@@ -15,6 +15,7 @@ import java.util.function.Consumer;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +41,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Lets the gateways that write a key take turns. Thread-safe. */
 public final class KeyTurns {
-  /** Half of the default time limit of a command, so that those that wait can still succeed. */
-  private static final Duration CLAIM_LIFETIME = Duration.ofSeconds(5);
+  /** The default time limit of a command. An older one does not wait: all behind it would be late too. */
+  private static final long MAX_AGE_MILLIS = 10_000;
+  /** Short enough that those that wait can still succeed. */
+  private static final Duration CLAIM_LIFETIME = Duration.ofMillis(MAX_AGE_MILLIS / 2);
   private static final long CONTENDED_NANOS = 1_000_000_000;
   private static final long MIN_PAUSE_NANOS = 1_000_000;
   private static final long MAX_PAUSE_NANOS = 50_000_000;
@@ -140,11 +143,12 @@ public final class KeyTurns {
 
     private void awaitOlderClaims() {
       Claim older = claims.isEmpty() ? null : olderClaim();
-      if (older != null) {
+      long millis = Math.min(CLAIM_LIFETIME.toMillis(), MAX_AGE_MILLIS - RequestDeadline.elapsedMillis());
+      if (older != null && millis > 0) {
         hasWaited = true;
         if (since == Long.MAX_VALUE) claim();
         var timeUp = new CompletableFuture<@Nullable Void>();
-        Timer.Cancellable limit = environment.timer().schedule(CLAIM_LIFETIME, () -> timeUp.complete(null));
+        Timer.Cancellable limit = environment.timer().schedule(Duration.ofMillis(millis), () -> timeUp.complete(null));
         for (; older != null && !timeUp.isDone(); older = olderClaim()) {
           CompletableFuture.anyOf(older.ended, timeUp).join();
         }

@@ -65,6 +65,20 @@ final class WriteQueueTest {
     }
   }
 
+  @Test
+  void jobsOnOneKeyShareABatchAcrossGroupsButDrawNoOthersIn() {
+    add("first", 1);
+    WriteJob single = add("first", 1);
+    add("first", 9);
+    WriteJob transfer = add("second", 1, 2);
+    add(null, 1);
+    WriteJob script = add("third", 2, 3);
+    finish(running.getFirst());
+    Batch batch = running.getFirst();
+    queue.fill(batch, job -> true);
+    assertEquals(List.of(single, transfer, script), batch.jobs);
+  }
+
   /**
    * Runs a batch of five jobs for four milliseconds, and returns the thread that waits for the next batch.
    *

@@ -2,12 +2,14 @@ package nokv.protocol.resp.server.gateways;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.txn.RequestDeadline;
 import nokv.testkit.Await;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
@@ -79,6 +81,19 @@ final class KeyTurnsTest {
     claimElsewhere(since);
     clock.advance(Duration.ofSeconds(1));
     Await.until("the command runs", () -> !waiting.isAlive());
+  }
+
+  @Test
+  void aCommandDoesNotWaitBeyondItsTimeLimit() {
+    RequestDeadline deadline = RequestDeadline.since(clock, clock.nanos());
+    clock.advance(Duration.ofSeconds(9));
+    claimElsewhere(clock.millis());
+    Thread waiting = startWaiting(() -> deadline.call(() -> turns.await(List.of(KEY))).close());
+    clock.advance(Duration.ofSeconds(1));
+    Await.until("the command runs", () -> !waiting.isAlive());
+    try (KeyTurns.Turn late = deadline.call(() -> turns.await(List.of(KEY)))) {
+      assertFalse(late.hasWaited());
+    }
   }
 
   @Test
