@@ -102,6 +102,26 @@ final class GatewayBatchTest {
   }
 
   @Test
+  void aScriptThatWaitsForItsKeysStallsNoOtherScript() throws Exception {
+    KvStore slow = InterceptedStore.withRegions(store, (target, method, family, key) -> {
+      if (!method.startsWith("get") || !family.equals(ColumnFamily.REDIS) || key[0] != 's') return;
+      held.countDown();
+      released.await();
+    });
+    String script = "EVAL \"return redis.call('incr', KEYS[1])\" 1 ";
+    try (var server = TestServer.gatewayOn(slow); var waiting = server.client(); var other = server.client()) {
+      try {
+        waiting.send(script + "s\r\n");
+        held.await();
+        assertEquals(":1\r\n", other.call(script + "other-region"));
+      } finally {
+        released.countDown();
+      }
+      assertEquals(":1\r\n", waiting.reply());
+    }
+  }
+
+  @Test
   void aCommandOnSeveralKeysIsNotOvertaken() throws Exception {
     send("INCR s");
     held.await();

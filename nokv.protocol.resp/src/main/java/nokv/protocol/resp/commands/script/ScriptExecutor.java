@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  * <p>A script runs inside the transaction of its command, so all its writes are atomic. As in Redis, writes before an
  * error are kept. Once a script has run longer than {@code busy-reply-threshold}, other commands fail with BUSY.
  *
- * <p>Scripts run one at a time, under this object's lock. The write executor runs them alone, so no thread waits for
- * the lock. The running script can be queried and killed from any thread without it.
+ * <p>Scripts run one at a time, under this object's lock, for which only the batches of a gateway wait. The running
+ * script can be queried and killed from any thread without it.
  */
 public final class ScriptExecutor {
   private static final String STOPPING = "The server is stopping.";
