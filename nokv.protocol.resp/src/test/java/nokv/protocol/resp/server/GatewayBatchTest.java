@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
@@ -21,19 +23,25 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
+import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Reader;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.history.HotKeyWorkload;
 import nokv.protocol.resp.TestServer;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.ForwardingTransaction;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: the connections of a gateway share commits, and still get their own results. Method: a store that holds the
@@ -118,6 +126,38 @@ final class GatewayBatchTest {
         released.countDown();
       }
       assertEquals(":1\r\n", waiting.reply());
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aScriptThatWaitsForAnUndeclaredKeyStallsNoOtherScript(boolean answered) throws Exception {
+    var leader = new CompletableFuture<Boolean>();
+    KvStore slow = new ForwardingKvStore(store) {
+      @Override
+      public Transaction begin(TransactionOptions options) {
+        return new ForwardingTransaction(super.begin(options)) {
+          @Override
+          public CompletionStage<Entry> getEntryAsync(ColumnFamily family, byte[] key) {
+            if (key[0] != 's') return super.getEntryAsync(family, key);
+            held.countDown();
+            return leader.thenApply(elected -> null);
+          }
+        };
+      }
+    };
+    String script = "EVAL \"redis.call('incr', 'runs') return redis.pcall('incr', ARGV[1])\" 0 ";
+    try (var server = TestServer.gatewayOn(slow); var waiting = server.client(); var other = server.client()) {
+      try {
+        waiting.send(script + "s\r\n");
+        held.await();
+        assertEquals(":1\r\n", other.call(script + "other"));
+      } finally {
+        if (answered) leader.complete(true);
+        else leader.completeExceptionally(new UnavailableException("no leader"));
+      }
+      assertEquals(answered ? ":1\r\n" : "-CLUSTERDOWN no leader\r\n", waiting.reply());
+      assertEquals(answered ? ":3\r\n" : ":2\r\n", other.call("INCR runs"));
     }
   }
 

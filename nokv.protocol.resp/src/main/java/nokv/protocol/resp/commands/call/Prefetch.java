@@ -45,22 +45,18 @@ public final class Prefetch {
       if (request.access() != Access.BLIND) request.forEachKey((key, db) -> records.add(RedisKey.metadata(key, db)));
     }
     reader.prefetch(ColumnFamily.REDIS, records);
-    batch.stream().filter(Prefetch::isScriptWithKeys).findFirst().ifPresent(script -> awaitFirstKey(script, reader));
+    batch.stream().filter(Request::runsScript).findFirst().ifPresent(script -> awaitFirstKey(script, reader));
     var elements = new ArrayList<byte[]>();
     for (Request request : batch) addElements(request, reader, elements);
     reader.prefetch(ColumnFamily.REDIS, elements);
   }
 
-  private static boolean isScriptWithKeys(Request request) {
-    return request.command() instanceof RedisCommand command
-        && (command.name().startsWith("eval") || command.name().startsWith("fcall"))
-        && command.keys(request.args()).length > 0;
-  }
-
   /** Scripts run one at a time, so one that waited for a region without a leader would stall all others. */
   private static void awaitFirstKey(Request script, Reader reader) {
-    byte[] key = RedisKey.metadata(script.args()[3], script.db());
-    if (key.length <= KvStore.MAX_KEY_BYTES) reader.get(ColumnFamily.REDIS, key);
+    var keys = new ArrayList<byte[]>();
+    script.forEachKey((key, db) -> keys.add(RedisKey.metadata(key, db)));
+    if (keys.isEmpty() || keys.getFirst().length > KvStore.MAX_KEY_BYTES) return;
+    reader.get(ColumnFamily.REDIS, keys.getFirst());
   }
 
   private static void addElements(Request request, Reader reader, List<byte[]> encoded) {

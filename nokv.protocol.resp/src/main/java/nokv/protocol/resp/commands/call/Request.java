@@ -65,6 +65,12 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     return access == Access.SWEEP || transaction != null && transaction.requests.stream().anyMatch(Request::sweeps);
   }
 
+  /** Returns true if the request executes a script or a function, also within a transaction. */
+  public boolean runsScript() {
+    if (transaction != null && transaction.requests.stream().anyMatch(Request::runsScript)) return true;
+    return command != null && (command.name().startsWith("eval") || command.name().startsWith("fcall"));
+  }
+
   public Request asMuted() {
     return new Request(command, args, access, db, resp3, prepared, transaction, isTracked, true);
   }

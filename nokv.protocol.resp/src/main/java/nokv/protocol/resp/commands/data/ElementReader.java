@@ -7,7 +7,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -70,6 +74,7 @@ public final class ElementReader implements Reader {
   private final List<byte[]> reads = new ArrayList<>();
   private long bytes;
   private boolean full;
+  private long patienceMillis;
 
   ElementReader(Transaction transaction, ElementCache cache) {
     this.transaction = transaction;
@@ -183,7 +188,7 @@ public final class ElementReader implements Reader {
     int prefixLength = prefixLength(family, key);
     if (prefixLength == 0) {
       if (family.equals(Keyspace.REDIS) && reads.size() < MAX_NOTED_READS) reads.add(key);
-      return transaction.getEntry(family, key);
+      return patienceMillis == 0 ? transaction.getEntry(family, key) : await(transaction.getEntryAsync(family, key));
     }
     Touched touched = touch(key, prefixLength);
     Entry known = touched.elements.get(key);
@@ -199,6 +204,29 @@ public final class ElementReader implements Reader {
     return known != null && isVisible(known)
         ? new Entry(key.clone(), known.value().clone(), known.version(), known.expiryMillis())
         : null;
+  }
+
+  /**
+   * Limits the wait for a metadata record, which is the first that a command reads of a key.
+   *
+   * @param millis after that the read throws {@link SlowReadException}; 0 = it waits until the request's deadline
+   */
+  public void setPatience(long millis) {
+    patienceMillis = millis;
+  }
+
+  private @Nullable Entry await(CompletionStage<@Nullable Entry> read) {
+    CompletableFuture<@Nullable Entry> answer = read.toCompletableFuture();
+    try {
+      return answer.get(patienceMillis, TimeUnit.MILLISECONDS);
+    } catch (TimeoutException e) {
+      throw new SlowReadException(answer);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return Stages.await(answer);
+    } catch (ExecutionException e) {
+      return Stages.await(answer); // throws the cause
+    }
   }
 
   private void readItemsAround(KnownElements elements, byte[] key, int prefixLength) {

@@ -27,6 +27,7 @@ import nokv.protocol.resp.commands.data.ElementLimit;
 import nokv.protocol.resp.commands.data.ElementReader;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.protocol.resp.commands.data.SlowReadException;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
@@ -133,6 +134,8 @@ public final class CommandBatch {
   private boolean sweeps;
   private boolean limitsTime;
   private long startNanos;
+  /** How long a script may wait for a read. Doubles when that has ended it, so that it succeeds on a slow cluster. */
+  private long patienceMillis = 500;
   /** The reader of the last transaction on a shared store. */
   private @Nullable ElementReader reader;
   private Consumer<List<ByteString>> onConflict = used -> {};
@@ -185,6 +188,12 @@ public final class CommandBatch {
       if (failure instanceof OutcomeUnknownException unknown) failServed(unknown);
       rewind(slices);
       call.clear();
+      if (failure instanceof SlowReadException slow) {
+        if (slices.size() > 1) return false;
+        patienceMillis *= 2;
+        failure = slow.awaitAnswer() instanceof Throwable failed ? Stages.cause(failed) : tryExecute(slices);
+        continue;
+      }
       RequestDeadline.onFailure(failure);
       boolean conflict = failure instanceof ConflictException || failure instanceof BusyException;
       if (conflict) metrics.conflicts.inc();
@@ -295,7 +304,11 @@ public final class CommandBatch {
     try {
       reader = keys.useTransaction(transaction, elements);
       keys.limit.set(onLoop);
-      if (reader != null) Prefetch.read(slices.stream().flatMap(slice -> slice.requests().stream()).toList(), reader);
+      if (reader != null) {
+        List<Request> requests = slices.stream().flatMap(slice -> slice.requests().stream()).toList();
+        Prefetch.read(requests, reader);
+        if (requests.stream().anyMatch(Request::runsScript)) reader.setPatience(patienceMillis);
+      }
       runSlices(slices, serves);
       keys.limit.set(false);
       keys.changes.complete(keys);
