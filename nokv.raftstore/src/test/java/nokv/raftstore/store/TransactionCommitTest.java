@@ -2,6 +2,7 @@ package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -14,6 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
+import nokv.api.KeyRange;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
@@ -138,6 +140,19 @@ class TransactionCommitTest {
     }
     assertEquals(twoPhases, commits.get() > 0);
     script.settle();
+  }
+
+  @Test
+  void theHistoryShowsThatAnAbsentKeyHasExisted() {
+    var script = new ScriptedCluster(7, 3, "m");
+    long before = script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, new byte[] {'b'}, ONE)));
+    long flushed = script.get(script.client.writeAsync(new WriteBatch().deleteRange(FAMILY, KeyRange.ALL)));
+    assertFalse(script.get(script.client.wasChanged(FAMILY, A, before, flushed)));
+    script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, A, ONE)));
+    long deleted = script.get(script.client.writeAsync(new WriteBatch().delete(FAMILY, A)));
+    long now = script.get(script.client.snapshotAsync()).timestamp();
+    assertTrue(script.get(script.client.wasChanged(FAMILY, A, before, now)));
+    assertFalse(script.get(script.client.wasChanged(FAMILY, A, deleted, now)));
   }
 
   @Test

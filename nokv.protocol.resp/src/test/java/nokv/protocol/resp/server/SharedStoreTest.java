@@ -6,18 +6,24 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Snapshot;
 import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingKvStore;
+import nokv.spi.txn.KeyHistory;
+import nokv.spi.txn.Stages;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 
@@ -52,6 +58,37 @@ final class SharedStoreTest {
   private static long integer(String reply) {
     assertTrue(reply.startsWith(":"), reply);
     return Long.parseLong(reply.substring(1).trim());
+  }
+
+  /** Answers as a cluster does. */
+  private static final class WithHistory extends ForwardingKvStore implements KeyHistory {
+    WithHistory(KvStore store) {
+      super(store);
+    }
+
+    @Override
+    public CompletionStage<Boolean> wasChanged(ColumnFamily family, byte[] key, long after, long until) {
+      try (var changes = inner.changes(family, KeyRange.prefix(key), after)) {
+        return CompletableFuture.completedFuture(!Stages.await(changes.nextAsync(Duration.ZERO)).changes().isEmpty());
+      }
+    }
+  }
+
+  @Test
+  void execFailsIfAnotherFrontendHasCreatedAndDeletedAWatchedKey() throws Exception {
+    try (var one = TestServer.inMemory(true);
+        var other = one.startAnother(WithHistory::new);
+        var writer = one.client();
+        var watcher = other.client()) {
+      writer.call("SET first write");
+      for (String written : List.of("another", "k")) {
+        watcher.call("WATCH k");
+        writer.call("SET " + written + " 1");
+        writer.call("DEL " + written);
+        watcher.call("MULTI");
+        assertEquals(written.equals("k") ? "*-1\r\n" : "*0\r\n", watcher.call("EXEC"));
+      }
+    }
   }
 
   @Test

@@ -43,11 +43,14 @@ import nokv.raftstore.proto.Request;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
+import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
+import nokv.spi.txn.KeyHistory;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.RegionLookup;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -58,7 +61,7 @@ import org.jspecify.annotations.Nullable;
  * committed state. Reads of several keys use a timestamp of the oracle. A write outside a transaction overwrites newer
  * versions: in one phase if its keys belong to one region, otherwise as a transaction that is repeated on a conflict.
  */
-public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup, BatchReader {
+public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup, BatchReader, KeyHistory {
   private static final int BLIND_ATTEMPTS = 32;
   /** Regions in which a range is deleted at a time. */
   private static final int DELETED_REGIONS = 32;
@@ -204,6 +207,13 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
     for (byte[] key : keys) refused |= key.length > MAX_KEY_BYTES;
     if (refused) return keys.stream().map(key -> getAsync(family, key)).toList();
     return new CombinedGets(clusterReader, operationParts.begin(), family.id()).read(keys);
+  }
+
+  @Override
+  public CompletionStage<Boolean> wasChanged(ColumnFamily family, byte[] key, long after, long until) {
+    return checked(() -> clusterReader
+        .history(family, new KeyRange(key, ReadSet.behind(key)), after, until, ChangeSource.Detail.VERSIONS, 1)
+        .thenApply(page -> !page.entries().isEmpty()));
   }
 
   // Writes

@@ -16,9 +16,15 @@ public final class MultiState {
   /** Maximum number of requests that an event loop executes at once. */
   private static final int MAX_PROMPT_REQUESTS = 16;
 
+  /**
+   * @param version of the key; 0 = it did not exist
+   * @param since the timestamp at which that was read
+   */
+  public record Watch(long version, long since) {}
+
   public final List<Request> requests = new ArrayList<>();
-  /** The watched keys, encoded, with their versions; 0 = the key did not exist. */
-  public final Map<ByteString, Long> watchedVersions = new ConcurrentHashMap<>();
+  /** The watched keys, encoded. */
+  public final Map<ByteString, Watch> watched = new ConcurrentHashMap<>();
   public boolean watching;
   /** Set when a watched key that did not exist is written. Thread-safe. */
   public volatile boolean absentKeyWritten;
@@ -35,9 +41,8 @@ public final class MultiState {
   }
 
   /** Watches a key, encoded. If it is already watched, the first version counts. */
-  public void watch(ByteString key, long version) {
-    if (watchedVersions.putIfAbsent(key, version) == null)
-      watchedBytes = watchedBytes + WATCH_BYTES + key.bytes().length;
+  public void watch(ByteString key, Watch watch) {
+    if (watched.putIfAbsent(key, watch) == null) watchedBytes = watchedBytes + WATCH_BYTES + key.bytes().length;
   }
 
   /** Approximate memory usage of the queued requests. */

@@ -13,6 +13,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
@@ -21,6 +22,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
 import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.KeyHistory;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -210,6 +212,16 @@ public final class Keyspace {
   public long version(byte[] encoded) {
     Entry entry = view.reader.getEntry(REDIS, encoded);
     return entry == null ? 0 : entry.version();
+  }
+
+  /** Returns true if another gateway may have changed an encoded key between a timestamp and this transaction. */
+  public boolean mayHaveChangedElsewhere(byte[] encoded, long since) {
+    KeyHistory history = view.store.unwrap(KeyHistory.class).orElse(null);
+    try {
+      return history != null && Stages.await(history.wasChanged(REDIS, encoded, since, view.startVersion()));
+    } catch (SnapshotTooOldException e) {
+      return true;
+    }
   }
 
   public boolean exists(byte[] key) {

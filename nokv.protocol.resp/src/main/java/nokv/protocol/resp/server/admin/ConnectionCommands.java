@@ -210,7 +210,7 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     for (int i = 1; i < call.count(); i++) {
       var entry = call.entry(i);
       var key = new ByteString(call.keys.metadataKey(call.arg(i)));
-      queued.watch(key, entry == null ? 0 : entry.version());
+      queued.watch(key, new MultiState.Watch(entry == null ? 0 : entry.version(), call.view.startVersion()));
       if (entry == null) watches.add(key, queued);
     }
     call.reply().ok();
@@ -220,8 +220,8 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     Request exec = call.request();
     MultiState queued = java.util.Objects.requireNonNull(exec.transaction());
     call.changes.afterCommit(() -> watches.remove(queued));
-    for (var watch : queued.watchedVersions.entrySet()) {
-      if (queued.absentKeyWritten || call.keys.version(watch.getKey().bytes()) != watch.getValue()) {
+    for (var watch : queued.watched.entrySet()) {
+      if (queued.absentKeyWritten || hasChanged(call, watch.getKey().bytes(), watch.getValue())) {
         call.reply().nilArray();
         return;
       }
@@ -229,5 +229,10 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     call.reply().array(queued.requests.size());
     for (Request request : queued.requests) runner.execute(call.begin(request, call.reply()));
     call.begin(exec, call.reply());
+  }
+
+  private static boolean hasChanged(Call call, byte[] key, MultiState.Watch watch) {
+    if (call.keys.version(key) != watch.version()) return true;
+    return watch.version() == 0 && call.keys.mayHaveChangedElsewhere(key, watch.since());
   }
 }

@@ -12,8 +12,8 @@ import nokv.protocol.resp.wire.ByteString;
 
 /**
  * The transactions that watch absent keys. For an existing key, EXEC compares its version in the store. A key that is
- * created and deleted again leaves no version, so writes of this frontend to absent keys are recorded here.
- * Thread-safe.
+ * created and deleted again leaves no version, so writes of this frontend to absent keys are recorded here. For those
+ * of other gateways, EXEC asks the cluster's history. Thread-safe.
  */
 public final class AbsentKeyWatches implements ChangeListener {
   private final Map<ByteString, Set<MultiState>> transactions = new HashMap<>();
@@ -31,7 +31,7 @@ public final class AbsentKeyWatches implements ChangeListener {
 
   /** Removes the watches of a transaction that has ended or was discarded. */
   public synchronized void remove(MultiState watcher) {
-    for (ByteString key : watcher.watchedVersions.keySet()) {
+    for (ByteString key : watcher.watched.keySet()) {
       Set<MultiState> all = transactions.get(key);
       if (all != null && all.remove(watcher) && all.isEmpty()) transactions.remove(key);
     }
