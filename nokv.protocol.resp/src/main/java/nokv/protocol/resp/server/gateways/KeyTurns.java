@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  *
  * So a batch of commands claims its keys at the other gateways from its first conflict on. Their batches on these keys
  * wait before each attempt until the claim ends, unless they have an older claim themselves. The order of the claims
- * excludes deadlocks. A claim that is not renewed ends by itself, because its gateway may have crashed.
+ * excludes deadlocks. A claim ends by itself after a second, because its gateway may have crashed. A batch that takes
+ * longer renews it, for as long as others wait.
  *
  * A batch that has to wait claims its keys too, and for a second so does every batch on a key that was waited for,
  * before its first attempt. A new claim is younger than all that its gateway has seen, whatever the clocks say.
@@ -44,7 +45,9 @@ public final class KeyTurns {
   /** The default time limit of a command. An older one does not wait: all behind it would be late too. */
   private static final long MAX_AGE_MILLIS = 10_000;
   /** Short enough that those that wait can still succeed. */
-  private static final Duration CLAIM_LIFETIME = Duration.ofMillis(MAX_AGE_MILLIS / 2);
+  private static final long MAX_WAIT_MILLIS = MAX_AGE_MILLIS / 2;
+  private static final Duration CLAIM_LIFETIME = Duration.ofSeconds(1);
+  private static final Duration RENEWAL = Duration.ofMillis(250);
   private static final long CONTENDED_NANOS = 1_000_000_000;
   private static final long MIN_PAUSE_NANOS = 1_000_000;
   private static final long MAX_PAUSE_NANOS = 50_000_000;
@@ -89,12 +92,15 @@ public final class KeyTurns {
   /** The attempts of one batch. Belongs to one thread. */
   public final class Turn implements AutoCloseable {
     private Collection<ByteString> keys;
-    private boolean hasUndeclaredKeys;
+    private volatile boolean hasUndeclaredKeys;
     private long attemptStartNanos;
     private long id;
     /** The greatest value = there is no claim. */
     private long since = Long.MAX_VALUE;
     private boolean hasWaited;
+    /** The claim as last announced, and the timer that repeats it; null = there is none. Guarded by this object. */
+    private @Nullable LinkMessage announced;
+    private Timer.@Nullable Cancellable renewal;
 
     private Turn(Collection<ByteString> keys) {
       this.keys = keys;
@@ -133,17 +139,25 @@ public final class KeyTurns {
       }
       var words = new ArrayList<Object>(List.of(id, since));
       keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
-      announce(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()));
+      announce(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()), MAX_WAIT_MILLIS / RENEWAL.toMillis());
     }
 
-    private void announce(LinkMessage claim) {
+    private synchronized void announce(LinkMessage claim, long renewals) {
+      if (renewal != null) renewal.cancel();
+      announced = claim;
       send.accept(claim);
       if (hasUndeclaredKeys) onClaim(claim);
+      renewal = renewals == 0 ? null : environment.timer().schedule(RENEWAL, () -> renew(claim, renewals - 1));
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private synchronized void renew(LinkMessage claim, long renewals) {
+      if (claim == announced) announce(claim, renewals);
     }
 
     private void awaitOlderClaims() {
       Claim older = claims.isEmpty() ? null : olderClaim();
-      long millis = Math.min(CLAIM_LIFETIME.toMillis(), MAX_AGE_MILLIS - RequestDeadline.elapsedMillis());
+      long millis = Math.min(MAX_WAIT_MILLIS, MAX_AGE_MILLIS - RequestDeadline.elapsedMillis());
       if (older != null && millis > 0) {
         hasWaited = true;
         if (since == Long.MAX_VALUE) claim();
@@ -172,7 +186,7 @@ public final class KeyTurns {
 
     @Override
     public void close() {
-      if (since != Long.MAX_VALUE) announce(LinkMessage.of(LinkMessage.Type.CLAIM, id, since));
+      if (since != Long.MAX_VALUE) announce(LinkMessage.of(LinkMessage.Type.CLAIM, id, since), 0);
     }
   }
 

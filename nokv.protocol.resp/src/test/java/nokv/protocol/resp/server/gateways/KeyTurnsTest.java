@@ -65,11 +65,27 @@ final class KeyTurnsTest {
   }
 
   @Test
-  void theClaimOfACrashedGatewayEnds() {
+  void theClaimOfACrashedGatewayEndsAfterASecond() {
     claimElsewhere(clock.millis());
     Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
-    clock.advance(Duration.ofSeconds(5));
+    clock.advance(Duration.ofSeconds(1));
     Await.until("the command runs", () -> !waiting.isAlive());
+  }
+
+  private void advanceInSteps(int millis) {
+    for (int i = 0; i < millis / 250; i++) clock.advance(Duration.ofMillis(250));
+  }
+
+  @Test
+  void aLongBatchKeepsItsClaimForSomeSeconds() {
+    var other = new KeyTurns(clock.environment(), turns::onClaim);
+    try (KeyTurns.Turn slow = other.await(List.of(KEY))) {
+      slow.onConflict(List.of());
+      advanceInSteps(2_000);
+      Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+      advanceInSteps(5_000);
+      Await.until("the command runs", () -> !waiting.isAlive());
+    }
   }
 
   @Test
@@ -77,19 +93,29 @@ final class KeyTurnsTest {
     long since = clock.millis();
     claimElsewhere(since);
     Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
-    clock.advance(Duration.ofSeconds(4));
-    claimElsewhere(since);
-    clock.advance(Duration.ofSeconds(1));
+    for (int i = 0; i < 10; i++) {
+      claimElsewhere(since);
+      clock.advance(Duration.ofMillis(500));
+    }
     Await.until("the command runs", () -> !waiting.isAlive());
+  }
+
+  @Test
+  void aClosedTurnRenewsNothing() {
+    try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
+      turn.onConflict(List.of());
+    }
+    advanceInSteps(1_000);
+    assertEquals(2, sent.size());
   }
 
   @Test
   void aCommandDoesNotWaitBeyondItsTimeLimit() {
     RequestDeadline deadline = RequestDeadline.since(clock, clock.nanos());
-    clock.advance(Duration.ofSeconds(9));
+    clock.advance(Duration.ofMillis(9_750));
     claimElsewhere(clock.millis());
     Thread waiting = startWaiting(() -> deadline.call(() -> turns.await(List.of(KEY))).close());
-    clock.advance(Duration.ofSeconds(1));
+    clock.advance(Duration.ofMillis(250));
     Await.until("the command runs", () -> !waiting.isAlive());
     try (KeyTurns.Turn late = deadline.call(() -> turns.await(List.of(KEY)))) {
       assertFalse(late.hasWaited());
