@@ -35,6 +35,7 @@ import nokv.history.HotKeyWorkload;
 import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.txn.BatchReader;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
@@ -133,19 +134,29 @@ final class GatewayBatchTest {
   @ValueSource(booleans = {true, false})
   void aScriptThatWaitsForAnUndeclaredKeyStallsNoOtherScript(boolean answered) throws Exception {
     var leader = new CompletableFuture<Boolean>();
-    KvStore slow = new ForwardingKvStore(store) {
+    final class Remote extends ForwardingKvStore implements BatchReader {
+      Remote() {
+        super(store);
+      }
+
+      @Override
+      public List<CompletionStage<byte[]>> getEach(ColumnFamily family, List<byte[]> keys) {
+        return keys.stream().map(key -> getAsync(family, key)).toList();
+      }
+
       @Override
       public Transaction begin(TransactionOptions options) {
         return new ForwardingTransaction(super.begin(options)) {
           @Override
           public CompletionStage<Entry> getEntryAsync(ColumnFamily family, byte[] key) {
-            if (key[0] != 's') return super.getEntryAsync(family, key);
+            if (key[0] != 's') return CompletableFuture.completedFuture(getEntry(family, key));
             held.countDown();
             return leader.thenApply(elected -> null);
           }
         };
       }
-    };
+    }
+    KvStore slow = new Remote();
     String script = "EVAL \"redis.call('incr', 'runs') return redis.pcall('incr', ARGV[1])\" 0 ";
     try (var server = TestServer.gatewayOn(slow); var waiting = server.client(); var other = server.client()) {
       try {

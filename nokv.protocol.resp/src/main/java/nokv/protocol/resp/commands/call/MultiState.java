@@ -17,6 +17,8 @@ public final class MultiState {
   private static final int MAX_PROMPT_REQUESTS = 16;
 
   /**
+   * What WATCH has seen of a key.
+   *
    * @param version of the key; 0 = it did not exist
    * @param since the timestamp at which that was read
    */

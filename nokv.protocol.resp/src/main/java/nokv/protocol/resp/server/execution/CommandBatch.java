@@ -33,6 +33,7 @@ import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -307,7 +308,8 @@ public final class CommandBatch {
       if (reader != null) {
         List<Request> requests = slices.stream().flatMap(slice -> slice.requests().stream()).toList();
         Prefetch.read(requests, reader);
-        if (requests.stream().anyMatch(Request::runsScript)) reader.setPatience(patienceMillis);
+        boolean remote = store.unwrap(BatchReader.class).isPresent();
+        if (remote && requests.stream().anyMatch(Request::runsScript)) reader.setPatience(patienceMillis);
       }
       runSlices(slices, serves);
       keys.limit.set(false);
