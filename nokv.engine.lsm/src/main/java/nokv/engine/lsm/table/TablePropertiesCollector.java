@@ -71,6 +71,11 @@ final class TablePropertiesCollector {
         | (pointer.length() >>> UNIT_BITS) + 1;
   }
 
+  /** Returns the size of the values in the value store so far. */
+  long storedTotal() {
+    return storedBytes.total();
+  }
+
   private void addExpiry(long expiry) {
     if (oldestExpiry == 0 || expiry < oldestExpiry) oldestExpiry = expiry;
     if (expiryCount == expiries.length) expiries = Arrays.copyOf(expiries, Math.max(64, 2 * expiryCount));

@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 public final class TableWriter implements AutoCloseable {
   /** Target size of a data block. The entry that reaches this size is its last one. */
   public static final int BLOCK_BYTES = 4 << 10;
+  /** A block also ends when its pointers stand for so much: the size of a range is known only to a block. */
+  static final int BLOCK_STORED_BYTES = 256 << 10;
   static final int BUFFER_BYTES = 256 << 10;
 
   private final VfsFile file;
@@ -33,6 +35,7 @@ public final class TableWriter implements AutoCloseable {
   private long written;
 
   private final BlockBuilder data = new BlockBuilder(2 * BLOCK_BYTES);
+  private long storedBeforeBlock;
   private @Nullable Handle unindexedBlock;
   /** Index of the current partition. */
   private final BlockBuilder index = new BlockBuilder(BLOCK_BYTES);
@@ -95,7 +98,9 @@ public final class TableWriter implements AutoCloseable {
     if (previous.length < keyLength) previous = new byte[2 * keyLength];
     System.arraycopy(key, 0, previous, 0, keyLength);
     previousLength = keyLength;
-    if (data.byteSize() >= BLOCK_BYTES) finishDataBlock();
+    if (data.byteSize() >= BLOCK_BYTES || statistics.storedTotal() - storedBeforeBlock >= BLOCK_STORED_BYTES) {
+      finishDataBlock();
+    }
   }
 
   /** Adds the user part, and also its first component unless the previous key has the same one. */
@@ -190,6 +195,7 @@ public final class TableWriter implements AutoCloseable {
     if (data.isEmpty()) return;
     unindexedBlock = compressor == null ? writeBlock(data.finish()) : writeCompressed(compressor, data.finish());
     data.reset();
+    storedBeforeBlock = statistics.storedTotal();
   }
 
   private Handle writeCompressed(Compressor blockCompressor, byte[] plain) {

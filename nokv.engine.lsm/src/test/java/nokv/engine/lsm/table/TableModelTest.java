@@ -289,6 +289,26 @@ class TableModelTest {
     }
   }
 
+  /** A region would stay whole if its size seemed to lie at one key. */
+  @ParameterizedTest
+  @ValueSource(ints = {16_000, 5_000_000})
+  void theSizeBeforeAKeyGrowsInSmallStepsAlthoughPointersAreSmall(int valueBytes) {
+    var model = new VersionModel(1);
+    for (int i = 0; i < 10_000; i++) {
+      var item = new VersionModel.Item(0, "%05d".formatted(i).getBytes(), 1, 1, nokv.spi.Kind.PUT, 0, 0, new byte[0],
+          new nokv.spi.ValuePointer(0, 1, (long) i * valueBytes, valueBytes));
+      model.items.put(item.internalKey(), item);
+    }
+    try (TableReader table = write(model, List.of(), "t.sst")) {
+      long before = 0;
+      for (var item : model.items.values()) {
+        long now = table.storedBytesBefore(InternalKey.of(0, item.key(), Long.MAX_VALUE, Long.MAX_VALUE));
+        assertEquals(before, now, 2.0 * (TableWriter.BLOCK_STORED_BYTES + valueBytes));
+        before = now;
+      }
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5})
   void tableKnowsWhereItsStoredValuesLie(long seed) {
