@@ -13,8 +13,8 @@ import java.lang.foreign.MemorySegment;
  *  | "NoKV" | "vend" | end  | crc32c |
  *  +--------+--------+------+--------+
  * </pre>
- * Little-endian; {@code end} is the offset of the footer itself, and {@code crc32c} covers the bytes before it. The
- * format version is that of the header.
+ * Little-endian; {@code end} is the offset of the footer itself, and {@code crc32c} covers the bytes before it, with
+ * the {@link SegmentHeader#salt}. The format version is that of the header.
  */
 final class SegmentFooter {
   static final int FORMAT = 0x646e6576; // "vend"
@@ -27,16 +27,16 @@ final class SegmentFooter {
 
   private SegmentFooter() {}
 
-  static void write(MemorySegment target, long end) {
+  static void write(MemorySegment target, long end, int salt) {
     target.set(INT, MAGIC_OFFSET, SegmentHeader.MAGIC);
     target.set(INT, FORMAT_OFFSET, FORMAT);
     target.set(LONG, END_OFFSET, end);
-    target.set(INT, CRC_OFFSET, SegmentHeader.checksum(target, CRC_OFFSET));
+    target.set(INT, CRC_OFFSET, SegmentHeader.checksum(target, CRC_OFFSET) ^ salt);
   }
 
-  static boolean valid(MemorySegment footer, long end) {
+  static boolean valid(MemorySegment footer, long end, int segment) {
     return footer.get(INT, MAGIC_OFFSET) == SegmentHeader.MAGIC && footer.get(INT, FORMAT_OFFSET) == FORMAT
         && footer.get(LONG, END_OFFSET) == end
-        && footer.get(INT, CRC_OFFSET) == SegmentHeader.checksum(footer, CRC_OFFSET);
+        && SegmentHeader.matches(footer.get(INT, CRC_OFFSET), SegmentHeader.checksum(footer, CRC_OFFSET), segment);
   }
 }

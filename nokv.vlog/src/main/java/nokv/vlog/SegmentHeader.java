@@ -21,7 +21,9 @@ final class SegmentHeader {
   static final ValueLayout.OfInt INT = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
   static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
-  static final int VERSION = 1;
+  static final int VERSION = 2;
+  /** The oldest version. Its checksums have no {@link #salt}. */
+  static final int UNSALTED_VERSION = 1;
   static final int MAGIC = 0x564b6f4e; // "NoKV"
   static final int FORMAT = 0x676f6c76; // "vlog"
 
@@ -67,10 +69,23 @@ final class SegmentHeader {
     if (version > VERSION)
       throw new TooNewException(path + " has value log format " + version + ", this release reads up to " + VERSION
           + ". Use a newer release.");
-    if (version < VERSION)
-      throw new TooOldException(path + " has value log format " + version + ", this release reads only " + VERSION
-          + ". Use an older release.");
+    if (version < UNSALTED_VERSION)
+      throw new TooOldException(path + " has value log format " + version + ", this release reads " + UNSALTED_VERSION
+          + " and later. Use an older release.");
     return true;
+  }
+
+  /** Returns what the checksums of a segment's records and footer are XORed with. Each segment has another, not 0. */
+  static int salt(int segment) {
+    return segment * 0x9e3779b1;
+  }
+
+  /**
+   * Returns true if a stored checksum is valid in a segment. One without salt is valid in any version, because repair
+   * cannot know the version of a destroyed header. A recycled file has none.
+   */
+  static boolean matches(int stored, int computed, int segment) {
+    return stored == (computed ^ salt(segment)) || stored == computed;
   }
 
   /** Returns the checksum of the first {@code length} bytes. */

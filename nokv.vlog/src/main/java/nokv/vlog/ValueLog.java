@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * cause. Reads continue to work.
  */
 final class ValueLog implements ValueStore {
+  static final String RECYCLED_SEGMENTS = "value_log.recycled_segments";
   /** Minimum share of garbage for a segment to be collected when the disk is full. */
   private static final double LEAST_GARBAGE = 0.125;
 
@@ -65,13 +66,14 @@ final class ValueLog implements ValueStore {
     readBytes = metrics.counter("value_log.read_bytes");
     syncs = metrics.counter("value_log.syncs");
     droppedSegments = metrics.counter("value_log.dropped_segments");
+    metrics.counter(RECYCLED_SEGMENTS);
     memory = environment.memory();
     buffers = memory.buffers("value_log.buffers", ValueLogBucket.BUFFER_BYTES);
     buckets = new ArrayList<>();
     try {
       for (Temperature temperature : Temperature.values()) {
         String path = ValueLogBucket.path(directory, temperature.ordinal());
-        buckets.add(new ValueLogBucket(vfs, path, temperature.ordinal(), options.segmentBytes(), readOnly,
+        buckets.add(new ValueLogBucket(environment, vfs, path, temperature.ordinal(), options.segmentBytes(), readOnly,
             buffers, () -> environment.io().execute(this::sealPending)));
       }
     } catch (RuntimeException e) {

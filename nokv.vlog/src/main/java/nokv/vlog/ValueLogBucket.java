@@ -14,6 +14,7 @@ import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.ReadOnlyException;
 import nokv.spi.BufferPool;
+import nokv.spi.Environment;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore.Live;
 import nokv.spi.Vfs;
@@ -60,6 +61,9 @@ final class ValueLogBucket implements AutoCloseable {
   /** Size at which the current segment is full. */
   private long activeLimit;
   private final Runnable onFull;
+  private final SegmentRecycler recycler;
+  /** True if the disk was nearly full when the current segment was created. */
+  private volatile boolean scarce;
   private final ConcurrentSkipListMap<Integer, ValueLogSegment> segments = new ConcurrentSkipListMap<>();
   private final Arena arena = Arena.ofShared();
   private final BufferPool buffers;
@@ -87,8 +91,8 @@ final class ValueLogBucket implements AutoCloseable {
    * @param buffers buffers of {@link #BUFFER_BYTES}
    * @param onFull schedules a call of {@link #sealPending} on another thread
    */
-  ValueLogBucket(Vfs vfs, String directory, int number, long segmentBytes, boolean readOnly, BufferPool buffers,
-      Runnable onFull) {
+  ValueLogBucket(Environment environment, Vfs vfs, String directory, int number, long segmentBytes, boolean readOnly,
+      BufferPool buffers, Runnable onFull) {
     this.vfs = vfs;
     this.number = number;
     this.directory = directory;
@@ -96,6 +100,7 @@ final class ValueLogBucket implements AutoCloseable {
     this.activeLimit = Math.min(segmentBytes, SMALLEST_FULL_BYTES);
     this.onFull = onFull;
     this.buffers = buffers;
+    this.recycler = new SegmentRecycler(environment, vfs, directory);
     if (!vfs.exists(directory)) return;
     for (String name : vfs.list(directory)) {
       long segment = VfsFiles.numberOf(name, ".vlog");
@@ -182,7 +187,9 @@ final class ValueLogBucket implements AutoCloseable {
 
   private void delete(ValueLogSegment segment) {
     segment.file.close();
-    vfs.delete(path(segment.number));
+    // A recycled file keeps its size, so small ones would multiply the segments.
+    boolean large = segment.end() >= Math.min(segmentBytes, SMALLEST_FULL_BYTES) / 2;
+    if (scarce || !large || !recycler.offer(segment)) vfs.delete(path(segment.number));
     segments.remove(segment.number);
   }
 
@@ -198,7 +205,7 @@ final class ValueLogBucket implements AutoCloseable {
         || (segment.end() + buffered + length > activeLimit && segment.end() + buffered > SegmentHeader.BYTES))
       segment = roll();
     var pointer = new ValuePointer(number, segment.number, segment.end() + buffered, (int) length);
-    ValueRecord.header(header, headerView, crc, family, key, value);
+    ValueRecord.header(header, headerView, crc, segment.salt, family, key, value);
     put(segment, header);
     put(segment, MemorySegment.ofArray(key));
     put(segment, MemorySegment.ofArray(value));
@@ -278,14 +285,9 @@ final class ValueLogBucket implements AutoCloseable {
   ValueLogSegment roll() {
     write();
     int next = segments.isEmpty() ? 1 : segments.lastKey() + 1;
-    ValueLogSegment created;
-    try {
-      created = ValueLogSegment.create(vfs, directory, number, next);
-    } catch (VfsException e) {
-      if (vfs.exists(path(next))) vfs.delete(path(next));
-      throw e;
-    }
-    activeLimit = nextSegmentLimit();
+    long limit = nextSegmentLimit();
+    ValueLogSegment created = recycler.create(number, next);
+    activeLimit = created.staleEnd() > 0 ? created.staleEnd() : limit;
     ValueLogSegment previous = active;
     directoryDirty = true;
     dirty = true;
@@ -306,7 +308,8 @@ final class ValueLogBucket implements AutoCloseable {
     long bytes = segments.values().stream().mapToLong(ValueLogSegment::end).sum();
     long full = Math.min(segmentBytes, Math.max(SMALLEST_FULL_BYTES, bytes / 8));
     long free = vfs.freeBytes(directory);
-    return free >= SCARCE_BYTES ? full : Math.min(full, Math.max(SMALLEST_FULL_BYTES / 16, (free + bytes) / 32));
+    scarce = free < SCARCE_BYTES;
+    return scarce ? Math.min(full, Math.max(SMALLEST_FULL_BYTES / 16, (free + bytes) / 32)) : full;
   }
 
   private void syncDirectory() {
@@ -360,6 +363,7 @@ final class ValueLogBucket implements AutoCloseable {
   Runnable checkpoint(String target) {
     Map<Integer, Long> ends = new TreeMap<>();
     for (ValueLogSegment segment : segments.values()) {
+      segment.markShared();
       if (isLast(segment) || !segment.sealed()) ends.put(segment.number, segment.end());
       else if (!segment.dropped()) ends.put(segment.number, -1L);
     }
@@ -395,6 +399,7 @@ final class ValueLogBucket implements AutoCloseable {
     sealing.lock();
     try {
       closed = true;
+      recycler.close();
       for (ValueLogSegment segment : segments.values()) segment.file.close();
       segments.clear();
       releaseBuffer();

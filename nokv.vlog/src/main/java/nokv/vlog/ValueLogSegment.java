@@ -16,7 +16,10 @@ import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
 
-/** One segment file of a {@link ValueLogBucket}. Reads are thread-safe; the bucket serializes changes. */
+/**
+ * One segment file of a {@link ValueLogBucket}. Reads are thread-safe. The bucket serializes changes, except
+ * {@link #trim}.
+ */
 final class ValueLogSegment {
   private static final int CHUNK_BYTES = 64 << 10;
 
@@ -25,17 +28,25 @@ final class ValueLogSegment {
   final VfsFile file;
   /** True if the header is valid; otherwise nothing in the file can be read. */
   final boolean hasHeader;
+  /** For the checksums that are written: {@link SegmentHeader#salt}, or 0 in the first format version. */
+  final int salt;
   final AtomicLong discarded = new AtomicLong();
   /** The offset after the last record. */
   private volatile long end;
   private volatile boolean sealed;
   private volatile boolean dropped;
+  private volatile boolean recyclable;
+  private long createdNanos;
+  /** The end of the records that an earlier segment has left in the file; 0 = there are none. */
+  private long staleEnd;
 
-  private ValueLogSegment(int bucket, int number, VfsFile file, boolean whole, long end, boolean sealed) {
+  private ValueLogSegment(int bucket, int number, VfsFile file, boolean whole, boolean salted, long end,
+      boolean sealed) {
     this.bucket = bucket;
     this.number = number;
     this.file = file;
     this.hasHeader = whole;
+    this.salt = salted ? SegmentHeader.salt(number) : 0;
     this.end = end;
     this.sealed = sealed;
   }
@@ -59,22 +70,29 @@ final class ValueLogSegment {
       MemorySegment footer = arena.allocate(SegmentFooter.BYTES);
       long end = size - SegmentFooter.BYTES;
       boolean sealed = whole && end >= SegmentHeader.BYTES && file.read(end, footer) == SegmentFooter.BYTES
-          && SegmentFooter.valid(footer, end);
+          && SegmentFooter.valid(footer, end, number);
+      boolean salted = header.get(SegmentHeader.INT, SegmentHeader.VERSION_OFFSET) > SegmentHeader.UNSALTED_VERSION;
       if (!readOnly && !sealed) {
         file.sync();
         vfs.syncDirectory(directory);
       }
-      return new ValueLogSegment(bucket, number, file, whole, sealed ? end : size, sealed);
+      return new ValueLogSegment(bucket, number, file, whole, salted, sealed ? end : size, sealed);
     } catch (RuntimeException e) {
       file.close();
       throw e;
     }
   }
 
-  /** Creates a segment with a header only, not synced. */
-  static ValueLogSegment create(Vfs vfs, String directory, int bucket, int number) {
-    VfsFile file = vfs.open(path(directory, number), Vfs.Mode.CREATE);
-    var segment = new ValueLogSegment(bucket, number, file, true, SegmentHeader.BYTES, false);
+  /**
+   * Creates a segment with a header only, not synced. Takes over the file.
+   *
+   * @param staleEnd the end of the records in a recycled file; 0 = it is new
+   */
+  static ValueLogSegment create(VfsFile file, int bucket, int number, long staleEnd, long nowNanos) {
+    var segment = new ValueLogSegment(bucket, number, file, true, true, SegmentHeader.BYTES, false);
+    segment.staleEnd = staleEnd;
+    segment.createdNanos = nowNanos;
+    segment.recyclable = true;
     try {
       segment.writeHeader();
     } catch (RuntimeException e) {
@@ -87,7 +105,7 @@ final class ValueLogSegment {
   /** Removes all records from the file, durably. */
   ValueLogSegment reset() {
     file.truncate(0);
-    var empty = new ValueLogSegment(bucket, number, file, true, SegmentHeader.BYTES, false);
+    var empty = new ValueLogSegment(bucket, number, file, true, true, SegmentHeader.BYTES, false);
     empty.writeHeader();
     sync();
     return empty;
@@ -109,14 +127,39 @@ final class ValueLogSegment {
     return sealed;
   }
 
+  /** Returns true if this process has created the file, and no copy of the store uses it. */
+  boolean isRecyclable() {
+    return recyclable;
+  }
+
+  /** Call before the file is linked or copied. */
+  void markShared() {
+    recyclable = false;
+  }
+
+  /** Only for a segment that {@link #isRecyclable}. */
+  long createdNanos() {
+    return createdNanos;
+  }
+
+  synchronized long staleEnd() {
+    return staleEnd;
+  }
+
+  /** Removes what an earlier segment has left after the records. Not durable. */
+  synchronized void trim() {
+    if (staleEnd > 0) file.truncate(end);
+    staleEnd = 0;
+  }
+
   /** Appends records. */
-  void append(MemorySegment records) {
+  synchronized void append(MemorySegment records) {
     file.write(end, records);
     end += records.byteSize();
   }
 
   /** @throws ReadOnlyException the sync failed; final, independent of the cause */
-  void sync() {
+  synchronized void sync() {
     try {
       file.sync();
     } catch (VfsException e) {
@@ -128,7 +171,7 @@ final class ValueLogSegment {
   /**
    * Truncates the segment durably at {@code to}. This also removes a footer, so that the segment accepts appends again.
    */
-  void cut(long to) {
+  synchronized void cut(long to) {
     file.truncate(to);
     end = to;
     sealed = false;
@@ -140,10 +183,11 @@ final class ValueLogSegment {
    * synced. Returns false if the disk had no space for it; the records are synced in any case.
    */
   boolean seal() {
+    trim();
     sync();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment footer = arena.allocate(SegmentFooter.BYTES);
-      SegmentFooter.write(footer, end);
+      SegmentFooter.write(footer, end, salt);
       file.write(end, footer);
       sealed = true;
     } catch (VfsException e) {
@@ -193,9 +237,7 @@ final class ValueLogSegment {
     if (file.read(offset, record) != bytes.length) throw damaged(offset, "the file ends before the record");
     var crc = new CRC32C();
     crc.update(bytes, ValueRecord.KEY_LENGTH_OFFSET, bytes.length - ValueRecord.KEY_LENGTH_OFFSET);
-    int stored = ValueRecord.storedChecksum(record);
-    if (stored != (int) crc.getValue())
-      throw damaged(offset, checksumMismatch((int) crc.getValue(), stored));
+    requireChecksum(record, crc, offset);
     if (!ValueRecord.plausible(record, bytes.length)
         || ValueRecord.bytes(ValueRecord.keyLength(record), ValueRecord.valueLength(record)) != bytes.length) {
       throw damaged(offset, "the record there is not the " + bytes.length + " bytes of the pointer");
@@ -224,9 +266,7 @@ final class ValueLogSegment {
     crc.update(head, ValueRecord.KEY_LENGTH_OFFSET, head.length - ValueRecord.KEY_LENGTH_OFFSET);
     crc.update(key);
     crc.update(value);
-    int stored = ValueRecord.storedChecksum(header);
-    if (stored != (int) crc.getValue())
-      throw damaged(offset, checksumMismatch((int) crc.getValue(), stored));
+    requireChecksum(header, crc, offset);
     return value;
   }
 
@@ -255,7 +295,7 @@ final class ValueLogSegment {
         crc.update(part.asByteBuffer());
         at += part.byteSize();
       }
-      return ValueRecord.storedChecksum(header) == (int) crc.getValue() ? length : -1;
+      return SegmentHeader.matches(ValueRecord.storedChecksum(header), (int) crc.getValue(), number) ? length : -1;
     }
   }
 
@@ -299,8 +339,12 @@ final class ValueLogSegment {
     return at;
   }
 
-  private static String checksumMismatch(int found, int expected) {
-    return String.format(Locale.ROOT, "record checksum 0x%08x, expected 0x%08x", found, expected);
+  private void requireChecksum(MemorySegment record, CRC32C crc, long offset) {
+    int stored = ValueRecord.storedChecksum(record);
+    int computed = (int) crc.getValue();
+    if (SegmentHeader.matches(stored, computed, number)) return;
+    throw damaged(offset,
+        String.format(Locale.ROOT, "record checksum 0x%08x, expected 0x%08x", computed ^ salt, stored));
   }
 
   CorruptException damaged(long offset, String what) {

@@ -14,7 +14,7 @@ import java.util.zip.CRC32C;
  *  | crc32c | key length | value length | family | key | value |
  *  +--------+------------+--------------+--------+-----+-------+
  * </pre>
- * Little-endian. {@code crc32c} covers everything after itself.
+ * Little-endian. {@code crc32c} covers everything after itself, with the {@link SegmentHeader#salt}.
  */
 final class ValueRecord {
   static final int CRC_OFFSET = 0;
@@ -30,7 +30,8 @@ final class ValueRecord {
   }
 
   /** Writes the header of a record to {@code header}; {@code view} is a view of the same memory. */
-  static void header(MemorySegment header, java.nio.ByteBuffer view, CRC32C crc, int family, byte[] key, byte[] value) {
+  static void header(MemorySegment header, java.nio.ByteBuffer view, CRC32C crc, int salt, int family, byte[] key,
+      byte[] value) {
     header.set(INT, KEY_LENGTH_OFFSET, key.length);
     header.set(INT, VALUE_LENGTH_OFFSET, value.length);
     header.set(ValueLayout.JAVA_BYTE, FAMILY_OFFSET, (byte) family);
@@ -38,7 +39,7 @@ final class ValueRecord {
     crc.update(view.limit(HEADER_BYTES).position(KEY_LENGTH_OFFSET));
     crc.update(key);
     crc.update(value);
-    header.set(INT, CRC_OFFSET, (int) crc.getValue());
+    header.set(INT, CRC_OFFSET, (int) crc.getValue() ^ salt);
   }
 
   static int keyLength(MemorySegment record) {

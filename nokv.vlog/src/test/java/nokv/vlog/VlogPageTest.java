@@ -1,6 +1,7 @@
 package nokv.vlog;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -24,6 +25,16 @@ final class VlogPageTest {
       if (line.matches("[0-9a-f]{4}  [0-9a-f]{2}.*")) hex.append(line, 6, Math.min(line.length(), 54));
     }
     byte[] bytes = HexFormat.of().parseHex(hex.toString().replace(" ", ""));
+    assertFalse(open(bytes).sealed());
+  }
+
+  @Test
+  void aSegmentOfVersion1IsReadAndContinuedInItsFormat() {
+    assertEquals(0, open(HexFormat.of().parseHex("4e6f4b56766c6f6701000000010000000100000001046a4a425af19b020000002300"
+        + "0000006b33" + "76616c7565".repeat(7))).salt);
+  }
+
+  private static ValueLogSegment open(byte[] bytes) {
     var disk = MemVfs.plain();
     disk.createDirectories("bucket-001");
     try (VfsFile file = disk.open("bucket-001/000001.vlog", Vfs.Mode.CREATE)) {
@@ -31,7 +42,7 @@ final class VlogPageTest {
     }
     ValueLogSegment segment = ValueLogSegment.open(disk, "bucket-001", 1, 1, true);
     assertTrue(segment.hasHeader);
-    assertFalse(segment.sealed());
     assertArrayEquals("value".repeat(7).getBytes(), segment.read(new ValuePointer(1, 1, 24, 50)));
+    return segment;
   }
 }
