@@ -52,6 +52,13 @@ final class JsonReader {
    */
   static Json read(byte[] text, int maxDepth, String errorPrefix, Budget budget) {
     budget.allow(text.length);
+    return PlainText.read(text, maxDepth, budget) instanceof Json plain
+        ? plain
+        : parse(text, maxDepth, errorPrefix, budget);
+  }
+
+  /** Like {@link #read}, without the shortcut for plain texts. */
+  static Json parse(byte[] text, int maxDepth, String errorPrefix, Budget budget) {
     budget.spend(3L * text.length); // the parser holds a whole string in UTF-16
     CharBuffer chars = checkUtf8(text);
     try (JsonParser parser = text.length <= MAX_DECODED_CHARS
@@ -106,11 +113,11 @@ final class JsonReader {
       case VALUE_FALSE -> out.add(Json.FALSE);
       case VALUE_NULL -> out.add(Json.NULL);
       default -> {
-        char[] chars = parser.getStringCharacters();
-        int offset = parser.getStringOffset();
-        int length = parser.getStringLength();
-        if (Numbers.isPlain(chars, offset, length)) out.addAscii(chars, offset, length);
-        else out.add(Numbers.normalize(new String(chars, offset, length)));
+        int start = out.size();
+        out.addAscii(parser.getStringCharacters(), parser.getStringOffset(), parser.getStringLength());
+        if (Numbers.isPlain(out.text().bytes, start, out.size())) return;
+        out.truncate(start);
+        out.add(Numbers.normalize(parser.getString()));
       }
     }
   }

@@ -18,9 +18,8 @@ final class Numbers {
   private Numbers() {}
 
   /** Returns true if a number in JSON's syntax is short and in its stored form; false = {@link #normalize} decides. */
-  static boolean isPlain(char[] chars, int offset, int length) {
+  static boolean isPlain(byte[] chars, int offset, int end) {
     int first = chars[offset] == '-' ? offset + 1 : offset;
-    int end = offset + length;
     int point = -1;
     for (int i = first; i < end; i++) {
       if (chars[i] == '.') point = i;
