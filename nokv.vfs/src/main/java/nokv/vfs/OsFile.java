@@ -69,11 +69,7 @@ final class OsFile implements VfsFile {
   /** Size of the mapping: a whole log segment. Without syncs, no thread would unmap earlier windows of a segment. */
   private static final long WINDOW_BYTES = 16 << 20;
   private static final int PENDING_ERROR_YIELDS = 10;
-  /**
-   * One page of zeros. Larger writes would be slower: the kernel may cache the data of one call as one large folio, and
-   * a small write then makes all of it dirty. With 256 KiB, the sync of a 100-byte record wrote 256 KiB.
-   */
-  private static final MemorySegment ZEROS = Arena.global().allocate(PAGE_BYTES, PAGE_BYTES).asReadOnly();
+  private static final MemorySegment ZEROS = Arena.global().allocate(64 << 10, PAGE_BYTES).asReadOnly();
 
   private final String path;
   private final FileChannel channel;
@@ -84,6 +80,8 @@ final class OsFile implements VfsFile {
   /** End of the space reserved by {@link #allocate}. Only the writer uses this field and {@link #window}. */
   private long allocatedBytes;
   private @Nullable MappedWindow window;
+  /** Approximate, because a sync may run beside the writer. */
+  private long unsyncedBytes;
   /**
    * Previous window. The syncing thread unmaps it, because that takes about a millisecond and would delay the writer.
    */
@@ -172,6 +170,7 @@ final class OsFile implements VfsFile {
   @Override
   public void write(long position, MemorySegment source) {
     checkWritable("write");
+    unsyncedBytes += source.byteSize();
     if (MAPS_WRITES && source.byteSize() <= MAX_MAPPED_WRITE_BYTES && position + source.byteSize() <= allocatedBytes
         && writeMapped(position, source))
       return;
@@ -276,6 +275,7 @@ final class OsFile implements VfsFile {
 
   @Override
   public void sync() {
+    unsyncedBytes = 0;
     try {
       OsVfs.sync(interruptSafeChannel, false, syncExecutor);
     } catch (IOException e) {
@@ -299,14 +299,18 @@ final class OsFile implements VfsFile {
 
   /**
    * Writes zeros from the current end, so that a later {@link #sync} finds the blocks allocated and the size unchanged,
-   * and writes only data.
+   * and writes only data. A file that is synced often gets them page by page: the kernel may cache the data of one call
+   * as one large folio, and a small write then makes all of it dirty. For other files, large pieces save a tenth of
+   * each later write.
    */
   @Override
   public void allocate(long size) {
     long before = size();
+    long unsynced = unsyncedBytes;
+    long piece = unsynced < ZEROS.byteSize() ? PAGE_BYTES : ZEROS.byteSize();
     try {
       for (long at = before, to; at < size; at = to) {
-        to = Math.min(size, (at & -PAGE_BYTES) + PAGE_BYTES);
+        to = Math.min(size, (at & -piece) + piece);
         write(at, ZEROS.asSlice(0, to - at));
       }
     } catch (VfsException e) {
@@ -317,6 +321,7 @@ final class OsFile implements VfsFile {
       }
       throw e;
     }
+    unsyncedBytes = unsynced;
     allocatedBytes = Math.max(allocatedBytes, size);
   }
 

@@ -25,6 +25,9 @@ final class BlockWriter {
   private final byte[] cache = new byte[CACHE_BYTES];
   private long cacheStart;
   private int cachedBytes;
+  /** Plaintext of the last block that was written, in which a log's next record begins; position -1 = none. */
+  private final byte[] lastBlock = new byte[BLOCK_BYTES];
+  private long lastPosition = -1;
 
   BlockWriter(VfsFile stored, Xts cipher) {
     this.stored = stored;
@@ -35,6 +38,7 @@ final class BlockWriter {
   void recover(@Nullable UndoRecord last) {
     size = EncryptedContent.sizeOf(stored);
     cachedBytes = 0;
+    lastPosition = -1;
     for (int entry = 0; last != null && entry < UndoRecord.ENTRIES; entry++) {
       long position = last.position(entry);
       if (position < 0 || position >= size) continue;
@@ -50,6 +54,7 @@ final class BlockWriter {
   void truncate(long newSize) {
     if (newSize > size) clearAfterEnd();
     cachedBytes = 0;
+    lastPosition = -1;
     stored.truncate(EncryptedContent.storedSize(newSize));
     size = newSize;
   }
@@ -82,6 +87,8 @@ final class BlockWriter {
     if (keepsLast) load(1, start, length - BLOCK_BYTES);
     MemorySegment.copy(source, ValueLayout.JAVA_BYTE, 0, blocks, from, to - from);
     if (reachesEnd) Arrays.fill(blocks, to, to + BLOCK_BYTES, (byte) 0);
+    lastPosition = length == 0 ? -1 : start + length - BLOCK_BYTES;
+    if (length > 0) System.arraycopy(blocks, length - BLOCK_BYTES, lastBlock, 0, BLOCK_BYTES);
     cipher.encrypt(blocks, 0, length, start);
 
     int written = reachesEnd ? to + BLOCK_BYTES : length;
@@ -102,7 +109,8 @@ final class BlockWriter {
     }
     System.arraycopy(cache, (int) (position - cacheStart), blocks, offset, BLOCK_BYTES);
     undo.setOld(entry, position, blocks, offset);
-    cipher.decrypt(blocks, offset, BLOCK_BYTES, position);
+    if (position == lastPosition) System.arraycopy(lastBlock, 0, blocks, offset, BLOCK_BYTES);
+    else cipher.decrypt(blocks, offset, BLOCK_BYTES, position);
   }
 
   private boolean isCached(long position) {

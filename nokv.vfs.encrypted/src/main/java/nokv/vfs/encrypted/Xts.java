@@ -7,6 +7,7 @@ import java.security.GeneralSecurityException;
 import java.util.Arrays;
 import javax.crypto.Cipher;
 import javax.crypto.ShortBufferException;
+import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 import nokv.api.ConfigException;
 
@@ -17,7 +18,8 @@ import nokv.api.ConfigException;
  * mask = AES(second half of the key, number of the unit) * x^(number of the block in the unit), in GF(2^128)
  * ciphertext = AES(first half of the key, plaintext ^ mask) ^ mask
  * </pre>
- * Not thread-safe.
+ * Decryption uses the JDK's CBC and undoes the chaining: only in that mode does the JVM work on several blocks at once,
+ * on most processors. Not thread-safe.
  */
 final class Xts {
   static final int KEY_BYTES = 64;
@@ -37,6 +39,9 @@ final class Xts {
   /** The first masks of the units from {@link #firstUnit} on. */
   private final byte[] unitMasks = new byte[UNITS_AT_ONCE * BLOCK_BYTES];
   private long firstUnit = -1;
+  /** The last block that {@link #decryption} has received, which it XORs into the next result. */
+  private long chainLow;
+  private long chainHigh;
 
   Xts(byte[] key) {
     encryption = aes(Cipher.ENCRYPT_MODE, key, 0);
@@ -46,8 +51,10 @@ final class Xts {
 
   private static Cipher aes(int mode, byte[] key, int offset) {
     try {
-      Cipher cipher = Cipher.getInstance("AES/ECB/NoPadding");
-      cipher.init(mode, new SecretKeySpec(key, offset, KEY_BYTES / 2, "AES"));
+      var secret = new SecretKeySpec(key, offset, KEY_BYTES / 2, "AES");
+      Cipher cipher = Cipher.getInstance(mode == Cipher.ENCRYPT_MODE ? "AES/ECB/NoPadding" : "AES/CBC/NoPadding");
+      if (mode == Cipher.ENCRYPT_MODE) cipher.init(mode, secret);
+      else cipher.init(mode, secret, new IvParameterSpec(new byte[BLOCK_BYTES]));
       return cipher;
     } catch (GeneralSecurityException e) {
       throw new ConfigException("the security providers of this JDK have no AES-256: " + e.getMessage(), e);
@@ -62,7 +69,8 @@ final class Xts {
   void encrypt(byte[] bytes, int offset, int length, long position) {
     for (int done = 0, n; done < length; done += n) {
       n = lengthInUnit(position + done, length - done);
-      transform(encryption, bytes, offset + done, n, position + done);
+      mask(bytes, offset + done, n, position + done);
+      transform(encryption, bytes, offset + done, n);
     }
   }
 
@@ -76,7 +84,9 @@ final class Xts {
         if ((get(bytes, start + i) | get(bytes, start + i + Long.BYTES)) == 0) holes |= 1 << i / BLOCK_BYTES;
       }
       if (Integer.bitCount(holes) == n / BLOCK_BYTES) continue;
-      transform(decryption, bytes, start, n, position + done);
+      mask(bytes, start, n, position + done);
+      addChainToMasks(n);
+      transform(decryption, bytes, start, n);
       for (; holes != 0; holes &= holes - 1) {
         int hole = start + Integer.numberOfTrailingZeros(holes) * BLOCK_BYTES;
         Arrays.fill(bytes, hole, hole + BLOCK_BYTES, (byte) 0);
@@ -88,8 +98,8 @@ final class Xts {
     return Math.min(length, UNIT_BYTES - (int) (position % UNIT_BYTES));
   }
 
-  /** Transforms blocks of one unit. */
-  private void transform(Cipher cipher, byte[] bytes, int offset, int length, long position) {
+  /** Fills {@link #masks} and {@link #masked} for blocks of one unit. */
+  private void mask(byte[] bytes, int offset, int length, long position) {
     int unit = indexOfUnitMask(position / UNIT_BYTES);
     long low = get(unitMasks, unit);
     long high = get(unitMasks, unit + Long.BYTES);
@@ -108,6 +118,18 @@ final class Xts {
       high = high << 1 | low >>> 63;
       low = low << 1 ^ carry;
     }
+  }
+
+  private void addChainToMasks(int length) {
+    for (int i = 0; i < length; i += BLOCK_BYTES) {
+      LONG.set(masks, i, get(masks, i) ^ chainLow);
+      LONG.set(masks, i + Long.BYTES, get(masks, i + Long.BYTES) ^ chainHigh);
+      chainLow = get(masked, i);
+      chainHigh = get(masked, i + Long.BYTES);
+    }
+  }
+
+  private void transform(Cipher cipher, byte[] bytes, int offset, int length) {
     apply(cipher, length, bytes, offset);
     for (int i = 0; i < length; i += Long.BYTES) LONG.set(bytes, offset + i, get(bytes, offset + i) ^ get(masks, i));
   }

@@ -75,7 +75,6 @@ public final class Wal implements AutoCloseable {
   private static final int PART_ALLOCATED = 4;
   /** The lowest limit for the size of segments. */
   private static final long SMALL_SEGMENT_BYTES = 256 << 10;
-  private static final MemorySegment ZEROS = Arena.global().allocate(64 << 10).asReadOnly();
 
   private final Vfs vfs;
   private final String nodeDirectory;
@@ -256,11 +255,6 @@ public final class Wal implements AutoCloseable {
     if (needed <= allocated) return;
     long further = Math.clamp(needed, FIRST_ALLOCATION_BYTES, ALLOCATION_BYTES);
     long size = Math.max(needed, Math.min(segmentBytes, needed + Math.min(further, segmentLimit / PART_ALLOCATED)));
-    // If records are synced one by one, the file system writes the zeros page by page, because a sync may have to write
-    // everything that was written in one piece. Otherwise large pieces are written here, which saves a tenth of each
-    // write.
-    long piece = Math.min(ZEROS.byteSize(), end.offset() - durable);
-    for (long at = allocated; piece == ZEROS.byteSize() && at + piece <= size; at += piece) target.write(at, ZEROS);
     allocated = allocateUpTo(target, needed, size);
   }
 
