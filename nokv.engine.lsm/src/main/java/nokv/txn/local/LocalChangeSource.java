@@ -1,5 +1,6 @@
 package nokv.txn.local;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -46,6 +47,18 @@ record LocalChangeSource(LocalStore store) implements ChangeSource {
   @Override
   public CompletionStage<Long> lastGoingBack() {
     return CompletableFuture.completedFuture(store.lost.lastGoingBack());
+  }
+
+  /** Far less than a memtable lasts: changes that were flushed are slower to read. */
+  @Override
+  public Duration maxInterval() {
+    return Duration.ofMillis(32);
+  }
+
+  /** The interval grows above 50,000 changes a second. */
+  @Override
+  public Duration intervalPerChange() {
+    return Duration.ofNanos(20_000);
   }
 
   @Override

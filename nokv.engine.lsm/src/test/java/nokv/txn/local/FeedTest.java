@@ -100,6 +100,26 @@ final class FeedTest {
   // What a stream returns
 
   @Test
+  void changesGatherLongerOnlyWhileWritersAreBusy() {
+    try (ChangeStream stream = store.changes(FAMILY, KeyRange.ALL, 0, ChangeOption.ONLY_NEW)) {
+      assertEquals(4, millisOfGatheringAfter(100, stream));
+      assertEquals(32, millisOfGatheringAfter(2000, stream));
+      assertEquals(4, millisOfGatheringAfter(1, stream));
+    }
+  }
+
+  private int millisOfGatheringAfter(int changes, ChangeStream stream) {
+    world.advance(Duration.ofMillis(100));
+    for (int i = 0; i < changes; i++) put("key" + i, "");
+    assertEquals(changes, next(stream).changes().size());
+    put("next", "");
+    var batch = stream.nextAsync().toCompletableFuture();
+    int millis = 0;
+    for (; !batch.isDone(); millis++) world.advance(Duration.ofMillis(1));
+    return millis;
+  }
+
+  @Test
   void aStreamBeginsWithTheStoredEntriesAndContinuesWithEveryVersion() {
     put("a", "1");
     put("a", "2");

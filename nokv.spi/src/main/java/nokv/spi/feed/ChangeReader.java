@@ -26,16 +26,16 @@ import org.jspecify.annotations.Nullable;
  * target is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
  *
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
- * target is opened only some milliseconds after the last: the changes in between share its cost. Where a target costs
- * requests, the interval grows with the number of changes in the last one. A write after a pause never waits.
+ * target is opened only some milliseconds after the last: the changes in between share its cost. The interval grows with
+ * the number of changes in the last one, sooner where a target costs requests. A write after a pause never waits.
  */
 
 /** Reads the changes of a range. */
 class ChangeReader implements ChangeStream {
   /** Time after which a batch without changes is returned. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(1);
-  /** The least time between two targets, and what each change adds to it. */
-  private static final Duration INTERVAL_STEP = Duration.ofMillis(4);
+  /** The least time between two targets. */
+  private static final Duration MIN_INTERVAL = Duration.ofMillis(4);
 
   final Feeds feeds;
   final KeyRange range;
@@ -161,7 +161,7 @@ class ChangeReader implements ChangeStream {
 
   /** Completes when the next target is open. */
   private CompletionStage<Void> awaitWrite() {
-    long interval = INTERVAL_STEP.toNanos() * Math.max(1, targetChanges);
+    long interval = Math.max(MIN_INTERVAL.toNanos(), feeds.source().intervalPerChange().toNanos() * targetChanges);
     long earliest = targetNanos + Math.min(interval, feeds.source().maxInterval().toNanos());
     return follower.awaitWrite().thenCompose(written -> openTarget(Duration.ofNanos(earliest - clock.nanos())));
   }

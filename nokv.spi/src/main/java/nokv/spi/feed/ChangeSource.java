@@ -83,4 +83,9 @@ public interface ChangeSource {
   default Duration maxInterval() {
     return Duration.ofMillis(4);
   }
+
+  /** Returns what each change of a batch adds to that time, up to {@link #maxInterval}. Preview. */
+  default Duration intervalPerChange() {
+    return Duration.ofMillis(4);
+  }
 }
