@@ -15,6 +15,8 @@ enum Row {
   READMISSING("readmissing", 100, InitialData.KEYS, 1, 1),
   SEEK10("seek10", 100, InitialData.KEYS, 5, 1),
   SEEK100("seek100", 100, InitialData.KEYS, 20, 1),
+  SEEK10_WRITTEN("seek10:written", 100, InitialData.WRITTEN, 1, 1),
+  SEEK100_WRITTEN("seek100:written", 100, InitialData.WRITTEN, 2, 1),
   READWHILEWRITING("readwhilewriting", 100, InitialData.KEYS, 1, 1),
   DELETERANDOM("deleterandom", 100, InitialData.KEYS, 1, 1),
   SYNC_1("sync:1", 100, InitialData.EMPTY, 250, 1),
@@ -33,8 +35,8 @@ enum Row {
   READRANDOM_LARGE("readrandom:large", 100, InitialData.KEYS, 10, 1),
   SEEK10_LARGE("seek10:large", 100, InitialData.KEYS, 50, 1);
 
-  /** Content of the store before the measurement. */
-  enum InitialData { EMPTY, KEYS }
+  /** Content of the store before the measurement. Keys are compacted and reopened, unless they were just written. */
+  enum InitialData { EMPTY, KEYS, WRITTEN }
 
   /** User data of a row with small values at scale 1, in bytes. */
   private static final long DATA_BYTES = 100L << 20;
@@ -60,6 +62,7 @@ enum Row {
   int keys(double scale) {
     long bytes = switch (this) {
       case FILL4K, FILL64K -> 2 * DATA_BYTES;
+      case SEEK10_WRITTEN, SEEK100_WRITTEN -> DATA_BYTES / 2;
       // Five million keys.
       case REOPEN -> 5 * DATA_BYTES;
       // Ten million keys: more than five times the size of the memtables, and more than heap, memtables and cache hold.
@@ -86,7 +89,7 @@ enum Row {
   boolean readsOnly() {
     return switch (this) {
       case READRANDOM_1, READRANDOM_2, READMISSING, READRANDOM_LARGE, SEEK10, SEEK100, SEEK10_LARGE, READWHILEWRITING,
-          YCSB_C ->
+          YCSB_C, SEEK10_WRITTEN, SEEK100_WRITTEN ->
         true;
       default -> false;
     };
@@ -102,7 +105,7 @@ enum Row {
 
   /** Returns true if each round needs the initial store; other rows continue with the store of the previous round. */
   boolean needsNewStore() {
-    return initialData == InitialData.EMPTY || this == DELETERANDOM || this == OVERWRITE3 || this == REOPEN;
+    return initialData != InitialData.KEYS || this == DELETERANDOM || this == OVERWRITE3 || this == REOPEN;
   }
 
   /**

@@ -52,8 +52,8 @@ final class RowOperations {
           YCSB_C ->
         get(row == Row.YCSB_C ? zipfian.scrambled(random) : random.nextInt(keys));
       case READMISSING -> missing(random.nextInt(keys));
-      case SEEK10, SEEK10_LARGE -> scan(random.nextInt(keys), 10, keys);
-      case SEEK100 -> scan(random.nextInt(keys), 100, keys);
+      case SEEK10, SEEK10_LARGE, SEEK10_WRITTEN -> scan(random.nextInt(keys), 10, keys);
+      case SEEK100, SEEK100_WRITTEN -> scan(random.nextInt(keys), 100, keys);
       case DELETERANDOM -> delete(BenchData.permute(i, keys, 3));
       case YCSB_A -> random.nextInt(100) < 50 ? get(zipfian.scrambled(random)) : update(zipfian.scrambled(random));
       case YCSB_B -> random.nextInt(100) < 95 ? get(zipfian.scrambled(random)) : update(zipfian.scrambled(random));

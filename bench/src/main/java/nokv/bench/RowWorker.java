@@ -59,15 +59,18 @@ final class RowWorker {
   }
 
   private static void load(String name, Row row, Path directory, double scale) throws Exception {
-    int keys = row.keys(scale);
     Engine engine = Engines.open(name, directory, false);
+    fill(engine, row, row.keys(scale));
+    if (row == Row.REOPEN) Runtime.getRuntime().halt(0);
+    engine.settle();
+    engine.close();
+  }
+
+  private static void fill(Engine engine, Row row, int keys) {
     for (int i = 0; i < keys; i++) {
       long number = BenchData.permute(i, keys, 1);
       engine.put(BenchData.key(number), BenchData.createValue(number, 0, row.valueBytes));
     }
-    if (row == Row.REOPEN) Runtime.getRuntime().halt(0);
-    engine.settle();
-    engine.close();
   }
 
   private void serveRequests() throws Exception {
@@ -98,6 +101,7 @@ final class RowWorker {
     openingNanos = System.nanoTime() - before;
     openingCpuNanos = ProcessMetrics.cpuNanos() - cpu;
     engine = opened;
+    if (row.initialData == Row.InitialData.WRITTEN) fill(opened, row, keys);
     workload = new RowOperations(row, opened, keys);
     if (warmsUp && row.readsOnly()) new WarmUp(row, keys).warmUp(workload);
   }

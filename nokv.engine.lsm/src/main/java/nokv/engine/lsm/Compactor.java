@@ -8,11 +8,12 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
-import nokv.engine.lsm.compaction.CompactionPlan.CompactionReason;
 import nokv.engine.lsm.compaction.CompactionPlan;
+import nokv.engine.lsm.compaction.CompactionPlan.CompactionReason;
 import nokv.engine.lsm.compaction.CompactionQueue;
 import nokv.engine.lsm.compaction.CompactionRateLimiter;
 import nokv.engine.lsm.compaction.CompactionRunner;
@@ -130,6 +131,12 @@ final class Compactor {
   @Nullable
   Runnable compactRange(Span span) {
     return claimedTask(queue.nextForRange(span), this::run);
+  }
+
+  /** See {@link CompactionQueue#nextForScans}. */
+  @Nullable
+  Runnable compactForScans(Set<Long> scanned, Predicate<CompactionPlan> test) {
+    return claimedTask(queue.nextForScans(scanned, test), this::run);
   }
 
   /** A task that removes the job's span from all tables, or null. */

@@ -128,6 +128,11 @@ final class DiskSpace {
     return refusedBefore || flushFailure != null || releasedFailure != null;
   }
 
+  /** True if the disk is full or nearly so. */
+  boolean isScarce() {
+    return isShort() || maxFlushableBytes != Long.MAX_VALUE;
+  }
+
   /** Called about every second while the disk is full: a refused write counts for that long. */
   void forgetOldRefusals() {
     refusedBefore = refusedNow;

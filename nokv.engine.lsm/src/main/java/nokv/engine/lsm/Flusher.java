@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.engine.lsm.compaction.CompactionRunner;
@@ -48,6 +49,8 @@ final class Flusher {
   private final Counter flushes;
   private final Counter bytesWritten;
   private final Timer time;
+  /** Not the metric, which engines may share. */
+  private final AtomicLong tableBytes = new AtomicLong();
 
   /**
    * @param log null if the store was opened read-only, so that nothing is flushed
@@ -74,6 +77,11 @@ final class Flusher {
     time = HistogramTimer.in(environment.metrics(), "flush.time");
   }
 
+  /** The size of all tables that were written so far. */
+  long tableBytes() {
+    return tableBytes.get();
+  }
+
   /** The next flush, or null if no memtable is sealed. */
   @Nullable
   Runnable next() {
@@ -96,7 +104,10 @@ final class Flusher {
       long maxVersion = sealed.stream().mapToLong(FlushableMemtable::maxVersion).max().orElse(0);
       edit.install(sealed, List.of(), edit.writtenAt(0), List.of(flushed, new ManifestChange.MaxVersion(maxVersion)));
       flushes.inc();
-      for (TableFile table : written) bytesWritten.inc(table.meta.bytes());
+      for (TableFile table : written) {
+        bytesWritten.inc(table.meta.bytes());
+        tableBytes.addAndGet(table.meta.bytes());
+      }
       done = true;
     } finally {
       flushRate.end(done);

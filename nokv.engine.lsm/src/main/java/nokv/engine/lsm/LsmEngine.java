@@ -101,6 +101,7 @@ final class LsmEngine implements StorageEngine {
   private final @Nullable CommitQueue commitQueue;
   private final @Nullable LogRecycler logRecycler;
   private final @Nullable ManualFlush manualFlush;
+  private final @Nullable ScanCompactions scanCompactions;
   private final EngineStats stats;
   private final List<AutoCloseable> ownedResources;
   private final List<LongConsumer> flushListeners = new CopyOnWriteArrayList<>();
@@ -163,12 +164,15 @@ final class LsmEngine implements StorageEngine {
     stats.whenRead(this::addStats);
     if (wal == null || commitQueue == null || logRecycler == null) {
       manualFlush = null;
+      scanCompactions = null;
       return;
     }
     manualFlush = new ManualFlush(memtableWriter, commitQueue, versions, scheduler);
     var tracker = new ShadowedValueTracker(environment.clock(), options.levels(), versions, values, state, space,
         tables, logRecycler, manualFlush, scheduler, retention::get, shadowedValues);
-    scheduler.start(flusher::next, compactor::next, tracker::run);
+    scanCompactions = new ScanCompactions(environment, options, versions, space, scheduler, memtableWriter, manualFlush,
+        flusher, compactor);
+    scheduler.start(flusher::next, scanCompactions::nextJob, tracker::run);
     space.restore();
     memory.attach(rowCache, commitQueue, versions, manualFlush);
   }
@@ -244,9 +248,11 @@ final class LsmEngine implements StorageEngine {
       @Nullable Pin pin) {
     PinnedSuperVersion pinned = pinOrShare(pin);
     try {
-      return direction == Direction.FORWARD
+      AbstractCursor cursor = direction == Direction.FORWARD
           ? new ForwardCursor(reader, pinned, family, range, readTimestamp)
           : new ReverseCursor(reader, pinned, family, range, readTimestamp);
+      if (scanCompactions != null) scanCompactions.onScan(cursor, direction);
+      return cursor;
     } catch (RuntimeException e) {
       pinned.close();
       throw readFailure(e);

@@ -40,13 +40,16 @@ class EngineCrashTest {
   private static final List<Double> SURVIVAL_RATES = List.of(0.0, 0.5, 1.0);
 
   private boolean encrypted;
+  /** The second workload: scans, and few values of one size, whose records take the places of stale ones. */
+  private boolean overwrites;
 
   /** The effect of write {@code i}, derived from the seed: the same in every run. */
-  private static EngineBatch batch(int i) {
+  private EngineBatch batch(int i) {
     var random = new SplittableRandom(SEED * 1000 + i);
     var batch = new EngineBatch();
     batch.put(0, COUNTER, EngineBatch.OF_BATCH, 0, 0, ByteBuffer.allocate(4).putInt(i).array());
     batch.setVersion(i);
+    if (overwrites) return batch.put(0, key(i % 3), EngineBatch.OF_BATCH, 0, 0, value(random, 9000));
     for (int n = random.nextInt(1, 4); n > 0; n--) {
       byte[] key = key(random.nextInt(25));
       switch (random.nextInt(8)) {
@@ -73,7 +76,7 @@ class EngineCrashTest {
     return value;
   }
 
-  private static Map<String, byte[]> expected(int writes) {
+  private Map<String, byte[]> expected(int writes) {
     var map = new TreeMap<String, byte[]>();
     for (int i = 1; i <= writes; i++) {
       for (EngineBatch.Entry e : batch(i).entries()) {
@@ -113,8 +116,13 @@ class EngineCrashTest {
   }
 
   /** What happens after write {@code i}: flushes, compactions, collections. */
-  private static void maintain(SingleThreadedNode node, int i) {
+  private void maintain(SingleThreadedNode node, int i) {
     node.engine.retain(KeyRange.ALL, Math.max(0, i - 5));
+    if (overwrites) {
+      if (i % 16 == 0) node.scanOften(0, 200);
+      else if (i % 8 == 0) node.await(node.engine.flush());
+      return;
+    }
     if (i % 6 == 0) node.await(node.engine.flush());
     if (i % 30 == 0) node.await(node.engine.compact(KeyRange.ALL));
     if (i % 7 == 0) node.await(node.engine.putMetadata("mark", batch(i).entries().getFirst().value()));
@@ -130,9 +138,12 @@ class EngineCrashTest {
   }
 
   private SingleThreadedNode open(MemVfs disk, String sync) {
-    return new SingleThreadedNode(encrypted ? Encryption.over(disk) : disk, SEED,
-        Map.of("level0_compaction_trigger", "2", "level0_slowdown_trigger", "100", "sync",
-            sync, "wal_segment_size", "4KiB"));
+    return new SingleThreadedNode(encrypted ? Encryption.over(disk) : disk, SEED, options(sync));
+  }
+
+  private Map<String, String> options(String sync) {
+    return Map.of("level0_compaction_trigger", overwrites ? "4" : "2", "level0_slowdown_trigger", "100", "sync", sync,
+        "wal_segment_size", "4KiB");
   }
 
   private static int counter(SingleThreadedNode node) {
@@ -140,7 +151,7 @@ class EngineCrashTest {
     return value == null ? 0 : ByteBuffer.wrap(value).getInt();
   }
 
-  private static void check(SingleThreadedNode node, int least, int most, String where) {
+  private void check(SingleThreadedNode node, int least, int most, String where) {
     int writes = counter(node);
     assertTrue(writes >= least && writes <= most, where + ": " + writes + " writes are there, expected " + least
         + " to " + most);
@@ -217,6 +228,37 @@ class EngineCrashTest {
   void anEncryptedStoreSurvivesPowerLossAtEveryOperation(String sync) {
     encrypted = true;
     cutPower(sync, 1, 1, at -> SURVIVAL_RATES);
+  }
+
+  @Test
+  void theSecondWorkloadRecyclesFilesAndCompactsForScans() {
+    overwrites = true;
+    try (SingleThreadedNode node = new SingleThreadedNode(MemVfs.plain(), SEED, options("none"))) {
+      for (int i = 1; i <= WRITES; i++) {
+        node.engine.write(batch(i));
+        maintain(node, i);
+      }
+      for (String name : List.of("value_log.recycled_segments", "flush.for_scans", "compaction.for_scans")) {
+        assertTrue(node.count(name) > 1, name);
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"none, false, 9", "always, false, 23", "none, true, 31"})
+  void staleRecordsOfRecycledFilesNeverPassForNewOnes(String sync, boolean encrypts, int step) {
+    overwrites = true;
+    encrypted = encrypts;
+    cutPower(sync, 1, step, at -> List.of(at % 2 == 0 ? 0.5 : 0.9));
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @CsvSource({"none, false", "always, false", "none, true", "always, true"})
+  void staleRecordsOfRecycledFilesNeverPassForNewOnesAtAnyOperation(String sync, boolean encrypts) {
+    overwrites = true;
+    encrypted = encrypts;
+    cutPower(sync, 1, 1, at -> List.of(0.0, 0.5, 0.9, 1.0));
   }
 
   private void cutPower(String sync, int first, int step, LongFunction<List<Double>> survivalRates) {

@@ -8,8 +8,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -59,7 +61,8 @@ class EngineModelTest {
   private long order;
   private long now = 1000;
   private long retained;
-  private long collections;
+  private final Set<String> missingWork = new HashSet<>(List.of("value_log.collections", "value_log.recycled_segments",
+      "flush.for_scans", "compaction.for_scans"));
   /** Percentage of deletes among the writes; at times so high that scans meet long runs without live entries. */
   private int deletes = 17;
   private String where = "";
@@ -106,7 +109,7 @@ class EngineModelTest {
     reopen();
     checkScan(null, Direction.FORWARD);
     node.close();
-    assertTrue(collections > 0, () -> "no values were collected, seed " + seed);
+    assertEquals(Set.of(), missingWork, "seed " + seed);
     assertEquals(List.of(), disk.openPaths(), where);
   }
 
@@ -129,6 +132,7 @@ class EngineModelTest {
     else if (dice < 960) retain();
     else if (dice < 990) node.runTasks();
     else if (dice < 993) reopen();
+    else if (dice < 997) node.scanOften(FAMILIES[dice % 2], 300);
     if (random.nextInt(50) == 0) now += 5;
     if (random.nextInt(200) == 0) deletes = random.nextBoolean() ? 17 : 70;
   }
@@ -320,7 +324,7 @@ class EngineModelTest {
   private void reopen() {
     while (!pins.isEmpty()) unpin();
     if (random.nextBoolean()) node.runTasks();
-    collections += node.environment.metrics().counter("value_log.collections").getCount();
+    missingWork.removeIf(metric -> node.count(metric) > 0);
     node.close();
     assertEquals(List.of(), disk.openPaths(), where);
     node = open();

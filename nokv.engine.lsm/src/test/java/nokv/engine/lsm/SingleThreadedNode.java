@@ -9,6 +9,9 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.conformance.UseAfterCloseVfs;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
@@ -81,6 +84,20 @@ public final class SingleThreadedNode implements AutoCloseable {
       clock.advanceToNextTimer(Duration.ofHours(1));
     }
     result(future);
+  }
+
+  /** Opens so many scans of a family and reads the first entry of each. Runs tasks in between. */
+  void scanOften(int family, int scans) {
+    for (int i = 0; i < scans; i++) {
+      try (var cursor = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
+        cursor.next();
+      }
+      runTasks();
+    }
+  }
+
+  long count(String metric) {
+    return environment.metrics().counter(metric).getCount();
   }
 
   /** Fires all pending timers, then runs tasks. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import nokv.engine.lsm.compaction.CompactionPlan.CompactionReason;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.Span;
@@ -60,7 +61,7 @@ final class CompactionPicker {
     for (int level = 1; level < LevelLayout.LEVELS; level++) {
       for (TableMeta table : shape.level(level)) {
         if (!garbage.contains(table.number())) continue;
-        CompactionPlan job = pickGarbage(shape, level, table);
+        CompactionPlan job = mergeDown(shape, level, table, CompactionReason.GARBAGE);
         if (claims.isFree(job.span(), level, job.outputLevel())) return job;
       }
     }
@@ -73,27 +74,48 @@ final class CompactionPicker {
    */
   @Nullable
   CompactionPlan pickGarbageOnFullDisk(LevelLayout shape, InProgressCompactions claims, Set<Long> garbage) {
-    int base = sizes.baseLevel(shape);
     for (TableMeta table : shape.level(0)) {
       if (!garbage.contains(table.number())) continue;
-      List<TableMeta> chosen = level0Closure(shape, table.span());
-      List<TableMeta> below = shape.overlapping(base, CompactionPlan.coveringSpan(chosen));
-      var inputs = new ArrayList<>(CompactionPlan.inputs(0, chosen));
-      inputs.addAll(CompactionPlan.inputs(base, below));
-      CompactionPlan job = CompactionPlan.compaction(inputs, base, CompactionReason.GARBAGE);
-      if (claims.isFree(job.span(), 0, base)) return job;
+      CompactionPlan job = mergeLevel0(shape, table, CompactionReason.GARBAGE);
+      if (claims.isFree(job.span(), 0, job.outputLevel())) return job;
     }
     return pickGarbage(shape, claims, garbage);
   }
 
-  private static CompactionPlan pickGarbage(LevelLayout shape, int level, TableMeta table) {
+  /** Returns the first job that passes a test and merges one of these tables into a deeper level, or null. */
+  @Nullable
+  CompactionPlan pickForScans(LevelLayout shape, InProgressCompactions claims, Set<Long> scanned,
+      Predicate<CompactionPlan> test) {
+    for (int level = 0; level < LevelLayout.LAST_LEVEL; level++) {
+      for (TableMeta table : shape.level(level)) {
+        if (!scanned.contains(table.number())) continue;
+        CompactionPlan job = level == 0
+            ? mergeLevel0(shape, table, CompactionReason.SCANS)
+            : mergeDown(shape, level, table, CompactionReason.SCANS);
+        if (job.outputLevel() > level && claims.isFree(job.span(), level, job.outputLevel()) && test.test(job)) {
+          return job;
+        }
+      }
+    }
+    return null;
+  }
+
+  private CompactionPlan mergeLevel0(LevelLayout shape, TableMeta table, CompactionReason reason) {
+    int base = sizes.baseLevel(shape);
+    List<TableMeta> chosen = level0Closure(shape, table.span());
+    var inputs = new ArrayList<>(CompactionPlan.inputs(0, chosen));
+    inputs.addAll(CompactionPlan.inputs(base, shape.overlapping(base, CompactionPlan.coveringSpan(chosen))));
+    return CompactionPlan.compaction(inputs, base, reason);
+  }
+
+  private static CompactionPlan mergeDown(LevelLayout shape, int level, TableMeta table, CompactionReason reason) {
     var inputs = new ArrayList<>(CompactionPlan.inputs(level, List.of(table)));
     int to = level;
     for (int below = level + 1; below < LevelLayout.LEVELS && inputs.size() == 1; below++) {
       inputs.addAll(CompactionPlan.inputs(below, shape.overlapping(below, table.span())));
       if (inputs.size() > 1) to = below;
     }
-    return CompactionPlan.compaction(inputs, to, CompactionReason.GARBAGE);
+    return CompactionPlan.compaction(inputs, to, reason);
   }
 
   /** @param mayStay true if the result may be a table of level 0 */

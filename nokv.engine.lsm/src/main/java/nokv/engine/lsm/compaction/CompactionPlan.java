@@ -19,7 +19,7 @@ public record CompactionPlan(List<Input> inputs, int outputLevel, CompactionReas
     Set<SegmentId> relocatedSegments) {
   /** The reason for a job. */
   public enum CompactionReason {
-    LEVEL_TOO_LARGE, GARBAGE, RANGE_REQUESTED, RANGE_ERASED, VALUE_COLLECTION
+    LEVEL_TOO_LARGE, GARBAGE, SCANS, RANGE_REQUESTED, RANGE_ERASED, VALUE_COLLECTION
   }
 
   /** An input table and its level. */
@@ -41,7 +41,7 @@ public record CompactionPlan(List<Input> inputs, int outputLevel, CompactionReas
    * Returns true if the table can change its level without being rewritten: it overlaps nothing at the output level.
    */
   public boolean isTrivialMove() {
-    return reason == CompactionReason.LEVEL_TOO_LARGE && inputs.size() == 1;
+    return (reason == CompactionReason.LEVEL_TOO_LARGE || reason == CompactionReason.SCANS) && inputs.size() == 1;
   }
 
   public long inputBytes() {

@@ -3,6 +3,7 @@ package nokv.engine.lsm.compaction;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.engine.lsm.compaction.CompactionPlan.CompactionReason;
 import nokv.engine.lsm.manifest.LevelLayout;
@@ -59,6 +60,16 @@ public final class CompactionQueue {
       }
     }
     return null;
+  }
+
+  /**
+   * Returns a job that merges a table into a deeper level, or null.
+   *
+   * @param scanned numbers of the candidates
+   * @param test the first job that passes it is returned
+   */
+  public synchronized @Nullable ClaimedPlan nextForScans(Set<Long> scanned, Predicate<CompactionPlan> test) {
+    return claim(picker.pickForScans(layout.get(), claims, scanned, test));
   }
 
   /** Returns a job that compacts a span down to its last level; null if the span is empty or overlaps a claim. */

@@ -1,6 +1,7 @@
 package nokv.engine.lsm.level;
 
 import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -29,6 +30,7 @@ public final class TableFile extends RefCounted {
   private final TableReader reader;
   private final TableFileManager fileManager;
   private final LongAdder skippedEntries = new LongAdder();
+  private final AtomicLong scanCost = new AtomicLong();
   private volatile boolean obsolete;
 
   TableFile(TableMeta meta, TableReader reader, TableFileManager fileManager) {
@@ -154,6 +156,16 @@ public final class TableFile extends RefCounted {
       return false;
     }
     return 2 * meta.deletes() >= meta.entries() || meta.rangeTombstones() > 0 || expired;
+  }
+
+  /** Adds to {@link #scanCost}. */
+  public void addScanCost(long bytes) {
+    scanCost.addAndGet(bytes);
+  }
+
+  /** The time that scans have lost to this table as a further source, in bytes that a compaction writes meanwhile. */
+  public long scanCost() {
+    return scanCost.get();
   }
 
   public long pinnedBytes() {

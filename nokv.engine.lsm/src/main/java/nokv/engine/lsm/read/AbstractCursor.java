@@ -56,6 +56,7 @@ public abstract class AbstractCursor implements EngineCursor {
   private final boolean hasActive;
   private byte[] rememberedKey = new byte[64];
   private int rememberedKeyLength;
+  private @Nullable Runnable closeListener;
 
   /**
    * Takes ownership of the pin.
@@ -195,8 +196,34 @@ public abstract class AbstractCursor implements EngineCursor {
         rememberedKeyLength - InternalKey.TRAILER_BYTES);
   }
 
+  /**
+   * Returns the tables that a compaction could spare this cursor: those of level 0, and of each further level but the
+   * deepest the one at which it begins. Empty if it has only one source in tables.
+   */
+  public final List<TableFile> mergeableTables(boolean ascending) {
+    var span = new Span(new KeyBound(family, range.start()), KeyBound.endOf(family, range.end()));
+    var sources = new ArrayList<TableFile>();
+    int ofLevel0 = 0;
+    for (int level = 0; level < LevelLayout.LEVELS; level++) {
+      List<TableFile> tables = pin.superVersion.levels.overlapping(level, span);
+      if (level > 0 && tables.size() > 1) sources.add(ascending ? tables.getFirst() : tables.getLast());
+      else for (TableFile table : tables) if (table.mayContain(rangeStart, rangeEnd)) sources.add(table);
+      if (level == 0) ofLevel0 = sources.size();
+    }
+    return sources.size() < 2 ? List.of() : sources.subList(0, Math.max(ofLevel0, sources.size() - 1));
+  }
+
+  /** Sets a task for the first {@link #close}. */
+  public final void onClose(Runnable listener) {
+    closeListener = listener;
+  }
+
   @Override
   public void close() {
+    if (closeListener instanceof Runnable listener) {
+      closeListener = null;
+      listener.run();
+    }
     iterator.close();
     pin.close();
   }
