@@ -159,9 +159,13 @@ final class ValueLogTest {
         disk.cutPowerAt(at);
         var synced = new Model();
         var unsynced = new Model();
-        long s = seed;
-        assertTrue(MemVfs.isPowerOff(
-            assertThrows(RuntimeException.class, () -> workload(disk, synced, unsynced, s), where)), where);
+        try {
+          workload(disk, synced, unsynced, seed);
+        } catch (RuntimeException e) {
+          assertTrue(MemVfs.isPowerOff(e), where);
+        }
+        // Closing ignores a failure to free spare files.
+        assertTrue(disk.poweredOff(), where);
         MemVfs after = disk.afterPowerLoss(survival);
         secondLife(after, synced, unsynced, where);
       }

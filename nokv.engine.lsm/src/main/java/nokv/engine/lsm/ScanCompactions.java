@@ -90,7 +90,7 @@ final class ScanCompactions {
     if (++scans[slot] < SCANS_PER_SAMPLE) return;
     scans[slot] = 0;
     List<TableFile> tables = cursor.mergeableTables(direction == Direction.FORWARD);
-    if (tables.isEmpty() && versions.current().active.isEmpty()) return;
+    if (tables.isEmpty() && versions.current().active.entries() == 0) return;
     cursor.onClose(() -> charge(tables, Math.min(cursor.steps(), MAX_STEPS)));
   }
 
@@ -109,7 +109,8 @@ final class ScanCompactions {
   }
 
   private void review() {
-    long memtableBytes = versions.current().active.isEmpty() ? 0 : versions.current().active.bytes();
+    var active = versions.current().active;
+    long memtableBytes = active.entries() == 0 ? 0 : active.bytes();
     LevelLayout shape = versions.layout();
     long price = memtableBytes + shape.bytes(0) + shape.bytes(options.levels().baseLevel(shape));
     boolean flush;

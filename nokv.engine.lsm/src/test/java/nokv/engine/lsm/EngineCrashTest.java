@@ -245,7 +245,7 @@ class EngineCrashTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"none, false, 9", "always, false, 23", "none, true, 31"})
+  @CsvSource({"none, false, 13", "always, false, 59", "none, true, 61"})
   void staleRecordsOfRecycledFilesNeverPassForNewOnes(String sync, boolean encrypts, int step) {
     overwrites = true;
     encrypted = encrypts;

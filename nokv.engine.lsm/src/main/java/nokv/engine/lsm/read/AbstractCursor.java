@@ -76,7 +76,7 @@ public abstract class AbstractCursor implements EngineCursor {
     rangeEndWord = rangeEnd == null ? 0 : InternalKey.firstWord(rangeEnd);
     hasRangeTombstones = pin.superVersion.hasRangeTombstones();
     maxVersions = hasRangeTombstones ? new ArrayList<>() : List.of();
-    hasActive = !pin.superVersion.active.isEmpty();
+    hasActive = pin.superVersion.active.entries() > 0;
     boolean needsOldKeys = hasRangeTombstones && after != NO_VERSION && pin.superVersion.hasRangeTombstonesAfter(after);
     this.after = needsOldKeys ? NO_VERSION : after;
     iterator = merge(pin.superVersion, new Span(new KeyBound(family, range.start()), KeyBound.endOf(family, end)),
@@ -150,7 +150,7 @@ public abstract class AbstractCursor implements EngineCursor {
 
   /** Returns true if a new seek finds every write to the memtables of this super version. */
   final boolean seesAllWrites() {
-    return hasActive || pin.superVersion.active.isEmpty();
+    return hasActive || pin.superVersion.active.entries() == 0;
   }
 
   /** Number of iterator moves, which is the cost of a scan except for block reads. */
