@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  * target is resolved as soon as the whole range has reached it. No other mechanism decides what is complete.
  *
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
- * target is opened only some milliseconds after the last: the changes in between share its cost. The interval grows with
- * the number of changes in the last one, sooner where a target costs requests. A write after a pause never waits.
+ * target is opened only some milliseconds after the last: the changes in between share its cost. The interval grows
+ * with the number of changes in the last one, sooner where a target costs requests. A write after a pause never waits.
  */
 
 /** Reads the changes of a range. */
