@@ -12,5 +12,6 @@
 
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>provided</scope></dependency>
   </dependencies>
 </project>

@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -21,6 +22,8 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
+import nokv.testkit.FreePorts;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -58,7 +61,8 @@ final class FromConfigTest {
   @Test
   void closingAClientEndsAllCallsOfOtherThreads() throws Exception {
     String example = Files.readString(Path.of("..", "raft_config.example.json"));
-    Path file = Files.writeString(directory.resolve("raft_config.json"), example.replaceAll(":20\\d\\d", ":1"));
+    Path file = Files.writeString(directory.resolve("raft_config.json"),
+        Pattern.compile(":20\\d{3}").matcher(example).replaceAll(port -> ":" + FreePorts.free()));
     byte[] key = {1};
     List<Consumer<KvStore>> calls = List.of(store -> store.get(key), store -> store.put(key, key),
         store -> store.multiGet(ColumnFamily.DEFAULT, List.of(key)),
@@ -66,7 +70,7 @@ final class FromConfigTest {
         store -> store.transact(transaction -> transaction.get(key)),
         store -> store.contains(ColumnFamily.DEFAULT, key),
         store -> store.scan(ColumnFamily.DEFAULT, KeyRange.ALL, Direction.FORWARD).next());
-    for (int round = 0; round < 5; round++) {
+    for (int round = 0; round < 5; round += LongRun.choose(3, 1)) {
       var ends = new ArrayList<CompletableFuture<Void>>();
       try (KvStore store = NoKV.fromConfig(file)) {
         for (Consumer<KvStore> call : calls) {

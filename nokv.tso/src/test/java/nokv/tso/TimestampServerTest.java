@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -17,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 final class TimestampServerTest {
   @Test
   void timestampsNeverDecreaseUnderPausesKillsClockJumpsAndLostResponses() {
-    disturbed(1, 200);
+    disturbed(1, LongRun.choose(60, 200));
   }
 
   @Tag("long")

@@ -17,6 +17,7 @@ import java.util.TreeMap;
 import nokv.spi.Vfs.Mode;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -241,7 +242,7 @@ final class MemVfsPowerLossTest {
    */
   @Test
   void randomOperationsLoseOnlyWhatIsUnsynced() {
-    for (int round = 0; round < 30; round++) {
+    for (int round = 0; round < LongRun.choose(4, 30); round++) {
       long seed = System.nanoTime();
       var random = new SplittableRandom(seed);
       var disk = MemVfs.strict(seed);

@@ -32,6 +32,7 @@ import nokv.spi.ValueStoreProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
@@ -138,7 +139,7 @@ final class ValueLogTest {
   @ParameterizedTest
   @ValueSource(doubles = {0, 0.5, 1})
   void syncedValuesSurvivePowerLossAtEveryOperation(double survival) {
-    loseThePowerEverywhere(survival, 1, 4);
+    loseThePowerEverywhere(survival, 1, LongRun.choose(1, 4));
   }
 
   @Tag("long")
@@ -210,7 +211,7 @@ final class ValueLogTest {
     var model = new Model();
     ValueStore store = open(disk, false, "space_amplification", "1.4");
     store.recovered(List.of());
-    for (int step = 0; step < 3000; step++) {
+    for (int step = 0; step < LongRun.choose(1000, 3000); step++) {
       String where = "step " + step + ", seed " + seed;
       switch (random.nextInt(40)) {
         case 0 -> {

@@ -23,13 +23,13 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: checkpoints, backups and restored stores hold what the original held, and the stores are independent. Method:
@@ -97,7 +97,7 @@ class CheckpointAndBackupTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @Seeds({1, 2, 3})
   void aCheckpointEqualsTheStoreAndIsIndependentOfIt(long seed) {
     random = new SplittableRandom(seed);
     var disk = MemVfs.strict(seed);
@@ -163,7 +163,7 @@ class CheckpointAndBackupTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @Seeds({1, 2, 3})
   void fullAndIncrementalBackupsRestoreTheBackedUpState(long seed) {
     random = new SplittableRandom(seed);
     var disk = MemVfs.plain();

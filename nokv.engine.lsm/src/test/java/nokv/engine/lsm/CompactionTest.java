@@ -24,6 +24,7 @@ import nokv.spi.ForwardingVfs;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import nokv.vlog.VlogProvider;
 import org.junit.jupiter.api.Test;
@@ -206,7 +207,7 @@ class CompactionTest {
   void theLastLevelHoldsNineTenthsAtAnySize() {
     var random = new SplittableRandom(7);
     try (var node = new SingleThreadedNode(MemVfs.plain(), 1, Map.of())) {
-      for (int i = 1; i <= 60_000; i++) {
+      for (int i = 1; i <= LongRun.choose(30_000, 60_000); i++) {
         put(node, random.nextInt(20_000), Timestamp.of(i, 0), 0);
         if (i % 100 == 0) node.engine.retain(KeyRange.ALL, Timestamp.of(i, 0));
         if (i % 10_000 != 0) continue;

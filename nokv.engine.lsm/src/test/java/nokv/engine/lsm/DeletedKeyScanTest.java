@@ -15,6 +15,7 @@ import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.engine.lsm.read.AbstractCursor;
 import nokv.spi.EngineBatch;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -191,6 +192,8 @@ class DeletedKeyScanTest {
   void aScanCostsWhatItReturns(Load load) {
     for (Place place : Place.values()) {
       for (boolean snapshot : new boolean[] {false, true}) {
+        // In every build, each load has a third of the combinations.
+        if ((load.ordinal() + 2 * place.ordinal() + (snapshot ? 1 : 0)) % LongRun.choose(3, 1) != 0) continue;
         live.clear();
         byAge.clear();
         run(load, place, snapshot);

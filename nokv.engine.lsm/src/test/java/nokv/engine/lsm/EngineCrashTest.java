@@ -17,6 +17,7 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,6 +39,8 @@ class EngineCrashTest {
   private static final int WRITES = 75;
   private static final byte[] COUNTER = "counter".getBytes();
   private static final List<Double> SURVIVAL_RATES = List.of(0.0, 0.5, 1.0);
+  /** Every build takes a sample of the operations. It shares no divisor with the other periods of this class. */
+  private static final int STRIDE = LongRun.choose(7, 1);
 
   private boolean encrypted;
   /** The second workload: scans, and few values of one size, whose records take the places of stale ones. */
@@ -198,14 +201,14 @@ class EngineCrashTest {
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
   void acknowledgedWritesSurvivePowerLossAtEveryOperation(int first) {
-    cutPower("always", first, 2, at -> SURVIVAL_RATES);
+    cutPower("always", first, 2 * STRIDE, at -> SURVIVAL_RATES);
   }
 
   /** Every other operation has one of the two modes and one of the survival rates. */
   @ParameterizedTest
   @CsvSource({"none, 1", "interval, 3"})
   void withoutSyncsAPrefixOfTheWritesSurvivesPowerLoss(String sync, int first) {
-    cutPower(sync, first, 4, at -> List.of(SURVIVAL_RATES.get((int) (at % 3))));
+    cutPower(sync, first, 4 * STRIDE, at -> List.of(SURVIVAL_RATES.get((int) (at % 3))));
   }
 
   @Tag("long")
@@ -219,7 +222,7 @@ class EngineCrashTest {
   @ValueSource(strings = {"always", "none"})
   void anEncryptedStoreSurvivesPowerLoss(String sync) {
     encrypted = true;
-    cutPower(sync, 1, 13, at -> List.of(0.5));
+    cutPower(sync, 1, LongRun.choose(43, 13), at -> List.of(0.5));
   }
 
   @Tag("long")
@@ -298,7 +301,7 @@ class EngineCrashTest {
   @ParameterizedTest
   @CsvSource({"none", "interval"})
   void afterAKillAndAnOpeningAPowerLossLeavesAStoreThatOpens(String sync) {
-    for (long seed = 1; seed <= 60; seed++) {
+    for (long seed = 1; seed <= LongRun.choose(20, 60); seed++) {
       var disk = MemVfs.strict(seed);
       SingleThreadedNode killed = open(disk, sync);
       int writes = (int) (seed % 40) + 1;

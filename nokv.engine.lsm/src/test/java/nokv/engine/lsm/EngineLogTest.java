@@ -14,6 +14,7 @@ import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -126,7 +127,7 @@ class EngineLogTest {
   void loggedCommandsAreAppliedAfterPowerLossAtEveryOperation(int from, double survival) {
     var whole = MemVfs.strict(1);
     assertEquals(COMMANDS, run(whole));
-    for (long at = from; at <= whole.operations(); at += 5) {
+    for (long at = from; at <= whole.operations(); at += LongRun.choose(13, 5)) {
       var disk = MemVfs.strict(at);
       disk.cutPowerAt(at);
       int acknowledged = run(disk);

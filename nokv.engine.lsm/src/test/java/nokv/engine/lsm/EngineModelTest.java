@@ -20,6 +20,8 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.spi.Version;
+import nokv.testkit.LongRun;
+import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -68,9 +70,9 @@ class EngineModelTest {
   private String where = "";
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2})
+  @Seeds({1, 2})
   void readsMatchAListOfAllWrites(long runSeed) {
-    run(runSeed, 3000);
+    run(runSeed, LongRun.choose(2000, 3000));
   }
 
   @Tag("long")
@@ -83,7 +85,7 @@ class EngineModelTest {
   @Test
   void readsOfAnEncryptedStoreMatchAListOfAllWrites() {
     encrypted = true;
-    run(1, 3000);
+    run(1, LongRun.choose(1000, 3000));
   }
 
   @Tag("long")

@@ -25,6 +25,7 @@ import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EventLog;
 import nokv.testkit.ManualClock;
+import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
@@ -32,7 +33,6 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** A disk that fills up with garbage, and the rate limit of the compactions that reclaim it. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -182,7 +182,7 @@ class FullDiskTest {
    * are overwritten on small disks, while the clean-up runs rarely and at any moment.
    */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
+  @Seeds({1, 2, 3, 4, 5, 6, 7, 8})
   void aDiskFullOfGarbageFreesItselfEveryTime(long seed) {
     var random = new SplittableRandom(seed);
     var disk = MemVfs.plain();
@@ -267,7 +267,7 @@ class FullDiskTest {
 
   /** An application that is restarted retries its writes, and so must not use up what the last run has released. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6})
+  @Seeds({1, 2, 3, 4, 5, 6})
   void aFullStoreStaysUsableHoweverOftenItIsReopened(long seed) {
     var random = new SplittableRandom(seed);
     var disk = MemVfs.plain();
@@ -327,7 +327,7 @@ class FullDiskTest {
    * free space from outside.
    */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @Seeds({1, 2, 3, 4, 5})
   void aRepeatedlyFullDiskLosesNothingAndIsFreedByDeletes(long seed) {
     var random = new SplittableRandom(seed);
     var disk = MemVfs.strict(seed);

@@ -16,10 +16,10 @@ import nokv.api.KeyRange;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
+import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: ingested versions are all present as if they had been written, or none is, despite concurrent writes; erased
@@ -104,7 +104,7 @@ class IngestJobTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @Seeds({1, 2, 3, 4, 5})
   void ingestedVersionsActLikeWritesAndErasedOnesAreGone(long seed) {
     random = new SplittableRandom(seed);
     var disk = MemVfs.strict(seed);

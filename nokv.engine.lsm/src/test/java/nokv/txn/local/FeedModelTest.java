@@ -20,6 +20,7 @@ import nokv.api.WriteBatch;
 import nokv.conformance.ChangeChecker;
 import nokv.engine.lsm.BoundarySizes;
 import nokv.spi.txn.Stages;
+import nokv.testkit.Seeds;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,7 +28,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: the copy that a feed's reader keeps equals the store at each resolved version, and no version of any key is
@@ -38,7 +38,7 @@ final class FeedModelTest {
   private static final int LONG_SEEDS = 1_000;
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @Seeds({1, 2, 3})
   void theReadersCopyEqualsTheStoreAtEachResolvedVersion(long seed) {
     run(seed, 500);
   }

@@ -17,6 +17,7 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.Options;
 import nokv.spi.StorageEngine;
 import nokv.spi.ValueStore;
+import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
 import nokv.vfs.fault.FaultVfs;
 import nokv.vlog.VlogProvider;
@@ -25,7 +26,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The same guarantees on the real engine with its own threads. Every file operation and every hand-over between threads
@@ -186,7 +186,7 @@ final class LsmStoreModelTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {11, 12, 13, 14})
+  @Seeds({11, 12, 13, 14})
   void storeMatchesTheModel(long seed) {
     run(seed, 3_000);
   }

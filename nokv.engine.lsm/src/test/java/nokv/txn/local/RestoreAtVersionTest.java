@@ -19,6 +19,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.WriteBatch;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -49,7 +50,7 @@ final class RestoreAtVersionTest {
     }
     long full = new ArrayList<>(states.keySet()).get(WRITES - 1);
     var versions = new ArrayList<>(states.tailMap(full).keySet());
-    for (int i = 0; i < 10; i++) {
+    for (int i = 0; i < LongRun.choose(4, 10); i++) {
       long at = i == 0 ? full : i == 1 ? versions.getLast() : versions.get(random.nextInt(versions.size()));
       Path restored = directory.resolve("restored" + i);
       NoKV.restore(restored, backups, at);

@@ -38,11 +38,11 @@ import nokv.engine.lsm.BoundarySizes;
 import nokv.spi.StorageEngine;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Stages;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: the store behaves like a sorted map under any sequence of operations, including conflicts. Method: random
@@ -90,7 +90,7 @@ class StoreModelTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
+  @Seeds({1, 2, 3, 4, 5, 6, 7, 8})
   void storeMatchesTheModel(long seed) {
     new Run(seed, new ManualEnvironment(), new MapBed()).steps(5_000);
   }

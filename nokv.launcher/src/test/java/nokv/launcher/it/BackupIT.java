@@ -133,9 +133,9 @@ final class BackupIT {
 
   /** Runs the command until it has added a backup. */
   private void follow(ServerProcess server, Path series) throws Exception {
-    var command = new ArrayList<>(List.of(ServerProcess.DISTRIBUTION.resolve("bin/nokv-launcher").toString()));
-    command.addAll(List.of(at(server, "backup", "--follow", "--to", series.toString())));
-    Process process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    List<String> arguments = List.of(at(server, "backup", "--follow", "--to", series.toString()));
+    Process process = ServerProcess.process(ServerProcess.DISTRIBUTION, Map.of(), arguments)
+        .redirectError(ProcessBuilder.Redirect.INHERIT).start();
     try (var output = process.inputReader()) {
       String line = output.readLine();
       assertTrue(line != null && line.contains("has every state up to"), line);

@@ -2,7 +2,6 @@ package nokv.launcher.it;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -26,6 +25,8 @@ import nokv.history.TimestampChecker;
 import nokv.history.Workload;
 import nokv.history.WorkloadClient;
 import nokv.launcher.InProcessLauncher;
+import nokv.testkit.Await;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
@@ -51,7 +52,7 @@ final class ConsistencyIT {
 
   @Test
   void clientsSeeOneStoreWhileRegionsChangeAndPartsFail() throws Exception {
-    run(Duration.ofSeconds(20), 8);
+    run(Duration.ofSeconds(LongRun.choose(6, 20)), 8);
   }
 
   @Tag("long")
@@ -96,6 +97,8 @@ final class ConsistencyIT {
           nemesis.strike();
         }
         String how = "seed " + SEED + " (-Dtest.argLine=-Dnokv.seed=" + SEED + "), which " + nemesis;
+        Await.until("the clients have enough results; " + how,
+            () -> clients.failed() || workload.size().least() > 50 && hotKeys.least() > 10);
         clients.end(how);
         new WorkloadClient(store, workload, random, ConsistencyIT::shortDelay).readAll().toCompletableFuture().join();
         System.out.printf("%s, %s, %d timestamps; the longest request took %d ms while regions were changed; %s%n",
@@ -103,11 +106,9 @@ final class ConsistencyIT {
         assertNull(workload.violation(), how);
         assertNull(redis.violation(), how);
         assertNull(TimestampChecker.violation(timestamps.calls()), how);
-        assertTrue(workload.size().least() > 50, how);
         try (RawClient client = connect(machines, 0)) {
           assertNull(hotKeys.violation(client::call), how);
         }
-        assertTrue(hotKeys.least() > 10, how);
       }
     }
   }

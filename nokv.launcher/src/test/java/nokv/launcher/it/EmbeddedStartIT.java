@@ -21,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The start of an application with an embedded store, as the guide describes it. */
 final class EmbeddedStartIT {
+  /** The measurement is repeated only after a miss. */
   private static final int ROUNDS = 3;
   /** Half, and what a busy machine adds. */
   private static final double MAX_SHARE = 0.7;
@@ -67,7 +68,7 @@ final class EmbeddedStartIT {
     run(directory, jars, "-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:AOTCacheOutput=app.aot");
     long without = Long.MAX_VALUE;
     long with = Long.MAX_VALUE;
-    for (int round = 0; round < ROUNDS; round++) {
+    for (int round = 0; round < ROUNDS && with >= MAX_SHARE * without; round++) {
       without = Math.min(without, run(directory, jars));
       with = Math.min(with,
           run(directory, jars, "-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:AOTCache=app.aot"));

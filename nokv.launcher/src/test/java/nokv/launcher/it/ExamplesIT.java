@@ -102,6 +102,7 @@ final class ExamplesIT {
   }
 
   /** The program is killed while it writes and indexes. */
+  @Tag("long")
   @Test
   void theSearchIndexHasExactlyTheStoredDocumentsAfterKills(@TempDir Path work) throws Exception {
     maven(work, "search", "compile", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath",

@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.SplittableRandom;
 import nokv.launcher.InProcessLauncher;
+import nokv.testkit.LongRun;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,7 +30,7 @@ final class KillIT {
 
   @Test
   void acknowledgedWritesSurviveSigkill() throws Exception {
-    killAndReadBack(new SplittableRandom().nextLong(), 3, 2_000);
+    killAndReadBack(new SplittableRandom().nextLong(), LongRun.choose(2, 3), LongRun.choose(1_000, 2_000));
   }
 
   /** The full load of 500,000 keys, which takes several minutes. */
@@ -60,7 +61,7 @@ final class KillIT {
     long seed = new SplittableRandom().nextLong();
     var random = new SplittableRandom(seed);
     var load = new WriteLoad(seed, 4, MAX_VALUE);
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < LongRun.choose(1, 3); i++) {
       String rule = "-Dfault.rules=[{ op = sync, path = \"*\", nth = " + (20 + random.nextInt(150))
           + ", action = power-cut }]";
       try (var server = ServerProcess.start(directory, MEMTABLE, "-Dplugins.vfs=fault",
@@ -78,7 +79,7 @@ final class KillIT {
 
   @Test
   void withoutSyncTheSurvivorsOfAKillAreAPrefix() throws Exception {
-    survivorsAreAPrefix(3_000, "-Dengine.sync=none");
+    survivorsAreAPrefix(LongRun.choose(1_000, 3_000), "-Dengine.sync=none");
   }
 
   @Test

@@ -18,13 +18,14 @@ import nokv.spi.Environment;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import nokv.testkit.LongRun;
 import nokv.testkit.ManualClock;
 import nokv.testkit.RawClient;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a field of a hash is gone for every command from the millisecond of its expiry on, and the hash with its last
@@ -33,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 final class FieldExpiryModelTest {
   private static final List<String> KEYS = List.of("a", "b", "c");
-  private static final int COMMANDS = 300;
+  private static final int COMMANDS = LongRun.choose(150, 300);
   /** More fields than a small hash can have. */
   private static final int MANY = 140;
 
@@ -69,7 +70,7 @@ final class FieldExpiryModelTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2})
+  @Seeds({1, 2})
   void fieldsDisappearForEveryCommandAtTheirExpiry(long seed) throws IOException {
     var random = new Random(seed);
     for (int round = 0; round < COMMANDS; round++) {

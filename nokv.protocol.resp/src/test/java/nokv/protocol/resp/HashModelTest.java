@@ -18,9 +18,9 @@ import nokv.api.ColumnFamily;
 import nokv.api.NoKV;
 import nokv.api.WriteBatch;
 import nokv.testkit.RawClient;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a hash behaves like a map; it returns its fields in insertion order while it is small, and in byte order once
@@ -41,7 +41,7 @@ final class HashModelTest {
   Path directory;
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2})
+  @Seeds({1, 2})
   void aHashBehavesAsAMapInInsertionOrder(long seed) throws IOException {
     var random = new Random(seed);
     writeAsOlderBuild("old", "c", "a", "b");

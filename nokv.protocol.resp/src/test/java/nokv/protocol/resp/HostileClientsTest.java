@@ -12,6 +12,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import nokv.testkit.Await;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 
@@ -244,7 +245,7 @@ final class HostileClientsTest {
 
   @Test
   void aSubscriberThatDoesNotReadIsClosedAndOthersGetEveryMessage() throws Exception {
-    int messages = 500;
+    int messages = LongRun.choose(250, 500);
     try (var served = TestServer.inMemory();
         var speaking = served.client();
         var deaf = served.client();
@@ -348,8 +349,8 @@ final class HostileClientsTest {
         keys.append(" k").append(i);
       }
       assertEquals(5 + 10 * (value.length() + 12), client.call(keys.toString()).length());
-      client.call("RPUSH list " + "element ".repeat(100_000));
-      assertEquals(9 + 100_000 * 13, client.call("LRANGE list 0 -1").length());
+      client.call("RPUSH list " + ("e".repeat(200) + " ").repeat(6_500));
+      assertEquals(7 + 6_500 * 208, client.call("LRANGE list 0 -1").length());
     }
   }
 }

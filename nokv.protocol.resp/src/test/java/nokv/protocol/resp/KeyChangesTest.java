@@ -27,6 +27,7 @@ import nokv.protocol.resp.server.RespFrontend;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -302,7 +303,7 @@ final class KeyChangesTest {
 
   /** Each load is cut somewhere, and a small change would still fit behind a large one that does not. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @Seeds({1, 2, 3})
   void aBacklogOfSmallAndLargeChangesArrivesWithoutGaps(long seed) throws IOException {
     var random = new Random(seed);
     var options = NoKV.options().vfs("mem").set("engine.sync", "none").set("engine.memtable_size", "1MiB");

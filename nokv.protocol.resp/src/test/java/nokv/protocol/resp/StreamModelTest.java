@@ -10,16 +10,17 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a stream and its group behave like a map of entries and a map of pending entries. Method: apply random commands
  * from printed seeds to both, and compare the complete state after each.
  */
 final class StreamModelTest {
-  private static final int COMMANDS = 400;
+  private static final int COMMANDS = LongRun.choose(300, 400);
 
   private final TreeMap<Integer, String> entries = new TreeMap<>();
   /** Pending entries with their consumers. */
@@ -29,7 +30,7 @@ final class StreamModelTest {
   private int delivered;
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4})
+  @Seeds({1, 2, 3, 4})
   void aStreamAndItsGroupBehaveAsMaps(long seed) throws IOException {
     var random = new Random(seed);
     try (var served = TestServer.inMemory(); var client = served.client()) {

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import nokv.testkit.LongRun;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
@@ -89,10 +90,11 @@ final class ToolsTest {
   /** Runs every test of redis-benchmark, with and without pipelining. */
   @Test
   void redisBenchmarkRunsEveryOneOfItsTests() throws Exception {
+    String requests = LongRun.choose("400", "2000");
     for (String pipeline : List.of("1", "16")) {
       try (var served = TestServer.inMemory()) {
-        String said = run(new byte[0], tool("redis-benchmark"), "-p", port(served), "-n", "2000", "-c", "20", "-r",
-            "1000", "-P", pipeline, "--csv");
+        String said = run(new byte[0], tool("redis-benchmark"), "-p", port(served), "-n", requests, "-c", "20",
+            "-r", "1000", "-P", pipeline, "--csv");
         assertEquals(List.of("PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "LPUSH", "RPUSH", "LPOP", "RPOP",
             "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN", "LPUSH", "LRANGE_100", "LRANGE_300",
             "LRANGE_500", "LRANGE_600", "MSET"), tests(said), said);

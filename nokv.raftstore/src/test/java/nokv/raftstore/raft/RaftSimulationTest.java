@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import nokv.raftstore.raft.SimulatedNode.Defect;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -21,7 +22,8 @@ class RaftSimulationTest {
 
   @Test
   void safetyHoldsUnderFaultsAndTheGroupRecovers() {
-    assertTrue(run(0, SEEDS) > SEEDS * 50L, "the group hardly ever worked");
+    int seeds = LongRun.choose(50, SEEDS);
+    assertTrue(run(0, seeds) > seeds * 50L, "the group hardly ever worked");
   }
 
   @Tag("long")

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import nokv.raftstore.proto.Region;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -64,7 +65,7 @@ class BusyMachineTest {
 
   /** The whole machine stands still for longer than an election timeout, as if frozen or overloaded. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @Seeds({1, 2, 3, 4, 5})
   void aPauseOfTheWholeMachineChangesNoLeader(long seed) {
     var cluster = started(seed);
     var before = terms(cluster);
@@ -80,7 +81,7 @@ class BusyMachineTest {
 
   /** One process after the other is late, but the leaders are never silent for an election timeout. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @Seeds({1, 2, 3, 4, 5})
   void aStoreThatWasPausedStartsNoElection(long seed) {
     var cluster = started(seed);
     var before = terms(cluster);
@@ -96,7 +97,7 @@ class BusyMachineTest {
 
   /** The missed time must end the lease: another store may lead by then. Every read checks this. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @Seeds({1, 2, 3, 4, 5})
   void aLeaderThatWasPausedReadsNothingOld(long seed) {
     var cluster = started(seed);
     for (int i = 0; i < 10; i++) {

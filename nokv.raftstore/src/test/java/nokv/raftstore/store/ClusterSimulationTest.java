@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import java.time.Duration;
 import java.util.stream.LongStream;
+import nokv.testkit.LongRun;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -24,9 +26,9 @@ class ClusterSimulationTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 51})
+  @Seeds({1, 51})
   void guaranteesHoldUnderFaults(long first) {
-    run(first, 10);
+    run(first, LongRun.choose(3, 10));
   }
 
   /**

@@ -8,6 +8,7 @@ import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
 import nokv.raftstore.store.DefectInjector.CallSite;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -69,7 +70,7 @@ class DefectDetectionTest {
   @ParameterizedTest
   @EnumSource
   void endsWell(DefectScenarios scenario) {
-    for (long seed = 1; seed <= SEEDS; seed++) scenario.run(seed);
+    for (long seed = 1; seed <= LongRun.choose(2, SEEDS); seed++) scenario.run(seed);
   }
 
   @ParameterizedTest

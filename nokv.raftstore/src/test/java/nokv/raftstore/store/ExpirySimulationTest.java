@@ -15,6 +15,7 @@ import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.testkit.Seeds;
 import nokv.testkit.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,7 +37,7 @@ class ExpirySimulationTest {
   private static final long SLACK_NANOS = 200_000_000;
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5})
+  @Seeds({1, 2, 3, 4, 5})
   void aTimeToLiveIsTrueTimeThoughAllClocksAreHoursApart(long seed) {
     new ExpiryRun(seed).run(Duration.ofSeconds(60));
   }

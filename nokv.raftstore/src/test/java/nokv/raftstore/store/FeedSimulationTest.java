@@ -32,6 +32,7 @@ import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.Kind;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.Stages;
+import nokv.testkit.Seeds;
 import nokv.testkit.Simulation;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -39,7 +40,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: the copy that a feed's reader keeps equals the cluster at each resolved version, and no version of any key is
@@ -66,7 +66,7 @@ final class FeedSimulationTest {
   private static final Duration RECORD_INTERVAL = Duration.ofMillis(200);
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2})
+  @Seeds({1, 2})
   void theReadersCopyEqualsTheClusterAtEachResolvedVersion(long seed) {
     new Run(seed).read(40);
   }

@@ -26,10 +26,10 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.txn.Stages;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: placement balances regions and leaders and replaces the peers of a lost store, without losing or duplicating
@@ -48,7 +48,7 @@ final class PlacementSimulationTest {
       Duration.ofSeconds(3), 0);
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4})
+  @Seeds({1, 2, 3, 4})
   void aStoreThatIsGoneIsReplacedAndLeadersAreSpread(long seed) {
     new PlacementRun(seed).run();
   }

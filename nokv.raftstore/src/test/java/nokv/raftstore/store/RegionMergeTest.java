@@ -16,6 +16,8 @@ import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.MergeRegion;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
+import nokv.testkit.LongRun;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -154,10 +156,10 @@ class RegionMergeTest {
 
   /** One store loses power at the n-th step after the merge was requested. */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2})
+  @Seeds({1, 2})
   void theStoresLosePowerAtEveryStepOfAMerge(long seed) {
     int merged = 0;
-    for (int at = 0; at < 400; at += 8) {
+    for (int at = 0; at < 400; at += LongRun.choose(32, 8)) {
       var cluster = begin(seed * 1000 + at, 3, Map.of());
       ask(cluster);
       for (int i = 0; i < at; i++) cluster.step();
@@ -169,7 +171,7 @@ class RegionMergeTest {
       checkWhole(cluster);
       if (ends(cluster).size() == 2) merged++;
     }
-    assertTrue(merged > 5, merged + " merges");
+    assertTrue(merged > LongRun.choose(0, 5), merged + " merges");
   }
 
   @Test
@@ -228,7 +230,7 @@ class RegionMergeTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void aPeerThatGetsASnapshotFromBehindTheMergeHasAllOfBoth(long absent) {
-    for (long seed = 10; seed < 15; seed++) {
+    for (long seed = 10; seed < LongRun.choose(11, 15); seed++) {
       var cluster = mergedWithout(seed, absent);
       StoreTest.load(cluster, 6000, false);
       checkWhole(cluster);
@@ -239,7 +241,7 @@ class RegionMergeTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void aPeerThatWasAwayGetsASnapshotOfWhatTheMergedRegionWasSplitInto(long absent) {
-    for (long seed = 20; seed < 25; seed++) {
+    for (long seed = 20; seed < LongRun.choose(21, 25); seed++) {
       var cluster = mergedWithout(seed, absent);
       cluster.administer(1, region -> RegionChangeTest.split("c", 9, 91L, 92L, 93L));
       StoreTest.load(cluster, 6000, false);
@@ -255,7 +257,7 @@ class RegionMergeTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   void anOrphanedSourcePeerIsRemoved(long absent) {
-    for (long seed = 30; seed < 35; seed++) {
+    for (long seed = 30; seed < LongRun.choose(31, 35); seed++) {
       var cluster = mergedWithout(seed, absent);
       cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.ADD, 4, 104));
       cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, absent, 100 + absent));
@@ -269,11 +271,11 @@ class RegionMergeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 1001, 2001})
+  @Seeds({1, 1001, 2001})
   void regionsMergeAndSplitUnderFaults(long first) {
     int merged = 0;
-    for (long seed = first; seed < first + 8; seed++) merged += reshape(seed);
-    assertTrue(merged > 3, merged + " merges");
+    for (long seed = first; seed < first + LongRun.choose(4, 8); seed++) merged += reshape(seed);
+    assertTrue(merged > LongRun.choose(0, 3), merged + " merges");
   }
 
   @Test

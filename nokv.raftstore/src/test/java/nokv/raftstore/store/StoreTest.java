@@ -19,12 +19,13 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import nokv.testkit.LongRun;
+import nokv.testkit.Seeds;
 import nokv.testkit.Simulation;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a store keeps its guarantees to clients under any faults of networks, processes and disks. Method: complete
@@ -78,17 +79,18 @@ class StoreTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 1001, 2001, 3001})
+  @Seeds({1, 1001, 2001, 3001})
   void promisesHoldUnderCrashesPartitionsAndLoss(long first) {
     int writes = 0;
-    for (long seed = first; seed < first + 25; seed++) {
+    int seeds = LongRun.choose(10, 25);
+    for (long seed = first; seed < first + seeds; seed++) {
       var cluster = new SimulatedCluster(seed, 3, Map.of("log_limit", "128KiB", "log_keep", "16KiB"), "h");
       cluster.start();
       load(cluster, STEPS, true);
       cluster.healAndAwaitEqualReplicas();
       writes += cluster.writes;
     }
-    assertTrue(writes > 500, writes + " writes");
+    assertTrue(writes > 20 * seeds, writes + " writes");
   }
 
   /**
@@ -120,9 +122,9 @@ class StoreTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 101})
+  @Seeds({1, 101})
   void peersMoveAndRegionsSplitUnderFaults(long first) {
-    for (long seed = first; seed < first + 10; seed++) {
+    for (long seed = first; seed < first + LongRun.choose(3, 10); seed++) {
       live(new SimulatedCluster(seed, 4, Map.of("log_limit", "128KiB", "log_keep", "4KiB", "entry_cache_size", "1KiB"),
           "h"));
     }

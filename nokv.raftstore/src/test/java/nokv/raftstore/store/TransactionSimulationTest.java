@@ -26,13 +26,13 @@ import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.txn.client.RaftRegister;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.txn.Stages;
+import nokv.testkit.Seeds;
 import nokv.testkit.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: transactions over several regions keep their guarantees under any faults of stores and network. Method: a
@@ -55,13 +55,13 @@ final class TransactionSimulationTest {
       Duration.ofSeconds(5), Duration.ZERO, Duration.ofHours(72), Duration.ofMillis(500), Duration.ofMinutes(10), 0);
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6})
+  @Seeds({1, 2, 3, 4, 5, 6})
   void moneyIsNeitherMadeNorLost(long seed) {
     new TransactionRun(seed).bank(2500);
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {41, 42, 43, 44, 45, 46})
+  @Seeds({41, 42, 43, 44, 45, 46})
   void moneyIsNeitherMadeNorLostWhileRegionsMergeAndSplit(long seed) {
     var run = new TransactionRun(seed);
     run.reshaping = true;
@@ -75,7 +75,7 @@ final class TransactionSimulationTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {31, 32, 33})
+  @Seeds({31, 32, 33})
   void aRegisterCountsEverySetOnce(long seed) {
     new TransactionRun(seed).register(600);
   }

@@ -20,6 +20,7 @@ import nokv.spi.Vfs.Mode;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import nokv.testkit.Program;
 import nokv.vfs.MemVfs;
 import nokv.vfs.OsVfs;
@@ -109,7 +110,7 @@ final class PowerCutTest {
   @ValueSource(ints = {0, 1, 2, 3})
   void leavesTheSameStateAsAStrictMemVfs(int quarter) {
     var os = new OsVfs();
-    for (int round = 0; round < 12; round++) {
+    for (int round = 0; round < LongRun.choose(3, 12); round++) {
       long seed = System.nanoTime() + quarter;
       var random = new SplittableRandom(seed);
       String base = at("r" + round);

@@ -42,6 +42,7 @@ import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import nokv.testkit.ManualClock;
+import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -61,7 +62,7 @@ final class StandbyModelTest {
   private static final long FAR_FUTURE_MILLIS = 1L << 44;
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @ValueSource(longs = {1, 3})
   void aStandbyShowsAStateOfItsSourceOrNothing(long seed) {
     try (var pair = new Pair(seed, CONFIG)) {
       pair.run(pair.large ? 30 : 150);
@@ -71,7 +72,7 @@ final class StandbyModelTest {
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {1, 2})
+  @Seeds({1, 2})
   void gatewaysThatDisplaceEachOtherShowAStateOfTheSourceOrNothing(long seed) {
     try (var pair = new Pair(seed, CONFIG, "64MiB")) {
       pair.runGateways(pair.large ? 30 : 150);

@@ -28,6 +28,7 @@ import nokv.spi.Vfs.Mode;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsProvider;
+import nokv.testkit.LongRun;
 import nokv.testkit.StoredFiles;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -374,7 +375,7 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
       var failure = new AtomicReference<Throwable>();
       var reader = Thread.ofPlatform().start(() -> {
         try (var own = Arena.ofConfined()) {
-          for (int i = 0; i < 60; i++) {
+          for (int i = 0; i < LongRun.choose(15, 60); i++) {
             var target = own.allocate(content.length);
             assertEquals(content.length, file.read(0, target));
             assertEquals(-1, target.mismatch(MemorySegment.ofArray(content)));
@@ -432,7 +433,7 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
     byte[] model = new byte[0];
     var file = vfs.open(at("a"), Mode.CREATE);
     try {
-      for (int step = 0; step < 1000; step++) {
+      for (int step = 0; step < LongRun.choose(300, 1000); step++) {
         int position = random.nextInt(model.length + 5_000);
         switch (random.nextInt(24)) {
           case 0 -> {

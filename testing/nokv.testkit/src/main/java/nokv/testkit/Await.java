@@ -6,6 +6,7 @@ import java.util.function.Predicate;
 /** Waits, for two minutes at most, for what another thread or process does. */
 public final class Await {
   private static final Duration LIMIT = Duration.ofMinutes(2);
+  private static final long LONGEST_PAUSE_MILLIS = 100;
 
   private Await() {}
 
@@ -35,13 +36,15 @@ public final class Await {
       throws E {
     long begun = System.nanoTime();
     while (true) {
+      long attempt = System.nanoTime();
       T result = operation.run();
       if (condition.test(result)) return result;
       if (System.nanoTime() - begun > LIMIT.toNanos())
         throw new AssertionError(
             "not within " + LIMIT.toSeconds() + " s: " + expected + "; the last result: " + result);
       try {
-        Thread.sleep(1);
+        // As long as the attempt took, so that polling leaves the processor to what the test waits for.
+        Thread.sleep(Math.clamp((System.nanoTime() - attempt) / 1_000_000, 1, LONGEST_PAUSE_MILLIS));
       } catch (InterruptedException e) {
         throw new AssertionError("interrupted before: " + expected, e);
       }

@@ -16,10 +16,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** A Redis client that returns replies as the server sends them, such as {@code +OK\r\n}. Not thread-safe. */
 public final class RawClient implements AutoCloseable {
   private static final int READ_MILLIS = 20_000;
+  private static final int LONG_LINE = 200;
   private static final Pattern WORD = Pattern.compile("\"(?:[^\"\\\\]++|\\\\.)*+\"|'(?:[^'\\\\]++|\\\\.)*+'|\\S+");
   private static final Pattern ESCAPE = Pattern.compile("\\\\(x[0-9a-fA-F]{2}|.)");
 
@@ -63,9 +65,16 @@ public final class RawClient implements AutoCloseable {
 
   /** Sends a command and returns the reply. Words are separated by blanks and quoted as in {@code redis-cli}. */
   public String call(String line) throws IOException {
-    command(WORD.matcher(line).results().map(word -> unquote(word.group()).getBytes(StandardCharsets.ISO_8859_1))
-        .toList());
+    command(words(line).map(word -> word.getBytes(StandardCharsets.ISO_8859_1)).toList());
     return reply();
+  }
+
+  private static Stream<String> words(String line) {
+    // The pattern takes seconds for the long values of some tests.
+    if (line.length() > LONG_LINE && "\"'\t\n\013\f\r".chars().allMatch(special -> line.indexOf(special) < 0)) {
+      return Stream.of(line.split(" ")).filter(word -> !word.isEmpty());
+    }
+    return WORD.matcher(line).results().map(word -> unquote(word.group()));
   }
 
   private static String unquote(String word) {

@@ -29,6 +29,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
 import nokv.vlog.VlogProvider;
@@ -162,7 +163,7 @@ class StoreRepairTest {
   @ValueSource(strings = {"CURRENT missing", "CURRENT damaged", "manifest missing",
       "manifest damaged", "both missing"})
   void aLostManifestIsRebuiltFromTablesAndLogAndNothingIsMissing(String damage) {
-    for (long seed = 1; seed <= 3; seed++) {
+    for (long seed = 1; seed <= LongRun.choose(1, 3); seed++) {
       MemVfs disk = filled(seed);
       String where = damage + ", seed " + seed;
       String manifest = manifest(disk);
@@ -353,7 +354,7 @@ class StoreRepairTest {
     String path = "db/sst/" + whole.list("db/sst").getFirst();
     long size = StoredFiles.read(whole, path).length;
     var random = new SplittableRandom(5);
-    for (int i = 0; i < 40; i++) {
+    for (int i = 0; i < 40; i += LongRun.choose(3, 1)) {
       // The header, a random place, and the end of the file after the data blocks.
       long at = i < 8 ? i * 2L : i < 24 ? random.nextLong(size) : size - 1 - random.nextLong(i < 32 ? 64 : 4000);
       MemVfs disk = whole.afterProcessCrash();

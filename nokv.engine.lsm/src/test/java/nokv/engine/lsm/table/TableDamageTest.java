@@ -14,6 +14,7 @@ import nokv.api.TooOldException;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -73,7 +74,9 @@ class TableDamageTest {
   @ParameterizedTest
   @ValueSource(ints = {0x01, 0x80, 0xff})
   void everyDamagedByteIsDetectedAndNoReaderIsMisled(int flip) {
-    for (int at = 0; at < good.length; at++) {
+    // In every build, each of the three changes hits a third of the bytes.
+    int stride = LongRun.choose(3, 1);
+    for (int at = flip % stride; at < good.length; at += stride) {
       byte[] bad = good.clone();
       bad[at] ^= (byte) flip;
       put(bad);
@@ -107,7 +110,7 @@ class TableDamageTest {
       length = table.readPartition(0).index.handle(0).length();
     }
     var random = new java.util.SplittableRandom(7);
-    for (int i = 0; i < 2000; i++) {
+    for (int i = 0; i < LongRun.choose(400, 2000); i++) {
       byte[] bad = good.clone();
       for (int n = random.nextInt(1, 4); n > 0; n--)
         bad[TableFormat.HEADER_BYTES + random.nextInt(length)] ^= (byte) (1 << random.nextInt(8));

@@ -17,6 +17,7 @@ import java.util.SplittableRandom;
 import java.util.TreeSet;
 import nokv.spi.Kind;
 import nokv.spi.Vfs;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -57,7 +58,7 @@ class TableModelTest {
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 15, 16, 17, 300, 5000})
   void iteratesAndFindsLikeASortedMap(int count) {
-    for (long seed = 1; seed <= 3; seed++) {
+    for (long seed = 1; seed <= LongRun.choose(1, 3); seed++) {
       String what = count + " items, seed " + seed;
       VersionModel model = new VersionModel(seed).fill(count);
       for (Compression compression : Compression.values()) {

@@ -32,6 +32,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.Vfs;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -82,7 +83,9 @@ final class CommitQueueTest {
     var dry = MemVfs.strict(5);
     workload(dry, policy, test, new int[2]);
     long operations = dry.operations();
-    for (long at = 1; at <= operations; at++) {
+    // In every build, each operation has one of the three survival rates.
+    int stride = LongRun.choose(3, 1);
+    for (long at = 1 + Math.round(2 * survival) % stride; at <= operations; at += stride) {
       String where = "power lost at operation " + at + " of " + operations + ", " + policy + ", survival " + survival
           + ", seed " + at;
       var disk = MemVfs.strict(at);

@@ -15,6 +15,7 @@ import nokv.api.NoKV;
 import nokv.api.Transaction;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -90,7 +91,7 @@ final class ElementCacheTest {
         var model = node.client();
         var first = one.client();
         var second = other.client()) {
-      for (int step = 0; step < 500; step++) {
+      for (int step = 0; step < LongRun.choose(200, 500); step++) {
         var commands = new ArrayList<>(List.of("MULTI"));
         for (int i = random.nextInt(12); i >= 0; i--) commands.add(command(random));
         // Also transactions that only read, and commands outside a transaction.

@@ -37,6 +37,7 @@ import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
 import nokv.spi.txn.BatchReader;
 import nokv.testkit.Await;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -337,13 +338,13 @@ final class GatewayBatchTest {
         int own = number.incrementAndGet();
         var random = new SplittableRandom(seed + own);
         try (var client = (own % 2 == 0 ? one : other).client()) {
-          for (int i = 0; i < 60; i++) workload.step(client::call, random);
+          for (int i = 0; i < LongRun.choose(24, 60); i++) workload.step(client::call, random);
         }
         return null;
       };
       for (var done : threads.invokeAll(Collections.nCopies(50, steps))) done.get();
       assertNull(workload.violation(checker::call), "seed " + seed);
-      assertTrue(workload.least() > 200, "seed " + seed);
+      assertTrue(workload.least() > LongRun.choose(50, 200), "seed " + seed);
     }
   }
 }

@@ -24,6 +24,7 @@ import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.txn.KeyHistory;
 import nokv.spi.txn.Stages;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 
@@ -246,7 +247,7 @@ final class SharedStoreTest {
         var reader = other.client()) {
       var writing = threads.submit(() -> {
         try (var client = one.client()) {
-          for (int i = 1; i <= 2000; i++) {
+          for (int i = 1; i <= LongRun.choose(400, 2000); i++) {
             client.call("SET first " + i);
             client.call("SET second " + i);
           }

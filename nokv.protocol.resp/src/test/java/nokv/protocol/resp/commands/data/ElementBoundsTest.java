@@ -21,6 +21,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.spi.Clock;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -59,7 +60,7 @@ final class ElementBoundsTest {
   @Test
   void allElementsAreFoundAfterAnyChanges() {
     var model = new TreeSet<byte[]>(Arrays::compareUnsigned);
-    for (int round = 0; round < 400; round++) {
+    for (int round = 0; round < LongRun.choose(150, 400); round++) {
       transact(keys -> {
         for (int commands = random.nextInt(3); commands >= 0; commands--) change(keys, model);
       });

@@ -22,6 +22,7 @@ import nokv.api.NoKV;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.redis.SortedSetValue.ScoredMember;
 import nokv.spi.Clock;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -31,7 +32,7 @@ import org.junit.jupiter.api.Test;
  */
 final class RankIndexTest {
   private static final byte[] KEY = "key".getBytes();
-  private static final int ROUNDS = 40;
+  private static final int ROUNDS = LongRun.choose(10, 40);
   private static final int SCORES = 100;
 
   private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();

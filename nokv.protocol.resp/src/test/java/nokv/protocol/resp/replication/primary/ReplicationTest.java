@@ -16,6 +16,7 @@ import nokv.api.ColumnFamily;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.testkit.Await;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -123,7 +124,7 @@ final class ReplicationTest {
    * It must accept each command, and both must have the same digest.
    */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @Seeds({1, 2, 3})
   void aServerThatExecutesTheStreamHasTheSameData(long seed) throws IOException {
     var random = new Random(seed);
     try (var replica = new TestReplica(primary);

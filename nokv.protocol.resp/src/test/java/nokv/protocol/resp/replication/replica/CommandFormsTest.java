@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -55,7 +56,7 @@ final class CommandFormsTest {
 
   @Test
   void whatRedisAcceptsHasTheSameEffectHere() throws Exception {
-    compare(1, 5);
+    compare(1, LongRun.choose(2, 5));
   }
 
   @Tag("long")

@@ -28,6 +28,7 @@ import nokv.spi.ForwardingKvStore;
 import nokv.spi.RestoredRecords;
 import nokv.spi.history.UnfinishedImports;
 import nokv.testkit.Await;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -100,7 +101,7 @@ final class PrimaryFollowerTest {
     try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
       follow(client, primary);
       String read = "MGET first " + "absent ".repeat(2_000) + "last";
-      for (int i = 100; i < 300; i++) {
+      for (int i = 100; i < LongRun.choose(150, 300); i++) {
         primary.execute("MSET first " + i + " last " + i);
         List<String> reply = client.call(read).lines().toList();
         assertEquals(reply.get(reply.get(1).equals("$-1") ? 1 : 2), reply.getLast());
