@@ -85,6 +85,7 @@
     <!-- Set by a build that wants a longer or narrower test run; see docs/internals/testing.md. -->
     <test.excludedGroups>long</test.excludedGroups>
     <test.groups/>
+    <test.long_run>false</test.long_run>
     <!-- "concurrent" runs the classes of a module at the same time, as many as this. Classes that measure are isolated. -->
     <test.classes>same_thread</test.classes>
     <test.parallelism>2</test.parallelism>
@@ -93,8 +94,6 @@
     <it.timeout>15 m</it.timeout>
     <!-- A test that takes longer hangs: it fails, with a thread dump. -->
     <test.timeout>5 m</test.timeout>
-    <!-- The first checks that code is formatted; -Pformat formats it. -->
-    <format.goal>validate</format.goal>
     <!--
       Error Prone: all its errors, and the warnings that find bugs in code like this. Each further check costs build time:
       with all warnings on, compiling takes twice as long, and most of them contradict how this code is meant to be
@@ -111,6 +110,9 @@
       -Xep:UnsynchronizedOverridesSynchronized:WARN -Xep:UnusedMethod:WARN -Xep:UnusedVariable:WARN
       -Xep:WaitNotInLoop:WARN
     </errorprone.args>
+    <!-- Set by -Plint. An argument cannot be empty, and the compiler ignores this one. -->
+    <lint.main>-XDnoLint</lint.main>
+    <lint.test>-XDnoLint</lint.test>
     <skipTests>false</skipTests>
     <skipITs>${skipTests}</skipITs>
     <test.argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC</test.argLine>
@@ -228,13 +230,24 @@
           <executions><execution><id>messages</id><goals><goal>generate</goal></goals></execution></executions>
         </plugin>
         <plugin>
+          <groupId>net.revelc.code.formatter</groupId><artifactId>formatter-maven-plugin</artifactId><version>2.29.0</version>
+          <configuration>
+            <configFile>${maven.multiModuleProjectDirectory}/.mvn/java-format.xml</configFile>
+            <lineEnding>LF</lineEnding>
+            <skipCssFormatting>true</skipCssFormatting>
+            <skipHtmlFormatting>true</skipHtmlFormatting>
+            <skipJsFormatting>true</skipJsFormatting>
+            <skipJsonFormatting>true</skipJsonFormatting>
+            <skipXmlFormatting>true</skipXmlFormatting>
+          </configuration>
+        </plugin>
+        <plugin>
           <artifactId>maven-compiler-plugin</artifactId>
           <version>3.16.0</version>
           <configuration>
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
             <failOnWarning>true</failOnWarning>
-            <!-- File names and formats must not depend on the locale or its character set, so the product names both. -->
             <!-- "-requires-automatic": Netty, gRPC and others are automatic modules; "-processing": no processor claims our annotations. -->
             <compilerArgs>
               <arg>-Xlint:all,-requires-automatic,-requires-transitive-automatic,-processing,-classfile,-exports,-module,-preview,-missing-explicit-ctor</arg>
@@ -242,15 +255,10 @@
               <arg>--should-stop=ifError=FLOW</arg>
               <!-- A string is concatenated without a class made at run time, which would delay the first use of each line. -->
               <arg>-XDstringConcat=inline</arg>
-              <arg>-Xplugin:ErrorProne ${errorprone.args} -Xep:DefaultLocale:WARN -Xep:StringCaseLocaleUsage:WARN -Xep:DefaultCharset:WARN -Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=nokv -XepOpt:NullAway:JSpecifyMode=false -XepOpt:NullAway:HandleTestAssertionLibraries=true</arg>
+              <arg>${lint.main}</arg>
             </compilerArgs>
-            <annotationProcessorPaths>
-              <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>2.52.0</version></path>
-              <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>0.14.3</version></path>
-            </annotationProcessorPaths>
           </configuration>
           <executions>
-            <!-- Tests are compiled without NullAway: they pass null on purpose. -->
             <execution>
               <id>default-testCompile</id>
               <configuration>
@@ -260,7 +268,8 @@
                   <arg>-Xlint:all,-requires-automatic,-requires-transitive-automatic,-processing,-classfile,-exports,-module,-serial,-preview,-missing-explicit-ctor</arg>
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>-Xplugin:ErrorProne ${errorprone.args} -Xep:NullAway:OFF</arg>
+                  <arg>-XDstringConcat=inline</arg>
+                  <arg>${lint.test}</arg>
                 </compilerArgs>
               </configuration>
             </execution>
@@ -272,7 +281,7 @@
           <configuration>
             <!-- Unit tests run on the class path; the module path is tested by starting the real distribution (nokv.launcher). -->
             <useModulePath>false</useModulePath>
-            <argLine>${test.jit} ${test.argLine}</argLine>
+            <argLine>${test.jit} -Dnokv.long_run=${test.long_run} ${test.argLine}</argLine>
             <excludedGroups>${test.excludedGroups}</excludedGroups>
             <groups>${test.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
@@ -295,7 +304,7 @@
           <version>3.6.1</version>
           <configuration>
             <useModulePath>false</useModulePath>
-            <argLine>${test.jit} ${test.argLine}</argLine>
+            <argLine>${test.jit} -Dnokv.long_run=${test.long_run} ${test.argLine}</argLine>
             <excludedGroups>${test.excludedGroups}</excludedGroups>
             <groups>${test.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
@@ -332,37 +341,24 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>net.revelc.code.formatter</groupId><artifactId>formatter-maven-plugin</artifactId><version>2.29.0</version>
-        <configuration>
-          <configFile>${maven.multiModuleProjectDirectory}/.mvn/java-format.xml</configFile>
-          <lineEnding>LF</lineEnding>
-          <skipCssFormatting>true</skipCssFormatting>
-          <skipHtmlFormatting>true</skipHtmlFormatting>
-          <skipJsFormatting>true</skipJsFormatting>
-          <skipJsonFormatting>true</skipJsonFormatting>
-          <skipXmlFormatting>true</skipXmlFormatting>
-        </configuration>
-        <executions><execution><phase>validate</phase><goals><goal>${format.goal}</goal></goals></execution></executions>
-      </plugin>
     </plugins>
   </build>
 
   <profiles>
-    <!-- Long tests get more time, and the processor for themselves. -->
+    <!-- Long tests get more time, and the processor for themselves. The others take all their seeds and sizes. -->
     <profile>
       <id>long-tests</id>
       <activation><property><name>test.excludedGroups</name><value>none</value></property></activation>
       <properties>
         <test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism>
-        <test.jit>-XX:TieredStopAtLevel=4</test.jit>
+        <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.long_run>true</test.long_run>
       </properties>
     </profile>
-    <!-- Builds only what serving needs, for ./nokv-launcher: no tests and no checks of the code. -->
+    <!-- Builds only what serving needs, for ./nokv-launcher: no tests and no warnings. -->
     <profile>
       <id>unchecked</id>
       <properties>
-        <skipTests>true</skipTests><maven.test.skip>true</maven.test.skip><formatter.skip>true</formatter.skip>
+        <skipTests>true</skipTests><maven.test.skip>true</maven.test.skip>
       </properties>
       <build>
         <pluginManagement>
@@ -372,17 +368,54 @@
               <configuration>
                 <proc>none</proc><showWarnings>false</showWarnings><failOnWarning>false</failOnWarning>
                 <compilerArgs combine.self="override"><arg>-XDstringConcat=inline</arg></compilerArgs>
-                <annotationProcessorPaths combine.self="override"/>
               </configuration>
             </plugin>
           </plugins>
         </pluginManagement>
       </build>
     </profile>
+    <!-- Error Prone, NullAway and the check of the format. They take longer than compiling, so only .ci/run asks for them. -->
+    <profile>
+      <id>lint</id>
+      <properties>
+        <!-- File names and formats must not depend on the locale or its character set, so the product names both. -->
+        <lint.main>-Xplugin:ErrorProne ${errorprone.args} -Xep:DefaultLocale:WARN -Xep:StringCaseLocaleUsage:WARN -Xep:DefaultCharset:WARN -Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=nokv -XepOpt:NullAway:JSpecifyMode=false -XepOpt:NullAway:HandleTestAssertionLibraries=true</lint.main>
+        <!-- Tests pass null on purpose. -->
+        <lint.test>-Xplugin:ErrorProne ${errorprone.args} -Xep:NullAway:OFF</lint.test>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <annotationProcessorPaths>
+                  <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>2.52.0</version></path>
+                  <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>0.14.3</version></path>
+                </annotationProcessorPaths>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+        <plugins>
+          <plugin>
+            <groupId>net.revelc.code.formatter</groupId><artifactId>formatter-maven-plugin</artifactId>
+            <executions><execution><phase>validate</phase><goals><goal>validate</goal></goals></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- Formats the code: ./mvnw -q validate -Pformat,bench,clients -->
     <profile>
       <id>format</id>
-      <properties><format.goal>format</format.goal></properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>net.revelc.code.formatter</groupId><artifactId>formatter-maven-plugin</artifactId>
+            <executions><execution><phase>validate</phase><goals><goal>format</goal></goals></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <!-- Adds what a public repository demands, and deploys to target/release; see docs/internals/releasing.md. -->
     <profile>

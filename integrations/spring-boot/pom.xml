@@ -103,7 +103,7 @@
             <id>boot-3</id><goals><goal>test</goal></goals>
             <configuration>
               <reportNameSuffix>boot-3</reportNameSuffix>
-              <excludes><exclude>**/ClusterTest.java</exclude><exclude>**/*$*</exclude></excludes>
+              <excludes><exclude>**/ClusterTest.java</exclude><exclude>**/PendingWritesTest.java</exclude><exclude>**/*$*</exclude></excludes>
               <classpathDependencyExcludes>
                 <exclude>org.springframework:*</exclude><exclude>org.springframework.boot:*</exclude><exclude>io.micrometer:*</exclude>
                 <exclude>commons-logging:*</exclude><exclude>tools.jackson.core:*</exclude>

@@ -3,6 +3,7 @@
 # directory, and runs a server from each.
 set -eu
 target=$1; version=$2
+export JAVA_OPTS=-XX:TieredStopAtLevel=1
 work=$(mktemp -d); server=
 trap '[ -z "$server" ] || kill "$server" 2>/dev/null || true; rm -rf "$work"' EXIT
 fail() { echo "packaging: $*" >&2; cat "$work/log" >&2 2>/dev/null || true; exit 1; }
@@ -20,6 +21,15 @@ answers() { # answers LAUNCHER: a server started with it is ready and stops when
   server=
 }
 
+# Beside the rest, because it mostly waits.
+service=
+if [ "$(id -u)" = 0 ] && [ -x /lib/systemd/systemd ] && command -v dpkg >/dev/null && command -v ip nsenter setpriv unshare >/dev/null; then
+  bash "$(dirname "$0")/service.sh" "$target/nokv_${version}_all.deb" &
+  service=$!
+else
+  echo "packaging: the service is only tested as root on a system with systemd"
+fi
+
 tar -xzf "$target/nokv-$version.tar.gz" -C "$work"
 answers "$work/nokv-$version/bin/nokv-launcher"
 
@@ -35,9 +45,4 @@ done
 "$work/root/usr/share/nokv/bin/nokv-launcher" config validate "$work/root/etc/nokv/nokv.conf" >"$work/log" 2>&1 || fail "the packaged configuration is invalid"
 dpkg --purge nokv
 [ -z "$(find "$work/root" -type f)" ] || fail "purging leaves $(find "$work/root" -type f | head -n 3)"
-
-if [ "$(id -u)" = 0 ] && [ -x /lib/systemd/systemd ] && command -v ip nsenter setpriv unshare >/dev/null; then
-  bash "$(dirname "$0")/service.sh" "$target/nokv_${version}_all.deb"
-else
-  echo "packaging: the service is only tested as root on a system with systemd"
-fi
+[ -z "$service" ] || wait "$service"
