@@ -23,6 +23,7 @@
   <modules>
     <module>nokv.spi</module>
     <module>nokv.net</module>
+    <module>nokv.maps</module>
     <module>nokv.redis</module>
     <module>testing/nokv.testkit</module>
     <module>nokv.service</module>
@@ -128,6 +129,7 @@
     <dependencies>
       <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.net</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.redis.json</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><version>${project.version}</version></dependency>

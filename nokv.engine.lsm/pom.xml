@@ -21,6 +21,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs.fault</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs.encrypted</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId><scope>test</scope></dependency>
     <dependency><groupId>com.google.guava</groupId><artifactId>guava-testlib</artifactId><scope>test</scope></dependency>
   </dependencies>
 </project>

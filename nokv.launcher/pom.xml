@@ -12,6 +12,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.net</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId></dependency>

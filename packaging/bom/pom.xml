@@ -24,6 +24,7 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.metrics</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.raftstore</artifactId><version>${project.version}</version></dependency>

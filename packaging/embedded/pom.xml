@@ -15,6 +15,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.config</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId><scope>runtime</scope></dependency>
   </dependencies>
@@ -35,6 +36,7 @@
                     <include>${project.groupId}:nokv.spi</include>
                     <include>${project.groupId}:nokv.config</include>
                     <include>${project.groupId}:nokv.engine.lsm</include>
+                    <include>${project.groupId}:nokv.maps</include>
                     <include>${project.groupId}:nokv.vfs</include>
                     <include>${project.groupId}:nokv.vlog</include>
                     <include>com.typesafe:config</include>

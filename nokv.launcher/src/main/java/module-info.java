@@ -4,6 +4,7 @@ module nokv.launcher {
   requires nokv.backup;
   requires nokv.changes;
   requires nokv.config;
+  requires nokv.maps;
   requires nokv.metrics;
   requires nokv.service;
   requires nokv.spi;

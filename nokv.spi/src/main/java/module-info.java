@@ -14,6 +14,7 @@ module nokv.spi {
   exports nokv.spi.standby;
   exports nokv.spi.txn;
 
+  uses nokv.api.MapProvider;
   uses nokv.spi.VfsProvider;
   uses nokv.spi.ValueStoreProvider;
   uses nokv.spi.StorageEngineProvider;

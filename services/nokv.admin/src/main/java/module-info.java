@@ -4,6 +4,7 @@ module nokv.admin {
   requires transitive nokv.service;
   requires java.management;
   requires jdk.httpserver;
+  requires nokv.maps;
   requires nokv.metrics;
   requires org.slf4j;
 

@@ -94,12 +94,12 @@ public interface Codec<T> {
    * <p>Preview: this method may change in any release.
    *
    * @param <T> the record
-   * @param type its class. In a named module, it is public and exported, or its package is open to {@code nokv.spi}
+   * @param type its class. In a named module, it is public and exported, or its package is open to {@code nokv.maps}
    * @return the codec
    * @throws InvalidArgumentException if a field has another type, or the record is not accessible
    */
   static <T extends Record> Codec<T> record(Class<T> type) {
-    return RecordCodec.of(type);
+    return InstalledMaps.provider().codec(type);
   }
 
   /**

@@ -50,7 +50,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @throws ReadOnlyException if the map is missing, and the store is read-only or a standby
    */
   default <K, V> NamedMap<K, V> map(String name, Codec<K> keys, Codec<V> values) {
-    return new NamedMap<>(new OpenMap<>(this, name, keys, values), this, null);
+    return InstalledMaps.provider().open(this, name, keys, NamedCodec.nameOf(keys), values, NamedCodec.nameOf(values));
   }
 
   /**
@@ -59,7 +59,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return the maps
    */
   default List<MapInfo> maps() {
-    return MapInfo.stream(this, "").toList();
+    return InstalledMaps.provider().list(this);
   }
 
   /**
@@ -74,7 +74,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return false if there is none
    */
   default boolean dropMap(String name) {
-    return MapDrops.of(this).drop(this, name);
+    return InstalledMaps.provider().drop(this, name);
   }
 
   /**

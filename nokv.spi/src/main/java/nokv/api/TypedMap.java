@@ -143,15 +143,11 @@ public record TypedMap<K, V>(ColumnFamily family, Codec<K> keys, Codec<V> values
   }
 
   private byte[] counterKey(K key) {
-    requireCounters(values);
-    return keys.encode(key);
-  }
-
-  static void requireCounters(Codec<?> values) {
     if (!Codec.LONG.equals(values)) {
       throw new InvalidArgumentException("increment needs a map whose values have Codec.LONG; with another codec, get "
           + "and put the value in a transaction");
     }
+    return keys.encode(key);
   }
 
   /**

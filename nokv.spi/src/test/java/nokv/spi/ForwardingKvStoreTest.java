@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.toSet;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.reflect.Method;
 import java.time.Duration;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.ReadOnlyException;
@@ -74,9 +76,16 @@ final class ForwardingKvStoreTest {
     for (Executable operation : List.<Executable>of(() -> store.put(KEY, KEY), () -> store.delete(KEY),
         () -> store.put(family, KEY, KEY, Duration.ofSeconds(1)), () -> store.deleteRange(family, KeyRange.ALL),
         () -> store.increment(family, KEY, 1), () -> store.putIfAbsent(family, KEY, KEY), () -> store.get(KEY),
-        () -> store.contains(family, KEY), () -> store.count(family, KeyRange.ALL), store::maps)) {
+        () -> store.contains(family, KEY), () -> store.count(family, KeyRange.ALL))) {
       assertThrows(ReadOnlyException.class, operation);
     }
+  }
+
+  /** The tests of this module run without {@code nokv.maps}, like a program with a class path of a release. */
+  @Test
+  void aMapWithoutItsModuleNamesTheArtifact() {
+    String message = assertThrows(ConfigException.class, new Refusing()::maps).getMessage();
+    assertTrue(message.contains("nokv:nokv.maps"), message);
   }
 
   @Test

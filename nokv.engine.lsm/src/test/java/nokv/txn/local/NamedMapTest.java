@@ -45,6 +45,7 @@ import nokv.api.TooNewException;
 import nokv.api.Transaction;
 import nokv.api.Tuple;
 import nokv.api.UnavailableException;
+import nokv.maps.MapCatalog;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
@@ -108,7 +109,7 @@ final class NamedMapTest {
     for (String name : names) texts(store, name).put("k", name);
     assertEquals(names, names(store));
     for (String name : names) assertEquals(name, texts(store, name).get("k"));
-    assertEquals(3, MapInfo.stream(store, "a").count());
+    assertEquals(3, MapCatalog.stream(store, "a").count());
     for (String name : List.of("", "я".repeat(513))) assertRefused("1 to 1024", () -> texts(store, name));
     assertRefused("surrogate", () -> texts(store, "\ud800"));
   }
@@ -185,7 +186,7 @@ final class NamedMapTest {
     newer.put("2", new UserWithAge("Bob", 7));
     assertEquals(new UserWithAge("Ada", 0), newer.get("1"));
     assertEquals(new User("Bob"), store.map("m", Codec.TEXT, Codec.record(User.class)).get("2"));
-    assertEquals("record(age: integer, name: text)", MapInfo.find(store, "m").values());
+    assertEquals("record(age: integer, name: text)", MapCatalog.find(store, "m").values());
     record OtherAge(String name, String age) {}
     assertRefused("keeps the stored ones", () -> store.map("m", Codec.TEXT, Codec.record(OtherAge.class)));
 

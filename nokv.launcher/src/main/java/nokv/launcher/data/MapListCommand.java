@@ -3,8 +3,8 @@ package nokv.launcher.data;
 import java.util.Map;
 import java.util.function.ToIntFunction;
 import nokv.admin.text.KeySpace;
-import nokv.api.MapInfo;
 import nokv.launcher.cli.TableFormatter;
+import nokv.maps.MapCatalog;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -24,7 +24,7 @@ final class MapListCommand extends AbstractStoreCommand {
   ToIntFunction<DataSession> prepare() {
     long version = at.version();
     return session -> session.read(version, reader -> {
-      Map<String, Object> maps = Map.of("maps", MapInfo.stream(reader, prefix).map(KeySpace::describe).toList());
+      Map<String, Object> maps = Map.of("maps", MapCatalog.stream(reader, prefix).map(KeySpace::describe).toList());
       if (json(session)) out().println(session.json(maps));
       else out().print(TableFormatter.write(maps));
       return 0;

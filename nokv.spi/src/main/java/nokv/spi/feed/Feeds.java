@@ -19,7 +19,6 @@ import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
-import nokv.api.MapInfo;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.Transaction;
@@ -97,7 +96,7 @@ public record Feeds(KvStore store, ChangeSource source, Environment environment)
     if (feed.family() != ColumnFamily.MAPS.id()) {
       return "has column family " + feed.family() + " and keys " + describe(feed.range());
     }
-    return MapInfo.stream(store, "").filter(map -> map.range().contains(feed.range().start())).findFirst()
+    return store.maps().stream().filter(map -> map.range().contains(feed.range().start())).findFirst()
         .map(map -> "follows map \"" + map.name() + "\"").orElse("follows other maps");
   }
 

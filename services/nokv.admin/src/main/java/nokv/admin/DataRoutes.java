@@ -22,6 +22,7 @@ import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
+import nokv.maps.MapCatalog;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
 import nokv.service.OpenResources;
@@ -172,7 +173,7 @@ final class DataRoutes implements AutoCloseable {
 
   private Answer maps(DataParameters parameters, Reader reader, long version) {
     int limit = parameters.number("limit", DEFAULT_ENTRIES, MAX_ENTRIES);
-    List<MapInfo> maps = MapInfo.stream(reader, parameters.text("prefix")).limit(limit + 1L).toList();
+    List<MapInfo> maps = MapCatalog.stream(reader, parameters.text("prefix")).limit(limit + 1L).toList();
     var result = new LinkedHashMap<String, Object>();
     result.put("version", String.valueOf(version));
     result.put("maps", maps.stream().limit(limit).map(KeySpace::describe).toList());

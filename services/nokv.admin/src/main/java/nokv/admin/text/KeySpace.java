@@ -9,6 +9,8 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.MapInfo;
 import nokv.api.Reader;
+import nokv.maps.MapCatalog;
+import nokv.maps.RecordSchema;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +27,7 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
 
   /** Returns a map as a reader sees it, or fails if there is none. */
   public static KeySpace ofMap(Reader reader, String name) {
-    MapInfo map = MapInfo.find(reader, name);
+    MapInfo map = MapCatalog.find(reader, name);
     if (map != null) return new KeySpace(ColumnFamily.MAPS, map);
     throw new InvalidArgumentException("there is no map \"" + name + "\"; nokv-launcher map list shows the maps, and a "
         + "program creates one with KvStore.map");
@@ -51,7 +53,7 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
     if (map == null) return KeyValueText.parseKey(text);
     CodecText keys = CodecText.of(map.keys());
     boolean record = keys == CodecText.RECORD && !text.startsWith("hex:") && !text.startsWith("base64:");
-    return withPrefix(map, record ? map.encodeRecordKey(text) : keys.parse(text));
+    return withPrefix(map, record ? RecordSchema.encodeKey(map, text) : keys.parse(text));
   }
 
   /** The bound of a range may also be the beginning of a record. */
@@ -84,7 +86,7 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
   private static boolean isMalformedRecord(MapInfo map, byte[] key) {
     try {
       return CodecText.of(map.keys()) == CodecText.RECORD
-          && !Arrays.equals(key, map.encodeRecordKey(Codec.TEXT.decode(key)));
+          && !Arrays.equals(key, RecordSchema.encodeKey(map, Codec.TEXT.decode(key)));
     } catch (InvalidArgumentException _) {
       return true;
     }
@@ -124,6 +126,6 @@ public record KeySpace(ColumnFamily family, @Nullable MapInfo map) {
       throw new InvalidArgumentException("a program could not find this key; give it as JSON of a " + map.keys());
     }
     values().check(value);
-    if (values() == CodecText.RECORD) map.checkRecordValue(Codec.TEXT.decode(value));
+    if (values() == CodecText.RECORD) RecordSchema.checkValue(map, Codec.TEXT.decode(value));
   }
 }

@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import java.lang.invoke.MethodType;
 import java.math.BigDecimal;

@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import java.time.DateTimeException;
 import java.util.List;
@@ -7,10 +7,13 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import nokv.api.Codec;
+import nokv.api.InvalidArgumentException;
+import nokv.api.MapInfo;
 import org.jspecify.annotations.Nullable;
 
-/** A part of a record as the name of its {@link RecordCodec} describes it, for tools that lack the class. */
-final class RecordSchema {
+/** A part of a record as the name of its {@linkplain Codec#record codec} describes it, for tools that lack the class. */
+public final class RecordSchema {
   /** One step of a path: a field, the elements of a list or set, or the values of a map. */
   private static final Pattern STEP = Pattern.compile("[^.\\[{]+|\\[]|\\{\\w*}");
 
@@ -23,6 +26,27 @@ final class RecordSchema {
   private RecordSchema(@Nullable RecordSchema parent, String path) {
     this.parent = parent;
     this.path = path;
+  }
+
+  /**
+   * Returns the bytes that the program writes for a key of a map whose keys are records.
+   *
+   * @param json an object with all fields, in any order
+   * @throws InvalidArgumentException if the fields or their types are not those of the record
+   */
+  public static byte[] encodeKey(MapInfo map, String json) {
+    return encode(map.keys(), json, true);
+  }
+
+  /**
+   * Checks a value for a map whose values are records. The name of the codec lacks the constants of enums, the sizes of
+   * whole numbers, and which fields take null, so these are not checked.
+   *
+   * @param json an object, which may lack fields
+   * @throws InvalidArgumentException if the record lacks one of the fields, or has another type for it
+   */
+  public static void checkValue(MapInfo map, String json) {
+    encode(map.values(), json, false);
   }
 
   /**

@@ -1,8 +1,13 @@
-package nokv.api;
+package nokv.maps;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import nokv.api.Change;
+import nokv.api.ChangeBatch;
+import nokv.api.ColumnFamily;
+import nokv.api.Feed;
+import nokv.api.Transaction;
 
 /** The feed of a named map. It removes the prefix from the keys, and ends if the map is gone. */
 record MapFeed(OpenMap<?, ?> map, Feed feed) implements Feed {

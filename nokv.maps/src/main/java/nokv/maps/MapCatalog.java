@@ -1,12 +1,32 @@
-package nokv.api;
+package nokv.maps;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import nokv.api.Codec;
+import nokv.api.ColumnFamily;
+import nokv.api.CorruptException;
+import nokv.api.Cursor;
+import nokv.api.Direction;
+import nokv.api.Entry;
+import nokv.api.FeedStatus;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.MapInfo;
+import nokv.api.ReadOnlyException;
+import nokv.api.Reader;
+import nokv.api.Timestamp;
+import nokv.api.TooNewException;
+import nokv.api.Transaction;
+import nokv.api.Tuple;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -27,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  */
 
 /** The names, codecs and prefixes of a store's maps; see {@code docs/reference/formats/maps.md}. */
-final class MapCatalog {
+public final class MapCatalog {
   private static final ColumnFamily CATALOG = ColumnFamily.MAP_CATALOG;
   private static final long FORMAT = 1;
   private static final int MAX_NAME_BYTES = 1024;
@@ -44,7 +64,8 @@ final class MapCatalog {
 
   private MapCatalog() {}
 
-  static @Nullable MapInfo find(Reader reader, String name) {
+  /** Returns the map of a name in a store, snapshot or transaction; null if there is none. */
+  public static @Nullable MapInfo find(Reader reader, String name) {
     return decode(name, reader.get(CATALOG, nameKey(name)));
   }
 
@@ -53,7 +74,8 @@ final class MapCatalog {
     return entry == null ? null : decodeStored(name, entry.value());
   }
 
-  static Stream<MapInfo> stream(Reader reader, String prefix) {
+  /** Lists the maps whose names begin with a prefix, by name. Reads like {@link Reader#entries}. */
+  public static Stream<MapInfo> stream(Reader reader, String prefix) {
     return reader.stream(CATALOG, KeyRange.prefix(concat(NAMES, Codec.TEXT.encode(prefix)))).map(entry -> decodeStored(
         Codec.TEXT.decode(Arrays.copyOfRange(entry.key(), NAMES.length, entry.key().length)), entry.value()));
   }
@@ -73,18 +95,23 @@ final class MapCatalog {
     MapInfo found = findNewest(store, name);
     if (found != null && covers(found, keys, values)) return found;
     try {
-      return TransactionRetry.run(store, transaction -> register(transaction, name, keys, values));
+      return inOwnTransaction(store, transaction -> register(transaction, name, keys, values));
     } catch (ReadOnlyException e) {
       if (found != null) return found;
       throw new ReadOnlyException("there is no map \"" + name + "\", and it cannot be created: " + e.getMessage(), e);
     }
   }
 
+  /** A plain wrapper builds {@code compute} on {@code begin}, whatever the store does. */
+  private static <T> T inOwnTransaction(KvStore store, Function<Transaction, T> work) {
+    return new ForwardingKvStore(store) {}.compute(work);
+  }
+
   private static MapInfo register(Transaction transaction, String name, String keys, String values) {
     MapInfo found = find(transaction, name);
     if (found != null && covers(found, keys, values)) return found;
     byte[] prefix = found == null ? reservePrefix(transaction, name) : found.range().start();
-    transaction.put(CATALOG, nameKey(name), Tuple.of(FORMAT, prefix, keys, values).encode());
+    transaction.put(CATALOG, nameKey(name), Codec.TUPLE.encode(Tuple.of(FORMAT, prefix, keys, values)));
     return new MapInfo(name, keys, values, KeyRange.prefix(prefix));
   }
 
@@ -105,7 +132,7 @@ final class MapCatalog {
 
   private static byte[] reservePrefix(Transaction transaction, String name) {
     var hash = new CRC32C();
-    hash.update(Tuple.of(transaction.startTimestamp(), name).encode());
+    hash.update(Codec.TUPLE.encode(Tuple.of(transaction.startTimestamp(), name)));
     for (int number = (int) hash.getValue();; number++) {
       byte[] prefix = ByteBuffer.allocate(Integer.BYTES).putInt(number).array();
       byte[] key = concat(USED_PREFIXES, prefix);
@@ -117,7 +144,7 @@ final class MapCatalog {
 
   /** Removes the name of a map and schedules the deletion of its entries. Returns false if there is no such map. */
   static boolean unregister(KvStore store, String name) {
-    return TransactionRetry.run(store, transaction -> {
+    return inOwnTransaction(store, transaction -> {
       MapInfo map = find(transaction, name);
       if (map == null) return false;
       transaction.delete(CATALOG, nameKey(name));
@@ -180,7 +207,7 @@ final class MapCatalog {
 
   private static MapInfo decodeStored(String name, byte[] value) {
     try {
-      Tuple record = Tuple.decode(value);
+      Tuple record = Codec.TUPLE.decode(value);
       if (record.integer(0) > FORMAT) {
         throw new TooNewException("map \"" + name + "\" has format " + record.integer(0) + ", and this release reads "
             + FORMAT + "; use a newer release");

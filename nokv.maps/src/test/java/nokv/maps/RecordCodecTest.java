@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -34,6 +34,10 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import nokv.api.Codec;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.MapInfo;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 
@@ -54,7 +58,7 @@ final class RecordCodecTest {
   }
 
   private static String name(Class<? extends Record> type) {
-    return NamedCodec.nameOf(Codec.record(type));
+    return Codec.record(type).toString();
   }
 
   private static void assertRefused(String reason, Executable mistake) {
@@ -127,14 +131,14 @@ final class RecordCodecTest {
     record Key(double weight, Instant time, List<Address> stops) {}
     var map = new MapInfo("m", name(Key.class), name(User.class), KeyRange.ALL);
     assertArrayEquals(Codec.record(Key.class).encode(new Key(2, Instant.EPOCH, List.of(new Address("é")))),
-        map.encodeRecordKey("""
+        RecordSchema.encodeKey(map, """
             {"weight": 2, "time": "1970-01-01T01:00:00+01:00", "stops": [{"city": "\\u00e9"}]}"""));
-    assertRefused("stops[].city is missing", () -> map.encodeRecordKey("{\"stops\":[{}]}"));
-    map.checkRecordValue("{\"home\":{}}");
-    assertRefused("no field zip", () -> map.checkRecordValue("{\"home\":{\"zip\":1}}"));
-    assertRefused("field tags[] does not fit", () -> map.checkRecordValue("{\"tags\":[[]]}"));
-    assertRefused("field age does not fit", () -> map.checkRecordValue("{\"age\":1.5}"));
-    assertRefused("expected an object", () -> map.checkRecordValue("[]"));
+    assertRefused("stops[].city is missing", () -> RecordSchema.encodeKey(map, "{\"stops\":[{}]}"));
+    RecordSchema.checkValue(map, "{\"home\":{}}");
+    assertRefused("no field zip", () -> RecordSchema.checkValue(map, "{\"home\":{\"zip\":1}}"));
+    assertRefused("field tags[] does not fit", () -> RecordSchema.checkValue(map, "{\"tags\":[[]]}"));
+    assertRefused("field age does not fit", () -> RecordSchema.checkValue(map, "{\"age\":1.5}"));
+    assertRefused("expected an object", () -> RecordSchema.checkValue(map, "[]"));
   }
 
   @Test

@@ -1,10 +1,12 @@
-package nokv.api;
+package nokv.maps;
 
 import java.util.Collections;
 import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.KvStore;
+import nokv.api.NoKVException;
 
 /**
  * Drops maps, and counts the drops that one {@link KvStore} object has done or noticed. A handle looks its map up again

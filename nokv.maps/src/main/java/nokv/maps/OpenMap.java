@@ -1,7 +1,16 @@
-package nokv.api;
+package nokv.maps;
 
 import java.util.Arrays;
 import java.util.Locale;
+import nokv.api.ClosedException;
+import nokv.api.Codec;
+import nokv.api.ColumnFamily;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.MapInfo;
+import nokv.api.NamedMap;
+import nokv.api.Reader;
 import org.jspecify.annotations.Nullable;
 
 /** What a {@link NamedMap} shares with its views: the place and form of its entries, and whether it still exists. */
@@ -18,14 +27,14 @@ final class OpenMap<K, V> {
   /** The count of drops after which the map still existed. */
   private volatile long existedAfter;
 
-  OpenMap(KvStore store, String name, Codec<K> keys, Codec<V> values) {
+  OpenMap(KvStore store, String name, Codec<K> keys, String keysName, Codec<V> values, String valuesName) {
     this.store = store;
     this.keys = keys;
     this.values = values;
     textKeys = Codec.TEXT.equals(keys);
     drops = MapDrops.of(store);
     existedAfter = drops.known();
-    info = MapCatalog.open(store, name, NamedCodec.nameOf(keys), NamedCodec.nameOf(values));
+    info = MapCatalog.open(store, name, keysName, valuesName);
     family = new ColumnFamily(ColumnFamily.MAPS.id(), "map \"" + name + "\"");
     prefix = info.range().start();
     drops.resume(store);

@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Array;
@@ -25,6 +25,8 @@ import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import nokv.api.Codec;
+import nokv.api.InvalidArgumentException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,7 +76,7 @@ final class RecordCodec {
     if (!type.isRecord()) throw new InvalidArgumentException(type.getName() + " is not a record");
     var derived = new RecordCodec(type);
     Form form = derived.ofRecord(type, "");
-    return new NamedCodec<>(NAME_START + String.join(SEPARATOR, derived.scalars) + ")", value -> {
+    return Codec.of(NAME_START + String.join(SEPARATOR, derived.scalars) + ")", value -> {
       var out = new RecordJson.Writer();
       form.write(type.cast(Objects.requireNonNull(value)), out);
       return out.toBytes();
@@ -259,6 +261,6 @@ final class RecordCodec {
   private static <T extends AccessibleObject> T accessible(Class<?> type, T member) {
     if (member.trySetAccessible()) return member;
     throw new InvalidArgumentException("Codec.record has no access to " + type.getName() + "; add \"opens "
-        + type.getPackageName() + " to nokv.spi;\" to " + type.getModule());
+        + type.getPackageName() + " to nokv.maps;\" to " + type.getModule());
   }
 }

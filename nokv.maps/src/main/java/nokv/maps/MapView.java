@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import static java.util.Objects.requireNonNull;
 
@@ -20,6 +20,10 @@ import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import nokv.api.Cursor;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.api.Transaction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,18 +33,18 @@ import org.jspecify.annotations.Nullable;
 final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigableMap<K, V> {
   private record Bound(byte[] key, boolean inclusive) {}
 
-  private final NamedMap<K, V> source;
+  private final StoredMap<K, V> source;
   private final OpenMap<K, V> map;
   private final @Nullable Bound low;
   private final @Nullable Bound high;
   private final Direction direction;
   private final KeyRange range;
 
-  MapView(NamedMap<K, V> source, OpenMap<K, V> map) {
+  MapView(StoredMap<K, V> source, OpenMap<K, V> map) {
     this(source, map, null, null, Direction.FORWARD);
   }
 
-  private MapView(NamedMap<K, V> source, OpenMap<K, V> map, @Nullable Bound low, @Nullable Bound high,
+  private MapView(StoredMap<K, V> source, OpenMap<K, V> map, @Nullable Bound low, @Nullable Bound high,
       Direction direction) {
     this.source = source;
     this.map = map;
@@ -273,7 +277,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
 
   private Map.@Nullable Entry<K, V> poll(Direction towards) {
     return source.<Map.@Nullable Entry<K, V>>write(transaction -> {
-      NamedMap<K, V> inTransaction = source.in(transaction);
+      StoredMap<K, V> inTransaction = source.in(transaction);
       nokv.api.Entry first = inTransaction.first(range, towards, Cursor::entry);
       if (first == null) return null;
       Map.Entry<K, V> decoded = source.decode(first);

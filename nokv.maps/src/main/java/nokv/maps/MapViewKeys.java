@@ -1,4 +1,4 @@
-package nokv.api;
+package nokv.maps;
 
 import java.util.AbstractSet;
 import java.util.Comparator;

@@ -1,0 +1,232 @@
+package nokv.maps;
+
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.Map;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.concurrent.ConcurrentNavigableMap;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import nokv.api.ChangeOption;
+import nokv.api.Codec;
+import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
+import nokv.api.Cursor;
+import nokv.api.Direction;
+import nokv.api.Entry;
+import nokv.api.Feed;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.NamedMap;
+import nokv.api.ReadOnlyException;
+import nokv.api.Reader;
+import nokv.api.Snapshot;
+import nokv.api.Transaction;
+import nokv.api.TypedMap;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link NamedMap} in its store, a transaction or a snapshot. */
+final class StoredMap<K, V> implements NamedMap<K, V> {
+  /** A long load looks for a drop of its map after this many entries. */
+  private static final int ENTRIES_PER_CHECK = 1024;
+  /**
+   * Calls of {@link KvStore#compute} for one write. On a hot key, a thread can lose all attempts of one call, and the
+   * callers of a concurrent map expect no conflict.
+   */
+  private static final int MAX_ROUNDS = 20;
+
+  private final OpenMap<K, V> map;
+  private final Reader reader;
+  /** Gets the writes; null = the store does, unless this map is in a snapshot. */
+  private final @Nullable Transaction transaction;
+
+  StoredMap(OpenMap<K, V> map, Reader reader, @Nullable Transaction transaction) {
+    this.map = map;
+    this.reader = reader;
+    this.transaction = transaction;
+  }
+
+  @Override
+  public String name() {
+    return map.info.name();
+  }
+
+  @Override
+  public StoredMap<K, V> in(Transaction transaction) {
+    map.checkStoreOf(transaction);
+    return new StoredMap<>(map, transaction, transaction);
+  }
+
+  @Override
+  public StoredMap<K, V> in(Snapshot snapshot) {
+    map.checkStoreOf(snapshot);
+    return new StoredMap<>(map, snapshot, null);
+  }
+
+  @Override
+  public @Nullable V get(K key) {
+    byte[] storedKey = map.storedKey(key);
+    byte[] value = reader.get(map.family, storedKey);
+    map.checkRead(reader, value != null);
+    return value == null ? null : map.value(storedKey, value);
+  }
+
+  @Override
+  public boolean contains(K key) {
+    boolean found = reader.contains(map.family, map.storedKey(key));
+    map.checkRead(reader, found);
+    return found;
+  }
+
+  @Override
+  public void put(K key, V value) {
+    checkWrite();
+    if (transaction == null) map.store.put(map.family, map.storedKey(key), map.encodeValue(value));
+    else transaction.put(map.family, map.storedKey(key), map.encodeValue(value));
+  }
+
+  @Override
+  public void put(K key, V value, Duration ttl) {
+    checkWrite();
+    if (transaction == null) map.store.put(map.family, map.storedKey(key), map.encodeValue(value), ttl);
+    else transaction.put(map.family, map.storedKey(key), map.encodeValue(value), ttl);
+  }
+
+  @Override
+  public void delete(K key) {
+    checkWrite();
+    if (transaction == null) map.store.delete(map.family, map.storedKey(key));
+    else transaction.delete(map.family, map.storedKey(key));
+  }
+
+  @Override
+  public long increment(K key, long delta) {
+    var counters = new TypedMap<>(map.family, Codec.<K>of(map::storedKey, map::key), map.values);
+    return write(writer -> counters.increment(writer, key, delta));
+  }
+
+  @Override
+  public long load(Iterable<? extends Map.Entry<K, V>> entries) {
+    checkWrite();
+    long[] count = {0};
+    if (transaction == null) {
+      Codec<K> keys = Codec.of(key -> {
+        if (++count[0] % ENTRIES_PER_CHECK == 0) map.checkExists();
+        return map.storedKey(key);
+      }, map::key);
+      new TypedMap<>(map.family, keys, Codec.<V>of(map::encodeValue, map.values::decode)).load(map.store, entries);
+      map.checkExists();
+    } else {
+      for (var entry : entries) {
+        put(entry.getKey(), entry.getValue());
+        count[0]++;
+      }
+    }
+    return count[0];
+  }
+
+  @Override
+  public KeyRange range(K start, K end) {
+    return new KeyRange(map.encodeKey(start), map.encodeKey(end));
+  }
+
+  @Override
+  public long count(KeyRange range) {
+    return countStored(map.storedRange(range));
+  }
+
+  @Override
+  public Iterable<Map.Entry<K, V>> entries(KeyRange range) {
+    return () -> iterate(map.storedRange(range), Direction.FORWARD, this::decode);
+  }
+
+  @Override
+  public Stream<Map.Entry<K, V>> stream(KeyRange range, Direction direction) {
+    Iterator<Map.Entry<K, V>> entries = iterate(map.storedRange(range), direction, this::decode);
+    return StreamSupport.stream(Spliterators.spliteratorUnknownSize(entries, Spliterator.ORDERED), false);
+  }
+
+  @Override
+  public Feed feed(String name, ChangeOption... options) {
+    map.checkExists();
+    return new MapFeed(map, map.store.feed(name, ColumnFamily.MAPS, map.info.range(), options));
+  }
+
+  @Override
+  public ConcurrentNavigableMap<K, V> asMap() {
+    return new MapView<>(this, map);
+  }
+
+  @Override
+  public String toString() {
+    return map.family.name();
+  }
+
+  // For the view. Its ranges and entries have the stored keys.
+
+  Map.Entry<K, V> decode(Entry entry) {
+    return Map.entry(map.key(entry.key()), map.value(entry.key(), entry.value()));
+  }
+
+  long countStored(KeyRange range) {
+    long count = reader.count(map.family, range);
+    map.checkRead(reader, false);
+    return count;
+  }
+
+  <T> Iterator<T> iterate(KeyRange range, Direction direction, Function<Entry, T> convert) {
+    Iterator<Entry> entries = reader.entries(map.family, range, direction).iterator();
+    return new Iterator<>() {
+      @Override
+      public boolean hasNext() {
+        boolean found = entries.hasNext();
+        map.checkRead(reader, found);
+        return found;
+      }
+
+      @Override
+      public T next() {
+        return convert.apply(entries.next());
+      }
+    };
+  }
+
+  /** Reads no page, because a serializable transaction conflicts with writes of all that it has read. */
+  <T> @Nullable T first(KeyRange range, Direction direction, Function<Cursor, T> read) {
+    try (Cursor cursor = reader.scan(map.family, range, direction)) {
+      boolean found = cursor.next();
+      map.checkRead(reader, found);
+      return found ? read.apply(cursor) : null;
+    }
+  }
+
+  void clear(KeyRange range) {
+    checkWrite();
+    if (transaction == null) MapCatalog.deleteEntries(map.store, range);
+    else for (Entry entry : transaction.entries(map.family, range)) transaction.delete(map.family, entry.key());
+  }
+
+  /** Runs work in the transaction of this map, or in one of its own. */
+  <T extends @Nullable Object> T write(Function<Transaction, T> work) {
+    checkWrite();
+    if (transaction != null) return work.apply(transaction);
+    for (int round = 1;; round++) {
+      try {
+        return map.store.compute(work);
+      } catch (ConflictException e) {
+        if (round == MAX_ROUNDS || Thread.currentThread().isInterrupted()) throw e;
+      }
+    }
+  }
+
+  @SuppressWarnings("ReferenceEquality")
+  private void checkWrite() {
+    if (transaction == null && reader != map.store) {
+      throw new ReadOnlyException(
+          this + " cannot be written in a snapshot; write to the map itself, or in a transaction");
+    }
+    map.checkExists();
+  }
+}
