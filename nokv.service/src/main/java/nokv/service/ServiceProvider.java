@@ -5,8 +5,8 @@ import nokv.spi.Provider;
 
 /**
  * Opens a {@link Service}. A process runs the services that {@code plugins.services} names. They open by
- * {@link Stage} and before the frontends; within a stage NoKV's own first, then in the order of that list. They close
- * in reverse order.
+ * {@link Stage} and before the frontends; within a stage by {@link #priority}, then in the order of that list. They
+ * close in reverse order.
  *
  * <p>Preview.
  */
@@ -37,6 +37,16 @@ public interface ServiceProvider extends Provider {
    */
   default Stage stage() {
     return Stage.CLIENT;
+  }
+
+  /**
+   * Returns the rank within the stage: the highest opens first. A server runs each installed service with a priority
+   * above 0, also if {@code plugins.services} does not name it.
+   *
+   * @return by default 0
+   */
+  default int priority() {
+    return 0;
   }
 
   /**

@@ -5,13 +5,14 @@ import com.codahale.metrics.Gauge;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
@@ -47,11 +48,6 @@ import org.jspecify.annotations.Nullable;
  */
 /** Opens the services of a process with its store and frontends, and closes them all. Thread-safe. */
 public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
-  /** The services that NoKV has, in the order of their start, with their artifacts. */
-  private static final Map<String, String> OWN = Stream.of("metrics", "admin", "standby", "backup", "backup-series")
-      .collect(Collectors.toMap(name -> name, name -> "nokv." + name.split("-", 2)[0], (one, other) -> one,
-          LinkedHashMap::new));
-
   private enum State { STARTING, READY, STOPPING }
 
   private final Node node;
@@ -73,19 +69,17 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   public ServiceHost(Node node, List<String> names) {
     this.node = node;
     parts.push(node);
-    // NoKV's own come first: the standby replaces the store, and with it any earlier wrapper.
-    for (String name : Stream.concat(OWN.keySet().stream().filter(names::contains), names.stream()).distinct()
-        .toList()) {
+    for (String name : new LinkedHashSet<>(names)) {
       ServiceProvider provider = provider(node.config(), node.plugins(), name);
       if (provider.runsIn(node.config())) providers.add(provider);
     }
+    providers.sort(Comparator.comparingInt(ServiceProvider::priority).reversed());
   }
 
-  /** Returns the services of a server: those of NoKV that are installed, then those that the configuration names. */
+  /** Returns the services of a server: those with a priority above 0, then those that the configuration names. */
   public static List<String> servicesOfServer(NodeConfig config, PluginRegistry plugins) {
-    List<String> installed = plugins.names(ServiceProvider.class);
-    return Stream.concat(OWN.keySet().stream().filter(installed::contains), config.services().stream()).distinct()
-        .toList();
+    var unnamed = plugins.all(ServiceProvider.class).stream().filter(each -> each.priority() > 0);
+    return Stream.concat(unnamed.map(ServiceProvider::name), config.services().stream()).distinct().toList();
   }
 
   /** Returns a provider, or throws a {@link ConfigException} that says how to get it. */
@@ -93,9 +87,8 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
     List<String> installed = plugins.names(ServiceProvider.class);
     if (installed.contains(name)) return plugins.get(ServiceProvider.class, name);
     throw new ConfigException(config.source() + ": plugins.services names \"" + name + "\", which is not installed"
-        + (OWN.containsKey(name)
-            ? "; add the artifact nokv:" + OWN.get(name) + " to the module path or class path"
-            : Nearest.hint(name, installed)));
+        + (Nearest.to(name, installed) == null ? "; add its artifact to the module path or class path" : "")
+        + Nearest.hint(name, installed));
   }
 
   /**

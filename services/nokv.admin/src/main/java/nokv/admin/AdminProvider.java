@@ -36,6 +36,11 @@ public final class AdminProvider implements ServiceProvider {
   }
 
   @Override
+  public int priority() {
+    return 1;
+  }
+
+  @Override
   public Service open(ServiceContext context) {
     return new AdminService(context);
   }

@@ -25,6 +25,7 @@ import nokv.service.Route;
 import nokv.service.Route.Access;
 import nokv.service.Service;
 import nokv.service.ServiceProvider.Stage;
+import nokv.service.host.ServiceHost;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.Test;
@@ -56,6 +57,21 @@ final class HostedServicesTest {
         }
       };
     });
+  }
+
+  @Test
+  void aServerRunsServicesWithAPriorityUnnamedAndHighestFirst() {
+    record Ranked(String name, int priority) implements ServiceProvider {
+      @Override
+      public Service open(ServiceContext context) {
+        return new TestNode.Idle() {};
+      }
+    }
+    try (var node = new TestNode(new Ranked("plain", 0), new Ranked("low", 1), new Ranked("top", 9)).open()) {
+      assertEquals(List.of("admin", "top", "low", "plain"), List.copyOf(node.host.services().keySet()));
+      assertEquals(List.of("admin", "low", "metrics", "top"),
+          ServiceHost.servicesOfServer(node.host.node().config(), node.host.node().plugins()));
+    }
   }
 
   @Test

@@ -29,6 +29,11 @@ public final class BackupProvider implements ServiceProvider {
   }
 
   @Override
+  public int priority() {
+    return 1;
+  }
+
+  @Override
   public Service open(ServiceContext opened) {
     Node node = opened.host().node();
     var backup = new Command("backup",

@@ -61,6 +61,11 @@ public final class SeriesProvider implements ServiceProvider {
   }
 
   @Override
+  public int priority() {
+    return 1;
+  }
+
+  @Override
   public Service open(ServiceContext context) {
     return new SeriesService(context.host().node(), directory(context.options()), context.options().duration(INTERVAL));
   }

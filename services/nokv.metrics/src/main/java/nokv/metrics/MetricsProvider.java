@@ -58,6 +58,12 @@ public final class MetricsProvider implements ServiceProvider {
     NamedReporter.all(config, reporters);
   }
 
+  /** Before the admin endpoint, which shows the metrics of the JVM. */
+  @Override
+  public int priority() {
+    return 2;
+  }
+
   @Override
   public Service open(ServiceContext context) {
     return new MetricsService(context, NamedReporter.all(context.host().node().config(), reporters));

@@ -72,6 +72,12 @@ public final class StandbyProvider implements ServiceProvider {
     return true;
   }
 
+  /** The standby replaces the store, and with it any earlier wrapper. */
+  @Override
+  public int priority() {
+    return Integer.MAX_VALUE;
+  }
+
   @Override
   public Service open(ServiceContext context) {
     Node node = context.host().node();
