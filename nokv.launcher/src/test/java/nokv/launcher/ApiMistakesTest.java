@@ -189,6 +189,24 @@ class ApiMistakesTest {
   }
 
   @Test
+  void optionsOfAServiceThatIsNotNamedCauseOneWarning() {
+    var warnings = new ArrayList<String>();
+    Logger log = Logger.getLogger("nokv.spi.assembly.StoreAssembler");
+    log.setFilter(line -> !warnings.add(line.getMessage()));
+    try {
+      var options = NoKV.options().vfs("mem").set("engine.sync", "none").set("metrics.log_interval", "1h");
+      options.services("metrics").open().close();
+      assertEquals(List.of(), warnings);
+      options.set("backup_series.directory", "series").open().close();
+      options.services().open().close();
+      assertEquals(List.of("backup_series backup-series", "metrics admin", "backup_series backup-series"),
+          warnings.stream().map(line -> line.replaceFirst(".* of (\\S+) have .* service (\\S+) .*", "$1 $2")).toList());
+    } finally {
+      log.setFilter(null);
+    }
+  }
+
+  @Test
   void twoFamiliesWithOneNumberCauseOneWarning() {
     var warnings = new ArrayList<String>();
     Logger log = Logger.getLogger("nokv.spi.assembly.WriteChecks");

@@ -1,6 +1,8 @@
 package nokv.service.host;
 
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import nokv.service.ServiceProvider;
 import nokv.spi.Node;
 import nokv.spi.PluginRegistry;
@@ -19,6 +21,11 @@ public final class HostStarter implements ServiceStarter {
   public Provider withPlugins(PluginRegistry plugins) {
     plugins.all(ServiceProvider.class);
     return this;
+  }
+
+  @Override
+  public Map<String, String> blocks(PluginRegistry plugins) {
+    return plugins.all(ServiceProvider.class).stream().collect(Collectors.toMap(Provider::name, Provider::block));
   }
 
   @Override

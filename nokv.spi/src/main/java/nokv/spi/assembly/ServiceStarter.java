@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.KvStore;
 import nokv.spi.Node;
+import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Provider;
 
@@ -20,6 +21,9 @@ public interface ServiceStarter extends Provider {
    * @param stop closes frontends, services and node
    */
   record Started(KvStore store, Map<String, ProtocolFrontend> frontends, Runnable stop) {}
+
+  /** Returns the block of options of each installed service, by the service's name. */
+  Map<String, String> blocks(PluginRegistry plugins);
 
   /**
    * Opens the store, the services that the configuration names, and frontends.
