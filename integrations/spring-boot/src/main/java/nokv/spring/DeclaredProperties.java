@@ -2,6 +2,7 @@ package nokv.spring;
 
 import static nokv.spi.Option.Type.BOOLEAN;
 import static nokv.spi.Option.Type.DURATION;
+import static nokv.spi.Option.Type.LIST;
 import static nokv.spi.Option.Type.SIZE;
 import static nokv.spi.Option.Type.TEXT;
 
@@ -12,10 +13,13 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Provider;
+import nokv.spi.RegionHookProvider;
 import nokv.spi.ReplicatorProvider;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.ValueStoreProvider;
+import nokv.spi.VfsProvider;
 
 /** Declares the properties {@code nokv.*}. Their validation and the metadata for IDEs are generated from it. */
 final class DeclaredProperties {
@@ -26,8 +30,11 @@ final class DeclaredProperties {
       Option.of("directory", TEXT, "nokv-data", "Directory of the embedded store. It is created if it is missing."),
       Option.of("config", TEXT, "", "Topology file that describes the store, such as a cluster, instead of "
           + "nokv.directory and the options of the engine."),
+      Option.of("services", LIST, "[]", "Services that run while the store is open, such as admin. Each needs its "
+          + "artifact."),
       Option.of("in_memory", BOOLEAN, "false", "Keeps all data in memory and loses them on close, for tests. "
-          + "Overrides nokv.directory and nokv.config. True in tests that set none of the three."),
+          + "Overrides nokv.directory, nokv.config and nokv.services. True in tests that set neither a directory nor a "
+          + "file."),
       Option.of("transactional", BOOLEAN, "true", "Whether the KvStore bean takes part in Spring's transactions."));
 
   static final List<Option> CACHE = List.of(
@@ -48,9 +55,14 @@ final class DeclaredProperties {
       "Maximum size by name of the cache, instead of nokv.cache.max-size; 0 = no limit.");
   static final List<Option> BY_CACHE = List.of(TIMES_TO_LIVE, MAX_SIZES);
 
+  /** Properties cannot select plugins of these kinds, so only the default ones have options. */
+  private static final List<Class<? extends Provider>> FIXED_KINDS = List.of(VfsProvider.class,
+      ValueStoreProvider.class, StorageEngineProvider.class, ReplicatorProvider.class, OracleProvider.class,
+      RegionHookProvider.class, ProtocolFrontendProvider.class);
+
   private DeclaredProperties() {}
 
-  /** Returns the options of an embedded store's plugins by block. */
+  /** Returns the options of an embedded store's plugins and of the installed services by block. */
   static Map<String, List<Option>> blocks() {
     PluginRegistry plugins = PluginRegistry.installed();
     NodeConfig.Plugins names = NodeConfig.Plugins.EMBEDDED;
@@ -60,7 +72,17 @@ final class DeclaredProperties {
         plugins.get(ReplicatorProvider.class, names.replicator()), plugins.get(OracleProvider.class, names.oracle()))) {
       blocks.put(provider.block(), provider.options());
     }
+    for (Provider provider : plugins.all()) {
+      if (FIXED_KINDS.stream().noneMatch(kind -> kind.isInstance(provider)) && !provider.options().isEmpty()) {
+        blocks.putIfAbsent(provider.block(), provider.options());
+      }
+    }
     return blocks;
+  }
+
+  /** Returns the prefix of the properties of a block: {@code nokv.backup-series}. */
+  static String prefix(String block) {
+    return PREFIX + "." + block.replace('_', '-');
   }
 
   /** Returns the options by the prefix of their properties, without {@link #BY_CACHE}. */
@@ -68,7 +90,7 @@ final class DeclaredProperties {
     var all = new LinkedHashMap<String, List<Option>>();
     all.put(PREFIX, STORE);
     all.put(CACHE_PREFIX, CACHE);
-    blocks().forEach((block, options) -> all.put(PREFIX + "." + block, options));
+    blocks().forEach((block, options) -> all.put(prefix(block), options));
     return all;
   }
 

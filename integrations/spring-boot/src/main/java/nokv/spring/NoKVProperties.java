@@ -18,6 +18,7 @@ import java.util.TreeSet;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -58,7 +59,7 @@ final class NoKVProperties {
     Map<String, Object> given = read(PREFIX, DeclaredProperties.STORE);
     Options store = Options.parse(PREFIX, DeclaredProperties.STORE, given);
     var options = new LinkedHashMap<String, Object>();
-    DeclaredProperties.blocks().forEach((block, declared) -> read(PREFIX + "." + block, declared)
+    DeclaredProperties.blocks().forEach((block, declared) -> read(DeclaredProperties.prefix(block), declared)
         .forEach((name, value) -> options.put(block + "." + name, value)));
 
     NoKV.OpenOptions embedded = NoKV.options().metrics(metrics);
@@ -68,9 +69,13 @@ final class NoKVProperties {
           .info("the store is in memory, and loses its data when it is closed");
       return embedded.vfs("mem").open();
     }
-    if (!store.has("config")) return embedded.directory(path(store, "directory")).open();
-    if (given.containsKey("directory") || !options.isEmpty()) {
-      String ignored = options.isEmpty() ? "directory" : options.firstEntry().getKey();
+    if (!store.has("config")) {
+      String[] services = store.list("services").stream().map(String::valueOf).toArray(String[]::new);
+      return embedded.directory(path(store, "directory")).services(services).open();
+    }
+    String ignored = Stream.concat(options.keySet().stream(),
+        Stream.of("directory", "services").filter(given::containsKey)).findFirst().orElse(null);
+    if (ignored != null) {
       throw new ConfigException("nokv." + ignored + " does not apply together with nokv.config; set it in "
           + store.text("config") + " instead");
     }

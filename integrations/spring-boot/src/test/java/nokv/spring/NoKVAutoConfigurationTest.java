@@ -188,6 +188,18 @@ final class NoKVAutoConfigurationTest {
   }
 
   @Test
+  void namedServicesRunWithTheirPropertiesUnlessTheStoreIsInMemory() {
+    Path csv = work.resolve("csv");
+    String[] service = {"nokv.services=metrics", "nokv.metrics.csv-dir=" + csv, "nokv.metrics.csv-interval=10ms"};
+    inMemory(service).run(context -> context.getBean(KvStore.class));
+    assertFalse(Files.exists(csv));
+    application("nokv.directory=" + work.resolve("data")).withPropertyValues(service).run(context -> {
+      context.getBean(KvStore.class);
+      Await.until("the reporter writes", () -> Files.exists(csv.resolve("jvm.threads.csv")));
+    });
+  }
+
+  @Test
   void variablesOfTheEnvironmentSetOptionsAndThoseOfOthersAreIgnored() {
     var variables = new SystemEnvironmentPropertySource("systemEnvironment",
         Map.of("NOKV_ENGINE_MEMORY_BUDGET", "40MiB", "NOKV_OPTS", "-Xmx1g"));
@@ -215,6 +227,7 @@ final class NoKVAutoConfigurationTest {
       nokv.cache.times-to-live.prices=-1 | nokv.cache.times-to-live.prices is "-1", expected a duration
       nokv.cache.max-sizes.prices=much   | nokv.cache.max-sizes.prices is "much", expected a size
       nokv.config=nokv.conf              | nokv.directory does not apply together with nokv.config
+      nokv.services=standby              | "standby", which is not installed; add its artifact
       nokv.directory=                    | nokv.directory is empty
       """)
   void mistakesAreExplained(String property, String expected) {
