@@ -204,7 +204,8 @@ public final class Node implements AutoCloseable {
    * @return what {@link #store} returns from now on
    */
   public synchronized StandbyStore makeStandby(StandbyRecord record) {
-    if (store() instanceof StandbyStore cluster) {
+    StandbyStore cluster = store().unwrap(StandbyStore.class).orElse(null);
+    if (cluster != null) {
       cluster.unguarded().putIfAbsent(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
       return cluster;
     }

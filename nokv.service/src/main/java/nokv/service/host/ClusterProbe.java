@@ -21,7 +21,8 @@ public final class ClusterProbe {
 
   /** Throws if the cluster does not answer, or if the client would take writes that it must refuse. */
   public static void check(KvStore client) {
-    if (client.unwrap(StandbyStore.class).orElse(null) instanceof StandbyStore standby) standby.refresh();
+    StandbyStore standby = client.unwrap(StandbyStore.class).orElse(null);
+    if (standby != null) standby.refresh();
     else if (unnoticed(client) instanceof NoKVException reason) throw reason;
   }
 

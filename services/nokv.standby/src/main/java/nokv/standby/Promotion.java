@@ -54,7 +54,8 @@ final class Promotion {
   }
 
   private static void requireStandby(Node node) {
-    if (!(node.store() instanceof StandbyStore store)) {
+    StandbyStore store = node.store().unwrap(StandbyStore.class).orElse(null);
+    if (store == null) {
       // A client opens as an ordinary one if its cluster does not answer.
       boolean missed = !node.config().topology().embedded()
           && Standby.unpromoted(node.store().get(ColumnFamily.STANDBY, StandbyRecord.key())) != null;

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import nokv.admin.client.AdminClient;
 import nokv.api.ColumnFamily;
@@ -86,9 +87,9 @@ final class Standby implements AutoCloseable {
 
   /** @param name of the source; empty = none */
   static @Nullable Standby open(Node node, String name) {
-    KvStore opened = node.store();
-    if (name.isEmpty() && !(opened instanceof StandbyStore)) return null;
-    KvStore data = opened instanceof StandbyStore known ? known.unguarded() : opened;
+    Optional<StandbyStore> known = node.store().unwrap(StandbyStore.class);
+    if (name.isEmpty() && known.isEmpty()) return null;
+    KvStore data = known.map(StandbyStore::unguarded).orElse(node.store());
     // In this order, because another gateway may begin the first copy meanwhile.
     boolean hasData = data.get(ColumnFamily.STANDBY, StandbyRecord.key()) == null && !CopiedData.isEmpty(data);
     byte[] stored = data.get(ColumnFamily.STANDBY, StandbyRecord.key());
@@ -107,7 +108,7 @@ final class Standby implements AutoCloseable {
       StandbyStore store = stored == null
           ? node.makeStandby(
               new StandbyRecord(Phase.COPYING, node.environment().random().getAsLong(), name, Position.NONE))
-          : (StandbyStore) opened;
+          : known.orElseThrow();
       store.refresh();
       standby = new Standby(node, store, source, name.isEmpty() ? store.record().source() : name);
       standby.start(name);
