@@ -37,7 +37,7 @@ public record AdminRequest(String method, String path, @Nullable String query, b
    */
   public Map<String, Object> json() {
     String text = new String(body, StandardCharsets.UTF_8);
-    return text.isBlank() ? Map.of() : Json.readObject("the request", text);
+    return text.isBlank() ? Map.of() : JsonTrees.readObject("the request", text);
   }
 
   private static String decode(String text) {

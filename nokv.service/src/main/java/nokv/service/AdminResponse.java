@@ -15,7 +15,7 @@ public record AdminResponse(int status, String contentType, byte[] body) {
    * @param tree maps, lists, strings, numbers, booleans and null
    */
   public static AdminResponse json(int status, @Nullable Object tree) {
-    return of(status, "application/json", Json.write(tree) + "\n");
+    return of(status, "application/json", JsonTrees.write(tree) + "\n");
   }
 
   /** Returns a response in plain text. */

@@ -32,7 +32,7 @@ public interface Service extends AutoCloseable {
    *
    * @return routes whose paths begin with a slash and the name of the service
    */
-  default List<Route> routes() {
+  default List<AdminRoute> routes() {
     return List.of();
   }
 

@@ -15,9 +15,9 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.TypedMap;
 import nokv.service.AdminResponse;
+import nokv.service.AdminRoute;
 import nokv.service.Health;
 import nokv.service.Panel;
-import nokv.service.Route;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.spi.PeriodicTask;
@@ -76,8 +76,9 @@ final class Counts implements Service {
   }
 
   @Override
-  public List<Route> routes() {
-    return List.of(new Route("GET", "/counts", Route.Access.DATA, request -> AdminResponse.json(200, counts())));
+  public List<AdminRoute> routes() {
+    return List.of(
+        new AdminRoute("GET", "/counts", AdminRoute.Access.DATA, request -> AdminResponse.json(200, counts())));
   }
 
   @Override

@@ -3,7 +3,7 @@ package nokv.launcher.cli;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import picocli.CommandLine;
 
 /** Prints the result of a command and determines its exit code. */
@@ -32,7 +32,7 @@ public final class ResultPrinter {
    * @return exit code: 1 if {@code ok} is false in the result, otherwise 0
    */
   public static int print(PrintWriter out, Map<String, Object> tree, boolean json) {
-    out.print(json ? Json.write(tree) + "\n" : TableFormatter.write(tree));
+    out.print(json ? JsonTrees.write(tree) + "\n" : TableFormatter.write(tree));
     out.flush();
     return Boolean.FALSE.equals(tree.get("ok")) ? ExitCode.FAILED : ExitCode.OK;
   }

@@ -10,7 +10,7 @@ import nokv.admin.text.KeySpace;
 import nokv.api.Change;
 import nokv.launcher.cli.StandardOutput;
 import nokv.launcher.cli.StoreSource;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 
 /**
  * Prints changes, one a line. As JSON, it also prints the resolved version: after changes, because a program can then
@@ -42,7 +42,7 @@ final class ChangePrinter {
    */
   boolean print(List<Change> changes, long version) {
     for (Change change : changes) {
-      out.print((json ? Json.line(ChangeText.describe(space, change)) : text(change)) + "\n");
+      out.print((json ? JsonTrees.line(ChangeText.describe(space, change)) : text(change)) + "\n");
       out.flush(); // One write for each line, so that a kill leaves no half one.
     }
     if (json) printResolved(!changes.isEmpty(), version);
@@ -58,7 +58,7 @@ final class ChangePrinter {
     var line = new LinkedHashMap<String, Object>();
     line.put("resolved", String.valueOf(version));
     line.put(StoreSource.FIELD, source.json());
-    out.print(Json.line(line) + "\n");
+    out.print(JsonTrees.line(line) + "\n");
   }
 
   private String text(Change change) {

@@ -13,7 +13,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.launcher.cli.StoreSource;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import org.jspecify.annotations.Nullable;
 
 /** An open store with the state of a prompt: a transaction or a version to read at. Not thread-safe. */
@@ -47,7 +47,7 @@ final class DataSession implements AutoCloseable {
   String json(Map<String, Object> answer) {
     var tree = new LinkedHashMap<>(answer);
     tree.put(StoreSource.FIELD, source.json());
-    return Json.write(tree);
+    return JsonTrees.write(tree);
   }
 
   /**

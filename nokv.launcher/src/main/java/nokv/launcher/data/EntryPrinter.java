@@ -11,7 +11,7 @@ import nokv.admin.text.KeyValueText;
 import nokv.api.Cursor;
 import nokv.api.Entry;
 import nokv.launcher.cli.StoreSource;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 
 /**
  * Prints entries as a table, or as one JSON object with an entry a line. It holds a small number of entries, whose keys
@@ -41,8 +41,9 @@ final class EntryPrinter implements AutoCloseable {
     this.json = json;
     this.keysOnly = keysOnly;
     if (json) {
-      this.out.print("{\"version\": \"" + version + "\", \"" + StoreSource.FIELD + "\": " + Json.line(source.json())
-          + ", \"entries\": [");
+      this.out
+          .print("{\"version\": \"" + version + "\", \"" + StoreSource.FIELD + "\": " + JsonTrees.line(source.json())
+              + ", \"entries\": [");
     }
   }
 
@@ -54,7 +55,7 @@ final class EntryPrinter implements AutoCloseable {
   void print(Cursor cursor) {
     if (json) {
       out.print(printed++ == 0 ? "\n" : ",\n");
-      out.print(Json.line(keysOnly
+      out.print(JsonTrees.line(keysOnly
           ? Map.of("key", space.formatKey(cursor.key()))
           : describe(space, cursor.entry())));
       if (printed % ROWS == 0) readerGone = out.checkError();
@@ -85,7 +86,7 @@ final class EntryPrinter implements AutoCloseable {
   static String json(KeySpace space, Entry entry, StoreSource source) {
     Map<String, Object> row = describe(space, entry);
     row.put(StoreSource.FIELD, source.json());
-    return Json.line(row);
+    return JsonTrees.line(row);
   }
 
   private static Map<String, Object> describe(KeySpace space, Entry entry) {

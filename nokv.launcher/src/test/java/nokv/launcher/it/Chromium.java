@@ -16,7 +16,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import nokv.testkit.Await;
 import org.jspecify.annotations.Nullable;
 
@@ -94,7 +94,7 @@ final class Chromium implements AutoCloseable {
 
   Config send(String method, Map<String, Object> parameters) throws InterruptedException {
     int id = ++lastId;
-    socket.sendText(Json.write(Map.of("id", id, "method", method, "params", parameters)), true).join();
+    socket.sendText(JsonTrees.write(Map.of("id", id, "method", method, "params", parameters)), true).join();
     Config reply = replies.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     if (reply == null || reply.getInt("id") != id) throw new IllegalStateException("no answer to " + method);
     return reply;

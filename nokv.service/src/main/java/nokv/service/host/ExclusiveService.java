@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import nokv.service.AdminRoute;
 import nokv.service.Health;
 import nokv.service.Panel;
-import nokv.service.Route;
 import nokv.service.Service;
 import nokv.spi.Command;
 import nokv.spi.Environment;
@@ -88,7 +88,7 @@ final class ExclusiveService implements Service {
   }
 
   @Override
-  public List<Route> routes() {
+  public List<AdminRoute> routes() {
     return running instanceof Service service ? service.routes() : List.of();
   }
 

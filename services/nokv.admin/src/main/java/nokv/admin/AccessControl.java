@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import nokv.api.NoKVException;
 import nokv.service.AdminResponse;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute.Access;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -30,8 +30,8 @@ import nokv.api.NoKVException;
 import nokv.metrics.MetricsOptions;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.Route;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute;
+import nokv.service.AdminRoute.Access;
 import nokv.service.ServiceContext;
 import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
@@ -76,8 +76,8 @@ final class AdminEndpoint implements AutoCloseable {
   private final ServiceContext.Host host;
   private final NodeRoutes node;
   /** By method and path, such as {@code GET /stats}. */
-  private final Map<String, Route> routes = new ConcurrentHashMap<>();
-  private volatile Supplier<List<Route>> changing = List::of;
+  private final Map<String, AdminRoute> routes = new ConcurrentHashMap<>();
+  private volatile Supplier<List<AdminRoute>> changing = List::of;
 
   private AdminEndpoint(HttpServer server, ServiceContext.Host host, NodeRoutes node, AccessControl control,
       OperatorLogins logins) {
@@ -139,18 +139,18 @@ final class AdminEndpoint implements AutoCloseable {
 
   /** Adds a route, or replaces the one of this method and path. */
   void addRoute(String method, String path, Access access, Function<AdminRequest, AdminResponse> handler) {
-    routes.put(method + " " + path, new Route(method, path, access, handler));
+    routes.put(method + " " + path, new AdminRoute(method, path, access, handler));
   }
 
   /** Sets the routes that may change with each request. Those with the path of a fixed route are left out. */
-  void addRoutes(Supplier<List<Route>> current) {
+  void addRoutes(Supplier<List<AdminRoute>> current) {
     changing = current;
   }
 
   /** Returns all routes by method and path. */
-  private SortedMap<String, Route> allRoutes() {
+  private SortedMap<String, AdminRoute> allRoutes() {
     var all = new TreeMap<>(routes);
-    for (Route route : changing.get()) {
+    for (AdminRoute route : changing.get()) {
       boolean fixed = routes.containsKey("GET " + route.path()) || routes.containsKey("POST " + route.path());
       if (!fixed) all.putIfAbsent(route.method() + " " + route.path(), route);
     }
@@ -206,7 +206,9 @@ final class AdminEndpoint implements AutoCloseable {
   private AdminResponse dispatch(HttpExchange exchange) throws IOException {
     String method = exchange.getRequestMethod().equals("HEAD") ? "GET" : exchange.getRequestMethod();
     String path = exchange.getRequestURI().getPath();
-    Route entry = routes.get(method + " " + path) instanceof Route fixed ? fixed : allRoutes().get(method + " " + path);
+    AdminRoute entry = routes.get(method + " " + path) instanceof AdminRoute fixed
+        ? fixed
+        : allRoutes().get(method + " " + path);
     InetAddress from = exchange.getRemoteAddress().getAddress();
     AdminResponse refusal = control.refusal(from, method, path, exchange.getRequestHeaders(),
         entry == null ? Access.PUBLIC : entry.access());

@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.function.Supplier;
 import nokv.api.KvStore;
 import nokv.service.AdminResponse;
-import nokv.service.Route;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute;
+import nokv.service.AdminRoute.Access;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.spi.Command;
@@ -43,7 +43,7 @@ public final class AdminService implements Service {
 
   @Override
   public synchronized void started() {
-    Supplier<List<Route>> commands = host.role() == null ? addStoreRoutes(host.node(), context.store()) : List::of;
+    Supplier<List<AdminRoute>> commands = host.role() == null ? addStoreRoutes(host.node(), context.store()) : List::of;
     endpoint.addRoute("GET", "/node", Access.OPERATOR, request -> AdminResponse.json(200, NodeDescription.of(host)));
     endpoint.addRoute("GET", "/panels", Access.DATA, new PanelsRoute(host)::respond);
     endpoint.addRoutes(() -> {
@@ -54,7 +54,7 @@ public final class AdminService implements Service {
   }
 
   /** Returns the routes of the commands, which change as services come and go. */
-  private Supplier<List<Route>> addStoreRoutes(Node node, KvStore store) {
+  private Supplier<List<AdminRoute>> addStoreRoutes(Node node, KvStore store) {
     endpoint.readUsersFrom(store);
     boolean embedded = node.config().topology().embedded();
     var own = new ArrayList<Command>();

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.Set;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.Route;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute;
+import nokv.service.AdminRoute.Access;
 import nokv.service.ServiceProvider;
 import nokv.spi.Command;
 import nokv.spi.Environment;
@@ -59,15 +59,15 @@ final class CommandRoutes {
    *
    * @param running commands of running parts, which replace those of the plugins with the same names
    */
-  List<Route> routes(List<Command> running) {
+  List<AdminRoute> routes(List<Command> running) {
     var commands = new LinkedHashMap<String, Command>();
     for (Command command : running) commands.putIfAbsent(command.name(), command);
     for (Command command : ofPlugins) commands.putIfAbsent(command.name(), command);
-    var routes = new ArrayList<Route>();
-    routes.add(new Route("GET", "/commands", Access.OPERATOR, request -> AdminResponse.json(200,
+    var routes = new ArrayList<AdminRoute>();
+    routes.add(new AdminRoute("GET", "/commands", Access.OPERATOR, request -> AdminResponse.json(200,
         Map.of("commands", commands.values().stream().map(CommandRoutes::describe).toList()))));
     for (Command command : commands.values()) {
-      routes.add(new Route(command.readOnly() ? "GET" : "POST", path(command), Access.OPERATOR,
+      routes.add(new AdminRoute(command.readOnly() ? "GET" : "POST", path(command), Access.OPERATOR,
           request -> run(command, request)));
     }
     return routes;

@@ -25,8 +25,8 @@ import nokv.api.TransactionOptions;
 import nokv.maps.MapCatalog;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
+import nokv.service.AdminRoute.Access;
 import nokv.service.OpenResources;
-import nokv.service.Route.Access;
 import nokv.spi.Environment;
 import nokv.spi.txn.Limits;
 

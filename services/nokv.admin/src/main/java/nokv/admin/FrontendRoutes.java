@@ -8,7 +8,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute.Access;
 import nokv.spi.Keys;
 import nokv.spi.ProtocolFrontend;
 

@@ -15,7 +15,7 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 
@@ -124,7 +124,7 @@ final class MetricsHistory implements AutoCloseable {
       }
       tree.put("series", asked);
     }
-    return AdminResponse.of(200, "application/json", Json.line(tree) + "\n");
+    return AdminResponse.of(200, "application/json", JsonTrees.line(tree) + "\n");
   }
 
   private static Number shortened(double value) {

@@ -7,7 +7,7 @@ import java.util.function.Predicate;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute.Access;
 import nokv.spi.Clock;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;

@@ -5,7 +5,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.List;
 import nokv.service.AdminResponse;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute.Access;
 
 /** The files of the admin page, served as they are. */
 final class PageFiles {

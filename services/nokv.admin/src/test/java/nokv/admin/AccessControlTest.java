@@ -11,7 +11,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.service.AdminResponse;
-import nokv.service.Route.Access;
+import nokv.service.AdminRoute.Access;
 import org.junit.jupiter.api.Test;
 
 final class AccessControlTest {

@@ -20,10 +20,12 @@ import nokv.api.NoKVException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.service.AdminResponse;
+import nokv.service.AdminRoute;
+import nokv.service.AdminRoute.Access;
 import nokv.service.Panel;
-import nokv.service.Route;
-import nokv.service.Route.Access;
 import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.service.ServiceProvider;
 import nokv.service.ServiceProvider.Stage;
 import nokv.service.host.ServiceHost;
 import nokv.spi.ForwardingKvStore;
@@ -131,9 +133,9 @@ final class HostedServicesTest {
   void routesPanelAndStatisticsAppearButReplaceNoneOfTheEndpoint() {
     try (var node = TestNode.with(new TestNode.Idle() {
       @Override
-      public List<Route> routes() {
-        return List.of(new Route("POST", "/job", Access.DATA, request -> AdminResponse.json(200, request.json())),
-            new Route("POST", "/health", Access.DATA, request -> AdminResponse.text(200, "replaced")));
+      public List<AdminRoute> routes() {
+        return List.of(new AdminRoute("POST", "/job", Access.DATA, request -> AdminResponse.json(200, request.json())),
+            new AdminRoute("POST", "/health", Access.DATA, request -> AdminResponse.text(200, "replaced")));
       }
 
       @Override

@@ -9,10 +9,10 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
-import nokv.service.Json;
+import nokv.service.AdminRoute;
+import nokv.service.AdminRoute.Access;
+import nokv.service.JsonTrees;
 import nokv.service.OpenResources;
-import nokv.service.Route;
-import nokv.service.Route.Access;
 import nokv.spi.Environment;
 import nokv.spi.standby.StandbyRecord;
 
@@ -33,9 +33,9 @@ final class SourceRoutes implements AutoCloseable {
     senders = new OpenResources<>(environment, Sender::close);
   }
 
-  List<Route> routes() {
-    return List.of(new Route("POST", READ, Access.DATA, request -> read(parse(request))),
-        new Route("POST", DROP_FEED, Access.DATA, request -> {
+  List<AdminRoute> routes() {
+    return List.of(new AdminRoute("POST", READ, Access.DATA, request -> read(parse(request))),
+        new AdminRoute("POST", DROP_FEED, Access.DATA, request -> {
           StandbyRecord standby = parse(request).standby();
           new SourceFeed(store, standby).drop();
           return AdminResponse.json(200, Map.of("dropped", standby.feed()));
@@ -60,7 +60,7 @@ final class SourceRoutes implements AutoCloseable {
 
   /** Returns the body of a request. */
   static String format(Source.Request request) {
-    return Json.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
+    return JsonTrees.write(Map.of("standby", Base64.getEncoder().encodeToString(request.standby().encode()),
         "follower", request.follower(), "page", request.page(), "acknowledged", request.acknowledged(), "waits",
         request.waits()));
   }

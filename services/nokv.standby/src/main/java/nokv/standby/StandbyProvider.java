@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
-import nokv.service.Route;
+import nokv.service.AdminRoute;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
@@ -90,7 +90,7 @@ public final class StandbyProvider implements ServiceProvider {
       }
 
       @Override
-      public List<Route> routes() {
+      public List<AdminRoute> routes() {
         return routes.routes();
       }
 

@@ -10,9 +10,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import nokv.api.KvStore;
+import nokv.service.AdminRoute;
 import nokv.service.Health;
 import nokv.service.Panel;
-import nokv.service.Route;
 import nokv.service.Service;
 import nokv.service.ServiceProvider;
 import nokv.spi.Node;
@@ -136,10 +136,10 @@ public abstract class ServiceContract extends ProviderContract<ServiceProvider> 
   @Test
   void itsRoutesAreUniqueAndBeginWithItsName() {
     var seen = new HashSet<String>();
-    for (Route route : service().routes()) {
+    for (AdminRoute route : service().routes()) {
       assertTrue((route.path() + "/").startsWith("/" + provider().name() + "/"), route.path());
       assertTrue(seen.add(route.method() + " " + route.path()), () -> route.path() + " is there twice");
-      assertFalse(route.method().equals("POST") && route.access() == Route.Access.PUBLIC,
+      assertFalse(route.method().equals("POST") && route.access() == AdminRoute.Access.PUBLIC,
           () -> "every client could POST to " + route.path());
     }
   }

@@ -23,7 +23,7 @@ import nokv.api.OutcomeUnknownException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
 import nokv.api.UnavailableException;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -113,7 +113,7 @@ final class AdminChangeStream implements Feed {
   public void acknowledge(ChangeBatch batch) {
     try {
       client.request("POST", "/data/changes/acknowledge?next=" + next,
-          Json.write(Map.of("position", Base64.getEncoder().encodeToString(batch.position()))));
+          JsonTrees.write(Map.of("position", Base64.getEncoder().encodeToString(batch.position()))));
     } catch (ConflictException e) {
       throw ended(e);
     } catch (OutcomeUnknownException e) {

@@ -24,7 +24,7 @@ import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
 import nokv.metrics.MetricsOptions;
 import nokv.service.AdminResponse;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import nokv.spi.NodeConfig;
 import org.jspecify.annotations.Nullable;
 
@@ -154,7 +154,7 @@ public final class AdminClient {
         .filter(each -> each.text("path").equals(path)).findFirst().orElse(null);
     if (command == null) return null;
     var patient = new AdminClient(address, password, reason, 0);
-    if (!Boolean.parseBoolean(command.text("read_only"))) return patient.tree("POST", path, Json.write(arguments));
+    if (!Boolean.parseBoolean(command.text("read_only"))) return patient.tree("POST", path, JsonTrees.write(arguments));
     var query = new StringJoiner("&", "?", "");
     arguments.forEach((option, value) -> query.add(option + "=" + AdminReader.encode(value.toString())));
     return patient.tree("GET", path + query, null);
@@ -177,7 +177,7 @@ public final class AdminClient {
 
   /** Like {@link #request}, for a response that is passed on as it is. */
   private Map<String, Object> tree(String method, String page, @Nullable String body) {
-    return required(page, send(method, page, body, Json::readObject));
+    return required(page, send(method, page, body, JsonTrees::readObject));
   }
 
   private <T> T required(String page, @Nullable T answer) {

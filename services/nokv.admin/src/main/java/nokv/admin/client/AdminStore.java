@@ -24,7 +24,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
@@ -99,7 +99,7 @@ public final class AdminStore extends AdminReader implements KvStore {
     var body = new LinkedHashMap<String, Object>();
     if (readVersion != 0) body.put("read_version", String.valueOf(readVersion));
     body.put("operations", operations);
-    return client.request("POST", "/data", Json.write(body)).number("version");
+    return client.request("POST", "/data", JsonTrees.write(body)).number("version");
   }
 
   @Override

@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
 import nokv.api.Codec;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Tuple;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 
 /**
  * Text forms of the keys and values of a named map, by their codec. Each also takes {@code hex:…} and
@@ -82,7 +82,7 @@ enum CodecText {
         case TEXT -> Codec.TEXT.decode(bytes);
         case LONG, DOUBLE -> Codec.LONG.decode(bytes);
         case TUPLE -> Codec.TUPLE.decode(bytes);
-        case RECORD -> Json.readObject("the record", Codec.TEXT.decode(bytes));
+        case RECORD -> JsonTrees.readObject("the record", Codec.TEXT.decode(bytes));
       }
     } catch (InvalidArgumentException e) {
       throw invalid(KeyValueText.formatValue(Arrays.copyOf(bytes, Math.min(bytes.length, 100))), e);

@@ -3,7 +3,7 @@ package nokv.admin.text;
 import java.util.List;
 import java.util.Map;
 import nokv.api.InvalidArgumentException;
-import nokv.service.Json;
+import nokv.service.JsonTrees;
 
 /**
  * The fields of a JSON object in a request or a response. A number or a boolean also counts as a text, and a text as a
@@ -12,7 +12,7 @@ import nokv.service.Json;
 public record JsonFields(Map<?, ?> fields) {
   /** Reads an object; {@code what} names it in messages. */
   public static JsonFields parse(String what, String json) {
-    return new JsonFields(Json.readObjectExactly(what, json));
+    return new JsonFields(JsonTrees.readObjectExactly(what, json));
   }
 
   /** Returns false if the field is missing or null. */

@@ -89,7 +89,7 @@ final class JsonLibrary {
   private int encode(LuaStack at) {
     if (at.size() != 1) throw badArgument(1, "encode", "expected 1 argument");
     builder.clear();
-    new JsonWriter(this, at, builder, progress).write();
+    new LuaJsonWriter(this, at, builder, progress).write();
     builder.moveTo(at);
     return 1;
   }
@@ -99,7 +99,7 @@ final class JsonLibrary {
     byte[] text = at.stringOrNumber(1);
     if (text == null) throw badArgument(1, "decode", "string expected, got " + at.typeName(1));
     builder.clear();
-    new JsonReader(text, at, builder, progress, decodeDepth, decodeInvalid).read();
+    new LuaJsonReader(text, at, builder, progress, decodeDepth, decodeInvalid).read();
     return 1;
   }
 

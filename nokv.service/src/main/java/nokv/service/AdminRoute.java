@@ -14,7 +14,7 @@ import java.util.function.Function;
  *     {@link nokv.api.InvalidArgumentException} is answered with status 400 and its message, another
  *     {@link nokv.api.NoKVException} with 503
  */
-public record Route(String method, String path, Access access, Function<AdminRequest, AdminResponse> handler) {
+public record AdminRoute(String method, String path, Access access, Function<AdminRequest, AdminResponse> handler) {
   /** Who may use a route. Preview. */
   public enum Access {
     /** Every client that reaches the endpoint, as for metrics. The request has no body. */
@@ -26,7 +26,7 @@ public record Route(String method, String path, Access access, Function<AdminReq
   }
 
   /** Checks the method and the path. */
-  public Route {
+  public AdminRoute {
     if (!(method.equals("GET") || method.equals("POST")) || !path.startsWith("/")) {
       throw new IllegalArgumentException(
           "the route " + method + " " + path + " is invalid, expected GET or POST and a path that begins with /");

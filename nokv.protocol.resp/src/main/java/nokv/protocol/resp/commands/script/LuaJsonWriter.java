@@ -7,7 +7,7 @@ import nokv.protocol.resp.wire.RedisNumbers;
  * Writes a Lua value as JSON. The open tables are on the Lua stack, so that nesting does not use up Java's: an array,
  * or an object and the key written last.
  */
-final class JsonWriter {
+final class LuaJsonWriter {
   private static final byte[] NULL = {'n', 'u', 'l', 'l'};
   private static final byte[] HEX = {'0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'a', 'b', 'c', 'd', 'e', 'f'};
   /** Length of an object, in contrast to an array. */
@@ -22,7 +22,7 @@ final class JsonWriter {
   private long[] lengths = new long[8];
   private int[] written = new int[8];
 
-  JsonWriter(JsonLibrary settings, LuaStack stack, ByteBuilder out, Runnable progress) {
+  LuaJsonWriter(JsonLibrary settings, LuaStack stack, ByteBuilder out, Runnable progress) {
     this.settings = settings;
     this.stack = stack;
     this.out = out;

@@ -12,7 +12,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.Test;
 
-final class JsonTest {
+final class JsonTreesTest {
   @Test
   void everyKindOfValueIsWrittenInOrder() {
     var tree = new LinkedHashMap<String, Object>();
@@ -32,7 +32,7 @@ final class JsonTest {
           ],
           "empty": {},
           "ok": true
-        }""", Json.write(tree));
+        }""", JsonTrees.write(tree));
   }
 
   @Test
@@ -41,25 +41,25 @@ final class JsonTest {
     for (int i = 0; i < 200; i++) {
       var tree = Map.of(texts.next(),
           Arrays.asList(texts.next() + "\n\ud83d", 7, 1L << 40, 0.25, true, null, Map.of()));
-      assertEquals(tree, Json.readObject("it", Json.write(tree)));
-      assertEquals(tree, Json.readObject("it", Json.line(tree)));
+      assertEquals(tree, JsonTrees.readObject("it", JsonTrees.write(tree)));
+      assertEquals(tree, JsonTrees.readObject("it", JsonTrees.line(tree)));
     }
-    assertEquals("{\"a\": [1, {}, \"/\"]}", Json.line(Map.of("a", List.of(1, Map.of(), "/"))));
+    assertEquals("{\"a\": [1, {}, \"/\"]}", JsonTrees.line(Map.of("a", List.of(1, Map.of(), "/"))));
   }
 
   @Test
   void numbersKeepTheirDigitsOnRequest() {
     String text = "{\"a\": 1.50, \"b\": 123456789012345678901234567890, \"c\": 2.0}";
     assertEquals(List.of("1.50", "123456789012345678901234567890", "2.0"),
-        List.copyOf(Json.readObjectExactly("it", text).values()));
-    assertEquals(2, Json.readObject("it", text).get("c"));
+        List.copyOf(JsonTrees.readObjectExactly("it", text).values()));
+    assertEquals(2, JsonTrees.readObject("it", text).get("c"));
   }
 
   @Test
   void anythingButOneObjectIsRefusedWithoutQuotingIt() {
     for (String text : List.of("", "[1]", "secret", "{\"a\": secret}", "{\"a\": [1", "{\"a\": 1", "{} {}", "{a = 1}",
         "{\"secret\": 1, \"secret\": 2}", "{\"a\": " + "[".repeat(100_000))) {
-      var refusal = assertThrows(InvalidArgumentException.class, () -> Json.readObject("it", text), text);
+      var refusal = assertThrows(InvalidArgumentException.class, () -> JsonTrees.readObject("it", text), text);
       assertFalse(refusal.getMessage().contains("secret"), refusal.getMessage());
     }
   }

@@ -30,7 +30,7 @@ import tools.jackson.core.util.Separators.Spacing;
  *
  * <p>Preview.
  */
-public final class Json {
+public final class JsonTrees {
   private static final JsonFactory FACTORY = JsonFactory.builder()
       .streamReadConstraints(StreamReadConstraints.builder().maxNameLength(Integer.MAX_VALUE).build())
       .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
@@ -46,7 +46,7 @@ public final class Json {
       SEPARATORS.withObjectEntrySpacing(Spacing.AFTER).withArrayElementSpacing(Spacing.AFTER))
       .withObjectIndenter(null).withArrayIndenter(null);
 
-  private Json() {}
+  private JsonTrees() {}
 
   /** Returns a tree indented by two spaces. A number that is not finite is null; any other object is its text. */
   public static String write(@Nullable Object tree) {
@@ -94,7 +94,7 @@ public final class Json {
 
   /** UTF-8 has no form for half of a surrogate pair. */
   private static String escapeLoneSurrogates(String json) {
-    if (json.codePoints().noneMatch(Json::isSurrogate)) return json;
+    if (json.codePoints().noneMatch(JsonTrees::isSurrogate)) return json;
     var escaped = new StringBuilder();
     json.codePoints().forEach(each -> {
       if (isSurrogate(each)) escaped.append("\\u").append(Integer.toHexString(each));

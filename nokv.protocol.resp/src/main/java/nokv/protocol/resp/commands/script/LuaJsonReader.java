@@ -13,7 +13,7 @@ import nokv.protocol.resp.wire.RedisNumbers;
  * Reads JSON and pushes it as a Lua value. The open arrays and objects are on the Lua stack, so that nesting does not
  * use up Java's. Positions in errors count from 1.
  */
-final class JsonReader {
+final class LuaJsonReader {
   /** Item count of an object, in contrast to an array. */
   private static final int OBJECT = -1;
   /** Integers of so many digits fit into a long. */
@@ -43,7 +43,7 @@ final class JsonReader {
    * @param builder for strings with escapes
    * @param invalidNumbers true if infinite, hexadecimal and similar numbers are read
    */
-  JsonReader(byte[] text, LuaStack stack, ByteBuilder builder, Runnable progress, int maxDepth,
+  LuaJsonReader(byte[] text, LuaStack stack, ByteBuilder builder, Runnable progress, int maxDepth,
       boolean invalidNumbers) {
     this.text = text;
     this.stack = stack;
