@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +18,8 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
+import nokv.spi.Vfs;
+import nokv.spi.VfsFile;
 import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
@@ -244,6 +247,36 @@ class EngineCrashTest {
       for (String name : List.of("value_log.recycled_segments", "flush.for_scans", "compaction.for_scans")) {
         assertTrue(node.count(name) > 1, name);
       }
+    }
+  }
+
+  /** Random losses hardly ever leave a whole stale record under a new pointer, so this test loses exactly one value. */
+  @Test
+  void aPointerToALostValueEndsTheLogAlthoughAStaleRecordFitsIt() {
+    overwrites = true;
+    var disk = MemVfs.strict(SEED);
+    MemVfs left;
+    int writes = 0;
+    try (SingleThreadedNode node = open(disk, "none")) {
+      while (node.count("value_log.recycled_segments") == 0) {
+        assertTrue(writes < WRITES);
+        if (writes > 0) maintain(node, writes);
+        node.engine.write(batch(++writes));
+      }
+      var segment = node.values.segments().getLast();
+      String path = node.values.path(segment.bucket(), segment.segment());
+      var before = MemorySegment.ofArray(new byte[64 << 10]);
+      try (VfsFile file = disk.open(path, Vfs.Mode.READ)) {
+        before = before.asSlice(0, file.read(0, before));
+      }
+      node.engine.write(batch(writes + 1));
+      left = disk.afterProcessCrash();
+      try (VfsFile file = left.open(path, Vfs.Mode.READ_WRITE)) {
+        file.write(0, before);
+      }
+    }
+    try (SingleThreadedNode node = open(left, "none")) {
+      check(node, writes, writes, "the last value was lost");
     }
   }
 
