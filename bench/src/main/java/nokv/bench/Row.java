@@ -36,7 +36,9 @@ enum Row {
   SEEK10_LARGE("seek10:large", 100, InitialData.KEYS, 50, 1);
 
   /** Content of the store before the measurement. Keys are compacted and reopened, unless they were just written. */
-  enum InitialData { EMPTY, KEYS, WRITTEN }
+  enum InitialData {
+    EMPTY, KEYS, WRITTEN
+  }
 
   /** User data of a row with small values at scale 1, in bytes. */
   private static final long DATA_BYTES = 100L << 20;

@@ -12,7 +12,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.MapInfo;
 import org.jspecify.annotations.Nullable;
 
-/** A part of a record as the name of its {@linkplain Codec#record codec} describes it, for tools that lack the class. */
+/** A part of a record as the name of its {@linkplain Codec#record codec} describes it, for tools without its class. */
 public final class RecordSchema {
   /** One step of a path: a field, the elements of a list or set, or the values of a map. */
   private static final Pattern STEP = Pattern.compile("[^.\\[{]+|\\[]|\\{\\w*}");
