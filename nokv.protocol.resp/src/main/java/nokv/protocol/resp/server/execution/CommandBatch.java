@@ -47,7 +47,8 @@ import org.jspecify.annotations.Nullable;
  * After a conflict nothing has been written. Commands depend only on their request and the store, so the replies are
  * rewound and the whole batch is executed again. After any other failure (disk full, too large) the slices go back to
  * the executor, and the requests of a single slice are executed one by one, so that each gets its own reply. If the
- * outcome is unknown, all requests get that error and nothing is retried.
+ * outcome is unknown, all requests get that error and nothing is retried. A script whose read hangs ends its batch
+ * without an effect, and runs again alone when the answer has come (`SlowReadException`).
  *
  * The transaction is serializable if a command writes depending on values it read from other keys. On a shared store it
  * is also serializable if one connection reads and touches several keys: otherwise two connections that each write one
