@@ -61,7 +61,17 @@ public final class ClientMemoryLimiter {
     private volatile long idleRequests;
     private volatile long unread;
     private volatile long reserved;
+    /** When the client last sent or read something; recorded only while it holds much memory. */
+    private volatile long lastActiveNanos;
     private long keptBytes;
+
+    void markActive() {
+      lastActiveNanos = clock.nanos();
+    }
+
+    boolean isIdle(long sinceNanos) {
+      return lastActiveNanos - sinceNanos < 0;
+    }
 
     /** Adds to what the connection keeps, or subtracts if negative. Returns false if there is no room. */
     synchronized boolean keep(long bytes) {
@@ -277,11 +287,11 @@ public final class ClientMemoryLimiter {
     }
   }
 
-  /** Queues a connection until there may be memory for its reply, which {@link Connection#onReplyDecided} reports. */
+  /** Queues a connection until there may be memory for its reply, see {@link PipelineDispatcher#onReplyDecided}. */
   void awaitReply(Connection connection, long bytes, long sinceNanos) {
     // Each execution may find that the reply needs more than it has waited for.
     if (clock.nanos() - sinceNanos > WAIT_TIMEOUT_NANOS) {
-      connection.onReplyDecided(false);
+      connection.dispatcher.onReplyDecided(false);
       return;
     }
     synchronized (waits) {
@@ -301,7 +311,7 @@ public final class ClientMemoryLimiter {
 
   /**
    * Reserves the memory of an argument. Returns false if the connection has to wait for
-   * {@link Connection#onArgumentDecided}.
+   * {@link RequestReader#onArgumentDecided}.
    */
   boolean reserve(Connection connection, long bytes) {
     synchronized (waits) {
@@ -331,7 +341,7 @@ public final class ClientMemoryLimiter {
         if (first.connection.isClosed()) continue;
         if (first.reply) {
           if (usedBytes() + first.bytes > capacity) return;
-          first.connection.onReplyDecided(true);
+          first.connection.dispatcher.onReplyDecided(true);
           waits.remove();
           // The size of the reply is unknown before the execution. The next connection follows when memory is freed, or
           // within a second.
@@ -339,7 +349,7 @@ public final class ClientMemoryLimiter {
         }
         if (first.connection.isDraining()) continue;
         if (!reserve(first.bytes)) return;
-        first.connection.onArgumentDecided(first.bytes, true);
+        first.connection.reader.onArgumentDecided(first.bytes, true);
       }
       hasWaits = false;
     }
@@ -359,8 +369,8 @@ public final class ClientMemoryLimiter {
       }
     }
     for (MemoryWait each : refused) {
-      if (each.reply) each.connection.onReplyDecided(false);
-      else each.connection.onArgumentDecided(each.bytes, false);
+      if (each.reply) each.connection.dispatcher.onReplyDecided(false);
+      else each.connection.reader.onArgumentDecided(each.bytes, false);
     }
     serveWaits();
   }

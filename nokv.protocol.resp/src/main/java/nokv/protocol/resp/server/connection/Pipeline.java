@@ -176,7 +176,7 @@ public final class Pipeline {
     Runnable sent = () -> {
       if (left.decrementAndGet() == 0) action.run();
     };
-    for (Connection other : others.values()) other.afterMessages(sent);
+    for (Connection other : others.values()) other.pushes.afterMessages(sent);
     return true;
   }
 
@@ -200,7 +200,7 @@ public final class Pipeline {
       memoryWaitTimedOut = false;
       return false;
     }
-    if (!connection.canFitReply(bytes)) return false;
+    if (!connection.memoryUsage.canFitReply(bytes)) return false;
     missingReplyBytes = bytes;
     return true;
   }

@@ -277,8 +277,8 @@ public final class Session extends Principal {
     BlockedRequest blocked = connection.blockedRequest;
     long idleSeconds = (clock.nanos() - lastActiveNanos) / 1_000_000_000;
     boolean buffered = idleSeconds <= MAX_BUFFER_IDLE_SECONDS;
-    long heldBytes = connection.heldRequestBytes();
-    long unreadBytes = connection.unreadReplyBytes();
+    long heldBytes = connection.memoryUsage.requestBytes(false);
+    long unreadBytes = connection.memoryUsage.unreadBytes();
     return "id=" + id + " addr=" + address + " laddr=" + localAddress + " fd=" + (id + 7) + " name=" + name
         + " age=" + ageSeconds(now) + " idle=" + idleSeconds
         + " flags=" + flags(blocked != null) + (followsRedirects ? " capa=r" : "") + " db=" + db + " sub="
