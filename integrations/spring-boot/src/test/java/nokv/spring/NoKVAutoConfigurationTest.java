@@ -227,7 +227,7 @@ final class NoKVAutoConfigurationTest {
       nokv.cache.times-to-live.prices=-1 | nokv.cache.times-to-live.prices is "-1", expected a duration
       nokv.cache.max-sizes.prices=much   | nokv.cache.max-sizes.prices is "much", expected a size
       nokv.config=nokv.conf              | nokv.directory does not apply together with nokv.config
-      nokv.services=standby              | "standby", which is not installed; add its artifact
+      nokv.services=standby              | "standby", which is not installed; add the artifact nokv:nokv.standby
       nokv.directory=                    | nokv.directory is empty
       """)
   void mistakesAreExplained(String property, String expected) {

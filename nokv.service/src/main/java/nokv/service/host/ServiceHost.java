@@ -23,7 +23,6 @@ import nokv.service.ServiceContext;
 import nokv.service.ServiceProvider;
 import nokv.service.ServiceProvider.Stage;
 import nokv.spi.LabelledMetrics;
-import nokv.spi.Nearest;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
@@ -31,6 +30,7 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Role;
+import nokv.spi.assembly.ServiceStarter;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -86,9 +86,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   public static ServiceProvider provider(NodeConfig config, PluginRegistry plugins, String name) {
     List<String> installed = plugins.names(ServiceProvider.class);
     if (installed.contains(name)) return plugins.get(ServiceProvider.class, name);
-    throw new ConfigException(config.source() + ": plugins.services names \"" + name + "\", which is not installed"
-        + (Nearest.to(name, installed) == null ? "; add its artifact to the module path or class path" : "")
-        + Nearest.hint(name, installed));
+    throw ServiceStarter.notInstalled(config, name, installed);
   }
 
   /**

@@ -2,8 +2,11 @@ package nokv.spi.assembly;
 
 import java.util.List;
 import java.util.Map;
+import nokv.api.ConfigException;
 import nokv.api.KvStore;
+import nokv.spi.Nearest;
 import nokv.spi.Node;
+import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Provider;
@@ -33,4 +36,17 @@ public interface ServiceStarter extends Provider {
    * @return the open parts
    */
   Started start(Node node, List<String> frontends);
+
+  /** Returns the error for a service that is named but not among the installed ones. It says how to get the service. */
+  static ConfigException notInstalled(NodeConfig config, String name, List<String> installed) {
+    String remedy = switch (name) {
+      case "admin", "metrics", "standby", "backup", "backup-series" ->
+        "; add the artifact nokv:nokv." + name.replace("-series", "") + " to the module path or class path";
+      default -> Nearest.to(name, installed) != null
+          ? Nearest.hint(name, installed)
+          : "; put its jar into plugins/, or for an application on the module path or class path";
+    };
+    return new ConfigException(
+        config.source() + ": plugins.services names \"" + name + "\", which is not installed" + remedy);
+  }
 }

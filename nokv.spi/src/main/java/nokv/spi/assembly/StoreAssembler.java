@@ -261,8 +261,7 @@ public final class StoreAssembler {
   }
 
   private static ServiceStarter starter(NodeConfig config, PluginRegistry plugins) {
-    return plugins.all(ServiceStarter.class).stream().findFirst().orElseThrow(() -> new ConfigException(
-        config.source() + ": plugins.services names " + config.services() + ", but no service is installed; add the "
-            + "artifact of each, such as nokv:nokv.admin, to the module path or class path"));
+    return plugins.all(ServiceStarter.class).stream().findFirst()
+        .orElseThrow(() -> ServiceStarter.notInstalled(config, config.services().getFirst(), List.of()));
   }
 }

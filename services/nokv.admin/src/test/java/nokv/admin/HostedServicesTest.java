@@ -189,5 +189,8 @@ final class HostedServicesTest {
     assertFalse(client.isListening());
     assertEquals("options: plugins.services names \"amdin\", which is not installed; did you mean \"admin\"?",
         assertThrows(ConfigException.class, () -> options.services("amdin").open()).getMessage());
+    assertEquals("options: plugins.services names \"backup-series\", which is not installed; add the artifact "
+        + "nokv:nokv.backup to the module path or class path",
+        assertThrows(ConfigException.class, () -> options.services("backup-series").open()).getMessage());
   }
 }
