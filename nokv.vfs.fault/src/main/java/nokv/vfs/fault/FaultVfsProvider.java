@@ -15,7 +15,7 @@ import nokv.spi.VfsProvider;
 
 /**
  * Provides {@code fault}: a wrapper for another file system that injects faults by rule, see {@code
- * docs/internals/vfs.md}.
+ * docs/reference/faults.md}.
  */
 public final class FaultVfsProvider implements VfsProvider {
   @Override
@@ -32,7 +32,7 @@ public final class FaultVfsProvider implements VfsProvider {
             "Seed for probabilities and torn write lengths. 0 = a new seed at each start; every message contains it."),
         Option.of("rules", Option.Type.LIST, "[]",
             "Blocks of op, path, one of nth, after, probability, and action = fail, delay, tear, full, no-descriptors "
-                + "or power-cut; see vfs.md. Tried in order."));
+                + "or power-cut; see faults.md. Tried in order."));
   }
 
   @Override
