@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import nokv.api.ColumnFamily;
 import nokv.launcher.cli.TableFormatter;
 import nokv.spi.history.UnfinishedImports;
 import org.junit.jupiter.api.Test;
@@ -42,7 +43,8 @@ final class RunningNodeTest {
   @Test
   void aNodeWithAnUnfinishedImportIsHealthyAndWarns(@TempDir Path directory) throws Exception {
     try (var node = new RunningNode(directory)) {
-      UnfinishedImports.update(node.store(), imports -> imports.put("dump.rdb", 1L));
+      node.store().put(ColumnFamily.STANDBY, UnfinishedImports.key(),
+          "1\n1 dump.rdb\n".getBytes(StandardCharsets.UTF_8));
       String health = node.ask("/health");
       assertTrue(health.startsWith("200") && health.contains("`import` of dump.rdb has not finished"), health);
     }

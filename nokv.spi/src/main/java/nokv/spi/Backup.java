@@ -25,8 +25,6 @@ import nokv.api.TooNewException;
 import nokv.api.TooOldException;
 import nokv.spi.StorageEngine.Exported;
 import nokv.spi.UnfinishedMark.Operation;
-import nokv.spi.feed.FeedRecord;
-import nokv.spi.standby.StandbyRecord;
 
 /**
  * Backup of a store: a directory of tables that {@link StorageEngine#export} wrote, and the descriptor file
@@ -442,21 +440,15 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
    */
   private static CompletionStage<?> detach(StorageEngine engine, long oldest) {
     var records = new EngineBatch();
-    int family = ColumnFamily.FEED.id();
-    try (EngineCursor feeds = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
-      while (feeds.next()) {
-        byte[] ended = FeedRecord.decode(feeds.value()).ended(oldest).encode();
-        records.put(family, feeds.key(), feeds.version(), 0, 0, ended);
+    for (int family : List.of(ColumnFamily.FEED.id(), ColumnFamily.STANDBY.id())) {
+      try (EngineCursor own = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
+        while (own.next()) {
+          byte[] restored = RestoredRecords.value(family, own.key(), own.value(), oldest);
+          if (!Arrays.equals(restored, own.value())) records.put(family, own.key(), own.version(), 0, 0, restored);
+        }
       }
     }
-    family = ColumnFamily.STANDBY.id();
-    try (EngineCursor own = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
-      while (own.next()) {
-        byte[] restored = StandbyRecord.restoredValue(own.key(), own.value());
-        if (!Arrays.equals(restored, own.value())) records.put(family, own.key(), own.version(), 0, 0, restored);
-      }
-    }
-    family = ColumnFamily.REDIS_SYSTEM.id();
+    int family = ColumnFamily.REDIS_SYSTEM.id();
     if (engine.getEntry(family, RestoredRecords.replicaKey(), Timestamp.MAX) instanceof Entry replica) {
       records.put(family, replica.key(), replica.version(), 0, 0,
           RestoredRecords.redisValue(replica.key(), replica.value()));

@@ -4,10 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.function.Consumer;
 import nokv.api.ColumnFamily;
-import nokv.api.KvStore;
-import nokv.api.Reader;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,9 +15,8 @@ import org.jspecify.annotations.Nullable;
 public final class UnfinishedImports {
   /** Name of the logger for the warning, which commands print too. */
   public static final String LOGGER = "nokv.import";
-  private static final String HEADER = "1";
-  private static final int MAX_IMPORTS = 32;
-  private static final int MAX_NAME_LENGTH = 500;
+  /** The first line of the entry: its format version. */
+  public static final String HEADER = "1";
 
   private UnfinishedImports() {}
 
@@ -33,30 +29,8 @@ public final class UnfinishedImports {
     return new byte[] {6};
   }
 
-  /**
-   * Returns the name under which an import is listed.
-   *
-   * @param source what it imports
-   * @return one line of limited length
-   */
-  public static String name(String source) {
-    String line = source.replace('\n', ' ');
-    return line.codePointCount(0, line.length()) <= MAX_NAME_LENGTH
-        ? line
-        : line.substring(0, line.offsetByCodePoints(0, MAX_NAME_LENGTH)) + "…";
-  }
-
-  /**
-   * Reads the imports.
-   *
-   * @param store the store
-   * @return how often each has renewed its entry, by name
-   */
-  public static Map<String, Long> read(Reader store) {
-    return decode(store.get(ColumnFamily.STANDBY, key()));
-  }
-
-  private static Map<String, Long> decode(byte @Nullable [] stored) {
+  /** Returns how often each import has renewed its entry, by name. */
+  public static Map<String, Long> decode(byte @Nullable [] stored) {
     var imports = new LinkedHashMap<String, Long>();
     if (stored == null) return imports;
     String[] lines = new String(stored, UTF_8).split("\n");
@@ -66,24 +40,6 @@ public final class UnfinishedImports {
     }
     if (imports.isEmpty()) imports.put("a source that this release cannot name", 0L);
     return imports;
-  }
-
-  /**
-   * Changes the imports in a transaction. Beyond their limit, the first ones are no longer named.
-   *
-   * @param store the store
-   * @param change changes what {@link #read} returns; may run several times
-   */
-  public static void update(KvStore store, Consumer<Map<String, Long>> change) {
-    store.transact(transaction -> {
-      Map<String, Long> imports = read(transaction);
-      change.accept(imports);
-      var text = new StringBuilder(HEADER + "\n");
-      imports.entrySet().stream().skip(Math.max(0, imports.size() - MAX_IMPORTS))
-          .forEach(each -> text.append(each.getValue()).append(' ').append(each.getKey()).append('\n'));
-      if (imports.isEmpty()) transaction.delete(ColumnFamily.STANDBY, key());
-      else transaction.put(ColumnFamily.STANDBY, key(), text.toString().getBytes(UTF_8));
-    });
   }
 
   /**

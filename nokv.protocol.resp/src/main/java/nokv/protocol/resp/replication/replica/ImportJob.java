@@ -24,7 +24,6 @@ import nokv.spi.Command;
 import nokv.spi.Option;
 import nokv.spi.Option.Type;
 import nokv.spi.Options;
-import nokv.spi.history.UnfinishedImports;
 
 /** The operator command {@code import}, for a server that serves clients and for one that only imports. */
 public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
@@ -88,7 +87,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     }
     var result = new LinkedHashMap<String, Object>();
     result.put("ok", true);
-    UnfinishedImports.update(context.store(), imports -> {
+    ImportMark.update(context.store(), imports -> {
       result.put("accepted", List.copyOf(imports.keySet()));
       imports.clear();
     });

@@ -1,10 +1,14 @@
 package nokv.protocol.resp.replication.replica;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.time.Duration;
 import java.util.Map;
 import java.util.function.Consumer;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.api.Reader;
 import nokv.spi.Clock;
 import nokv.spi.history.UnfinishedImports;
 
@@ -14,6 +18,8 @@ import nokv.spi.history.UnfinishedImports;
  */
 final class ImportMark {
   private static final Duration RENEWAL_INTERVAL = Duration.ofSeconds(1);
+  private static final int MAX_IMPORTS = 32;
+  private static final int MAX_NAME_LENGTH = 500;
 
   private final KvStore store;
   private final Clock clock;
@@ -26,11 +32,11 @@ final class ImportMark {
   ImportMark(KvStore store, Clock clock, String source) {
     this.store = store;
     this.clock = clock;
-    this.source = UnfinishedImports.name(source);
+    this.source = name(source);
   }
 
   void set() {
-    earlier = UnfinishedImports.read(store);
+    earlier = read(store);
     write();
   }
 
@@ -46,7 +52,7 @@ final class ImportMark {
   }
 
   private void write() {
-    update(imports -> imports.merge(source, 1L, Long::sum));
+    update(store, imports -> imports.merge(source, 1L, Long::sum));
     renewedNanos = clock.nanos();
   }
 
@@ -56,7 +62,7 @@ final class ImportMark {
    * @param repeats true if this import stands for the interrupted ones too, whatever their sources
    */
   void clear(boolean repeats) {
-    update(imports -> {
+    update(store, imports -> {
       imports.remove(source);
       if (repeats) earlier.forEach(imports::remove);
     });
@@ -75,7 +81,44 @@ final class ImportMark {
     }
   }
 
-  private void update(Consumer<Map<String, Long>> change) {
-    UnfinishedImports.update(store, change);
+  /**
+   * Returns the name under which an import is listed.
+   *
+   * @param source what it imports
+   * @return one line of limited length
+   */
+  static String name(String source) {
+    String line = source.replace('\n', ' ');
+    return line.codePointCount(0, line.length()) <= MAX_NAME_LENGTH
+        ? line
+        : line.substring(0, line.offsetByCodePoints(0, MAX_NAME_LENGTH)) + "…";
+  }
+
+  /**
+   * Reads the imports.
+   *
+   * @param store the store
+   * @return how often each has renewed its entry, by name
+   */
+  static Map<String, Long> read(Reader store) {
+    return UnfinishedImports.decode(store.get(ColumnFamily.STANDBY, UnfinishedImports.key()));
+  }
+
+  /**
+   * Changes the imports in a transaction. Beyond their limit, the first ones are no longer named.
+   *
+   * @param store the store
+   * @param change changes what {@link #read} returns; may run several times
+   */
+  static void update(KvStore store, Consumer<Map<String, Long>> change) {
+    store.transact(transaction -> {
+      Map<String, Long> imports = read(transaction);
+      change.accept(imports);
+      var text = new StringBuilder(UnfinishedImports.HEADER + "\n");
+      imports.entrySet().stream().skip(Math.max(0, imports.size() - MAX_IMPORTS))
+          .forEach(each -> text.append(each.getValue()).append(' ').append(each.getKey()).append('\n'));
+      if (imports.isEmpty()) transaction.delete(ColumnFamily.STANDBY, UnfinishedImports.key());
+      else transaction.put(ColumnFamily.STANDBY, UnfinishedImports.key(), text.toString().getBytes(UTF_8));
+    });
   }
 }

@@ -34,7 +34,6 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ProtocolException;
 import nokv.spi.PeriodicTask;
-import nokv.spi.history.UnfinishedImports;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -348,14 +347,14 @@ final class ReplicationClient implements Runnable {
     awaitGateways();
     // For backups, and for the store that REPLICAOF NO ONE leaves in the middle of the load.
     String source = "the Redis at " + state.host() + ":" + state.port() + " by REPLICAOF";
-    UnfinishedImports.update(context.store(), imports -> imports.put(UnfinishedImports.name(source), 0L));
+    ImportMark.update(context.store(), imports -> imports.put(ImportMark.name(source), 0L));
     report.reset();
     replayer.select(0);
     play(new byte[][] {PrimaryFollower.text("FLUSHALL")});
     play(new byte[][] {PrimaryFollower.text("FUNCTION"), PrimaryFollower.text("FLUSH")});
     read(snapshot, new KeyLoader(applier, replayer, KeySelection.REPLICA, report));
     applier.commit();
-    UnfinishedImports.update(context.store(), Map::clear);
+    ImportMark.update(context.store(), Map::clear);
     store(state.synced(replicationId, offset, 0));
     needsSnapshot = false;
     incomplete = false;

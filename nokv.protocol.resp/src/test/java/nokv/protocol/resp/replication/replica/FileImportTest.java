@@ -30,7 +30,6 @@ import nokv.protocol.resp.replication.replica.KeySelection.Existing;
 import nokv.protocol.resp.wire.Glob;
 import nokv.spi.Command;
 import nokv.spi.Options;
-import nokv.spi.history.UnfinishedImports;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -232,7 +231,7 @@ final class FileImportTest {
   }
 
   private static Set<String> marks(TestServer server) {
-    return UnfinishedImports.read(server.store()).keySet();
+    return ImportMark.read(server.store()).keySet();
   }
 
   @ParameterizedTest
@@ -263,8 +262,8 @@ final class FileImportTest {
   void anImportLeavesTheMarkOfAnotherOneThatIsStillRunning() throws IOException {
     String file = file("dump.rdb", "REDIS0010" + STRING.formatted("a") + END).toString();
     try (var served = TestServer.inMemory(true)) {
-      UnfinishedImports.update(served.store(), imports -> imports.putAll(Map.of("running", 1L, "killed", 1L)));
-      run(served, (done, total) -> UnfinishedImports.update(served.store(), imports -> imports.put("running", 2L)),
+      ImportMark.update(served.store(), imports -> imports.putAll(Map.of("running", 1L, "killed", 1L)));
+      run(served, (done, total) -> ImportMark.update(served.store(), imports -> imports.put("running", 2L)),
           Map.of("rdb", file, "skip", "true"));
       assertEquals(Set.of("running"), marks(served));
     }

@@ -26,7 +26,6 @@ import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.primary.TestReplica;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.RestoredRecords;
-import nokv.spi.history.UnfinishedImports;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
@@ -212,10 +211,10 @@ final class PrimaryFollowerTest {
       assertTrue(client.call("PSYNC ? -1").startsWith("-LOADING"));
       var keys = RedisReplication.of(served.frontend()).context().keyspaces();
       assertEquals("127.0.0.1:" + primary.port(), PrimaryFollower.loadedSource(keys.get()));
-      assertEquals(1, UnfinishedImports.read(store).size());
+      assertEquals(1, ImportMark.read(store).size());
       broken.set(false);
       await(client, "GET new", "$1\r\n1\r\n");
-      assertEquals(0, UnfinishedImports.read(store).size());
+      assertEquals(0, ImportMark.read(store).size());
     }
   }
 
