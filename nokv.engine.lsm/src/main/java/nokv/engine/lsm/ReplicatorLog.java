@@ -82,7 +82,7 @@ final class ReplicatorLog implements EngineLog {
       positions = recoveredPositions;
       recoveredPositions = new ArrayList<>();
     }
-    for (Position position : positions) visitor.record(position, read(position));
+    wal.readAll(positions, visitor);
   }
 
   @Override

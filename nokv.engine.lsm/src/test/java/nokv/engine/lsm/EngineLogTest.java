@@ -1,5 +1,6 @@
 package nokv.engine.lsm;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -8,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.KeyRange;
@@ -89,6 +91,27 @@ class EngineLogTest {
     public void close() {
       node.close();
     }
+  }
+
+  /** Method: records of a few bytes and of more than is read at a time, mixed, in several segments. */
+  @Test
+  void aReplayReturnsRecordsOfEverySize() {
+    var disk = MemVfs.strict(1);
+    var options = Map.of("wal_segment_size", "512KiB");
+    var random = new Random(1);
+    var records = new ArrayList<EngineLog.Record>();
+    try (var node = new SingleThreadedNode(disk, 5, options)) {
+      for (int i = 0; i < 300; i++) {
+        byte[] payload = new byte[1 + random.nextInt(i % 10 == 0 ? 150_000 : 3_000)];
+        random.nextBytes(payload);
+        records.add(new EngineLog.Record(TYPE, payload));
+        node.await(node.engine.log().append(List.of(records.getLast())));
+      }
+    }
+    try (var node = new SingleThreadedNode(disk, 5, options)) {
+      node.engine.log().replay((at, record) -> assertArrayEquals(records.removeFirst().payload(), record.payload()));
+    }
+    assertEquals(0, records.size());
   }
 
   private static int run(MemVfs disk) {

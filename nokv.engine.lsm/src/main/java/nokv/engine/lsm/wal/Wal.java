@@ -5,6 +5,7 @@ import com.codahale.metrics.Timer;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Queue;
@@ -57,6 +58,7 @@ import org.jspecify.annotations.Nullable;
  * for a failed write, except for lack of space.
  */
 public final class Wal implements AutoCloseable {
+  private static final int READ_AHEAD_BYTES = 64 << 10;
   /** The minimum segment size. */
   public static final long MIN_SEGMENT_BYTES = 4096;
 
@@ -478,13 +480,12 @@ public final class Wal implements AutoCloseable {
   public EngineLog.Record read(EngineLog.Position position) {
     long number = position.segment();
     long at = position.offset();
-    EngineLog.Position present = end;
-    long limit = number == present.segment() ? present.offset() : finished.getOrDefault(number, 0L);
+    long limit = limit(number);
     if (at < WalHeader.BYTES || at + WalRecord.HEADER_BYTES > limit) {
       throw new CorruptException(path(number) + " has no record at offset " + at + "; the log holds segments "
-          + firstSegment() + " to " + present.segment() + ", this one up to " + limit);
+          + firstSegment() + " to " + end.segment() + ", this one up to " + limit);
     }
-    VfsFile source = open.computeIfAbsent(number, n -> vfs.open(path(n), Vfs.Mode.READ));
+    VfsFile source = source(number);
     try (Arena temporary = Arena.ofConfined()) {
       MemorySegment header = temporary.allocate(WalRecord.HEADER_BYTES);
       source.read(at, header);
@@ -492,15 +493,55 @@ public final class Wal implements AutoCloseable {
       if (length >= 0 && at + WalRecord.HEADER_BYTES + length <= limit) {
         MemorySegment whole = temporary.allocate(WalRecord.HEADER_BYTES + (long) length);
         source.read(at, whole);
-        if (whole.get(WalRecord.INT, WalRecord.SEGMENT_OFFSET) == number && WalRecord.length(whole, 0) == length
-            && WalRecord.storedChecksum(whole, 0) == WalRecord.checksum(whole, 0)) {
-          return new EngineLog.Record(WalRecord.type(whole, 0),
-              WalRecord.payload(whole, 0).toArray(ValueLayout.JAVA_BYTE));
+        if (WalRecord.length(whole, 0) == length && record(whole, 0, number) instanceof EngineLog.Record record) {
+          return record;
         }
       }
       throw new CorruptException(source.path() + " is damaged at offset " + at
           + " (no valid record there), though one was written. Nothing was changed.");
     }
+  }
+
+  /** As {@link #read}, for ascending positions. Small records share one read of the file. */
+  public void readAll(List<EngineLog.Position> positions, EngineLog.Replay visitor) {
+    try (Arena temporary = Arena.ofConfined()) {
+      MemorySegment buffer = temporary.allocate(READ_AHEAD_BYTES);
+      MemorySegment window = MemorySegment.NULL;
+      EngineLog.Position from = null;
+      for (EngineLog.Position position : positions) {
+        long number = position.segment();
+        var record = from == null || from.segment() != number
+            ? null
+            : record(window, position.offset() - from.offset(), number);
+        if (record == null) {
+          from = position;
+          window = buffer.asSlice(0, Math.clamp(limit(number) - position.offset(), 0, READ_AHEAD_BYTES));
+          source(number).read(position.offset(), window);
+          record = record(window, 0, number);
+        }
+        visitor.record(position, record != null ? record : read(position));
+      }
+    }
+  }
+
+  private long limit(long number) {
+    EngineLog.Position present = end;
+    return number == present.segment() ? present.offset() : finished.getOrDefault(number, 0L);
+  }
+
+  private VfsFile source(long number) {
+    return open.computeIfAbsent(number, n -> vfs.open(path(n), Vfs.Mode.READ));
+  }
+
+  /** Returns null unless the bytes have a whole and valid record of a segment at that offset. */
+  private static EngineLog.@Nullable Record record(MemorySegment bytes, long at, long number) {
+    long room = bytes.byteSize() - at - WalRecord.HEADER_BYTES;
+    boolean valid = room >= 0 && WalRecord.length(bytes, at) >= 0 && WalRecord.length(bytes, at) <= room
+        && bytes.get(WalRecord.INT, at + WalRecord.SEGMENT_OFFSET) == number
+        && WalRecord.storedChecksum(bytes, at) == WalRecord.checksum(bytes, at);
+    return valid
+        ? new EngineLog.Record(WalRecord.type(bytes, at), WalRecord.payload(bytes, at).toArray(ValueLayout.JAVA_BYTE))
+        : null;
   }
 
   /**
