@@ -41,6 +41,11 @@ final class ConfigErrors {
     warnings.add(line);
   }
 
+  void clear() {
+    errors.clear();
+    warnings.clear();
+  }
+
   List<String> warnings() {
     return warnings;
   }

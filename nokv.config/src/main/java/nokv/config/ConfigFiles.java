@@ -39,12 +39,25 @@ final class ConfigFiles {
   private final ConfigErrors problems;
   private final UnaryOperator<@Nullable String> variables;
   private final Collection<String> secretNames;
+  private final boolean takesLongList;
+  private @Nullable LongRegionList longList;
 
-  /** @param secretNames parts of the names of options whose values no message may quote */
-  ConfigFiles(ConfigErrors problems, UnaryOperator<@Nullable String> variables, Collection<String> secretNames) {
+  /**
+   * @param secretNames parts of the names of options whose values no message may quote
+   * @param takesLongList true to leave a long list of regions out of the values, see {@link #longList}
+   */
+  ConfigFiles(ConfigErrors problems, UnaryOperator<@Nullable String> variables, Collection<String> secretNames,
+      boolean takesLongList) {
     this.problems = problems;
     this.variables = variables;
     this.secretNames = secretNames;
+    this.takesLongList = takesLongList;
+  }
+
+  /** Returns the list for which the values have a placeholder, or null. */
+  @Nullable
+  LongRegionList longList() {
+    return longList;
   }
 
   /** Parses a file without resolving its substitutions. Returns an empty object after reporting a problem. */
@@ -61,12 +74,16 @@ final class ConfigFiles {
     } catch (IOException e) {
       return refuse(file, "cannot be read: " + reason(e));
     }
-    if (syntax != ConfigSyntax.PROPERTIES && LongRegionList.find(text) instanceof LongRegionList regions) {
+    if (takesLongList && longList == null && syntax != ConfigSyntax.PROPERTIES
+        && LongRegionList.find(text) instanceof LongRegionList regions) {
       // Messages need the line numbers of the whole text.
       var found = new ConfigErrors(problems.source());
-      ConfigObject rest = new ConfigFiles(found, variables, secretNames).parse(file, regions.rest(), syntax, including);
-      ConfigObject whole = found.errors().isEmpty() && found.warnings().isEmpty() ? regions.restore(rest, file) : null;
-      if (whole != null) return whole;
+      ConfigObject rest = new ConfigFiles(found, variables, secretNames, false).parse(file, regions.rest(), syntax,
+          including);
+      if (found.errors().isEmpty() && found.warnings().isEmpty()) {
+        longList = regions;
+        return rest;
+      }
     }
     return parse(file, text, syntax, including);
   }

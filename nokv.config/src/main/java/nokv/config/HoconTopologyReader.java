@@ -142,6 +142,9 @@ public final class HoconTopologyReader implements TopologyReader {
     private final Map<String, List<Option>> blocks;
     /** Every key that a variable can set, with its type. */
     private final Map<String, Option> keys = new LinkedHashMap<>();
+    private boolean takesLongList;
+    /** The regions, if the values of the file have a placeholder for them. */
+    private @Nullable LongRegionList longList;
 
     FileParser(ConfigErrors problems, PluginRegistry plugins) {
       this.errors = problems;
@@ -159,6 +162,17 @@ public final class HoconTopologyReader implements TopologyReader {
     }
 
     NodeConfig parseNode(@Nullable Path file, Map<String, String> overrides) {
+      takesLongList = true;
+      ConfigObject merged = merged(file, overrides);
+      if (!(longList instanceof LongRegionList regions)) return parseNode(merged);
+      NodeConfig config = parseNode(merged);
+      if (errors.errors().isEmpty() && LongRegionList.isInPlace(merged)
+          && regions.isValid(config.topology().stores())) {
+        return config;
+      }
+      // The placeholder may have caused a mistake or hidden one.
+      errors.clear();
+      takesLongList = false;
       return parseNode(merged(file, overrides));
     }
 
@@ -167,7 +181,7 @@ public final class HoconTopologyReader implements TopologyReader {
       topLevel.addAll(List.of("plugins", "workdir"));
       topLevel.addAll(plugins.blocks());
       var root = new ConfigSection(errors, "", merged, topLevel);
-      Topology topology = TopologyParser.read(root, tsoKeys(merged));
+      Topology topology = TopologyParser.read(root, tsoKeys(merged), longList);
       String directory = directory(root);
       ConfigSection chosen = root.section("plugins", PLUGIN_KEYS);
       var config = new NodeConfig(errors.source(), directory, plugins(chosen, topology), topology, blocks(merged), null,
@@ -256,7 +270,9 @@ public final class HoconTopologyReader implements TopologyReader {
         return ConfigFactory.empty().root();
       }
       int before = errors.errors().size();
-      ConfigObject read = new ConfigFiles(errors, variables, secretNames()).read(file);
+      var files = new ConfigFiles(errors, variables, secretNames(), takesLongList);
+      ConfigObject read = files.read(file);
+      longList = files.longList();
       if (read.isEmpty() && errors.errors().size() == before) {
         errors.warn(file + ": sets nothing, so every option has its default");
       }

@@ -35,16 +35,12 @@ final class TopologyParser {
 
   private TopologyParser() {}
 
-  /** Returns true for the keys of a region, its epoch and its peers. */
-  static boolean isKeyOfRegion(String key) {
-    return REGION.contains(key) || EPOCH.contains(key) || PEER.contains(key);
-  }
-
   /**
    * @param tsoKeys keys allowed in the {@code tso} block: the two of the topology and the options of the plugin
    *     {@code tso}
+   * @param longList the regions if they were read apart; null = they are in {@code root}
    */
-  static Topology read(ConfigSection root, Set<String> tsoKeys) {
+  static Topology read(ConfigSection root, Set<String> tsoKeys, @Nullable LongRegionList longList) {
     int maxRetries = (int) Math.min(Integer.MAX_VALUE,
         root.number("max_retries", 0, (long) Topology.EMBEDDED.maxRetries()));
     Topology.Tso tso = null;
@@ -55,7 +51,7 @@ final class TopologyParser {
       tso = new Topology.Tso(listen, advertised.isBlank() ? listen : advertised);
     }
     var stores = stores(root);
-    return new Topology(maxRetries, tso, stores, regions(root, stores));
+    return new Topology(maxRetries, tso, stores, longList == null ? regions(root, stores) : longList.regions());
   }
 
   private static List<Topology.Store> stores(ConfigSection root) {
@@ -158,14 +154,18 @@ final class TopologyParser {
   /** Parses a key. Returns an empty array for an unbounded one, and null after reporting an invalid one. */
   private static byte @Nullable [] key(ConfigSection section, String name) {
     String text = section.text(name, "");
-    if (text.equals("-")) return new byte[0];
     try {
-      return Keys.parse(text);
+      return key(text);
     } catch (IllegalArgumentException e) {
       section.addError(name,
           "is \"" + text + "\", expected plain text, hex: with hexadecimal digits or base64: with base64");
       return null;
     }
+  }
+
+  /** @throws IllegalArgumentException if the text is no key */
+  static byte[] key(String text) {
+    return text.equals("-") ? new byte[0] : Keys.parse(text);
   }
 
   /** Checks that in key order, each region begins where the previous one ends. */

@@ -1,11 +1,11 @@
 package nokv.config;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,9 +15,11 @@ import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Topology;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a long list of regions means the same as to the HOCON library. Method: both read the same texts. */
@@ -59,8 +61,12 @@ final class LongRegionListTest {
       }
       LongRegionList list = LongRegionList.find(damaged + PADDING);
       if (list == null || !list.rest().endsWith("\"\n" + PADDING)) continue;
-      ConfigObject rest = ConfigFactory.parseString(list.rest().replace(PADDING, "")).root();
-      assertEquals(ConfigFactory.parseString(damaged.toString()).root(), list.restore(rest, directory), "" + damaged);
+      var errors = new ConfigErrors("test");
+      var root = new ConfigSection(errors, "", ConfigFactory.parseString(STORES + damaged).root(),
+          TopologyParser.NAMES);
+      Topology expected = TopologyParser.read(root, TopologyParser.TSO, null);
+      assertEquals(errors.errors().isEmpty(), list.isValid(expected.stores()), damaged + " " + errors.errors());
+      if (errors.errors().isEmpty()) assertEquals(expected.regions(), list.regions(), "" + damaged);
       read++;
     }
     assertTrue(read > 100, read + " texts were read");
@@ -80,6 +86,27 @@ final class LongRegionListTest {
     assertEquals(errors, reader.validate(file, Map.of(), plugins));
     assertEquals(warnings, reader.warnings(file, Map.of(), plugins));
     if (errors.isEmpty()) assertEquals(topology, reader.read(file, Map.of(), plugins).topology());
+  }
+
+  @ParameterizedTest
+  @CsvSource(delimiter = '|', value = {"{id = 2,|{id = 1,", "peer_id = 2}|peer_id = 2}, {store_id = 1, peer_id = 9}",
+      "{id = 2,|{id = 2, leader_store_id = 2,", "start_key = \"10002\"|start_key = \"10001\"",
+      "end_key = \"\"|end_key = \"2\"", "start_key = \"\"|start_key = \"0\"", "end_key = \"10002\"|end_key = \"\""})
+  void everyKindOfInconsistencyIsFound(String right, String wrong) throws IOException {
+    var plugins = PluginRegistry.installed();
+    String text = STORES + regions(HOCON, 3).replace(right, wrong);
+    List<String> errors = reader.validate(file(text), Map.of(), plugins);
+    assertFalse(errors.isEmpty());
+    assertEquals(errors, reader.validate(file(text + PADDING), Map.of(), plugins));
+  }
+
+  @Test
+  void aListInAnIncludedFileIsReadAndShown() throws IOException {
+    var plugins = PluginRegistry.installed();
+    Files.writeString(directory.resolve("regions.conf"), regions(JSON, 3) + PADDING);
+    Path file = file(STORES + "include \"regions.conf\"\n");
+    assertEquals(3, reader.read(file, Map.of(), plugins).topology().regions().size());
+    assertTrue(reader.settings(file, Map.of(), plugins).toString().contains("10002"));
   }
 
   @Test
