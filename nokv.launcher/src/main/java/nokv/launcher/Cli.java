@@ -18,6 +18,7 @@ import nokv.spi.Command;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
 import nokv.spi.Role;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -35,6 +36,7 @@ public final class Cli {
     var commands = ownCommands(plugins);
     // The description of a command takes time, and a server needs only its own.
     var chosen = arguments.length == 0 ? null : commands.get(arguments[0]);
+    if (chosen == null && arguments.length > 0) chosen = role(plugins, arguments[0]);
     if (chosen != null) {
       line.addSubcommand(arguments[0], chosen.get());
     } else if (!List.of("--version").equals(List.of(arguments))) {
@@ -46,6 +48,19 @@ public final class Cli {
     }
     CommandErrors.prepare(line, out, err);
     return line;
+  }
+
+  /** Returns the command for a role; null if there is none, or if a command of a plugin takes its name. */
+  private static @Nullable Supplier<Object> role(PluginRegistry plugins, String name) {
+    Role found = null;
+    for (Provider provider : plugins.all()) {
+      for (Role role : provider.roles()) if (found == null && role.name().equals(name)) found = role;
+    }
+    if (!(found instanceof Role role)) return null;
+    for (Provider provider : plugins.all()) {
+      for (Command command : provider.commands()) if (command.name().split(" ", 2)[0].equals(name)) return null;
+    }
+    return () -> RoleCommand.spec(role, plugins);
   }
 
   private static Map<String, Supplier<Object>> ownCommands(PluginRegistry plugins) {

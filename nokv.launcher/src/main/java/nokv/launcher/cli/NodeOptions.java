@@ -62,8 +62,8 @@ public final class NodeOptions {
           options.storeId = Long.valueOf(value);
         }
         case "--addr-scope" -> {
-          if (!value.equals("docker")) return null;
-          options.addrScope = AddrScope.docker;
+          if (!value.equals("local") && !value.equals("docker")) return null;
+          options.addrScope = AddrScope.valueOf(value);
         }
         default -> {
           if (!name.startsWith("-D") || name.length() == 2 || equals < 0) return null;

@@ -14,6 +14,7 @@ final class NodeOptionsTest {
   void plainArgumentsHaveTheSameMeaningAsWithPicocli() {
     for (String line : new String[] {
         "", "--workdir d", "--workdir=d=e", "--config a.json --store-id 2 --addr-scope docker", "--store-id=007",
+        "--addr-scope local",
         "-Dengine.sync=none -Da=b=c -Dworkdir=${x}", "--workdir @d -Dresp.listen_addr=127.0.0.1:0 --config=../f"}) {
       var arguments = line.isEmpty() ? List.<String>of() : List.of(line.split(" "));
       var expected = new NodeOptions();
