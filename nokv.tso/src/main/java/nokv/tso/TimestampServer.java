@@ -43,10 +43,12 @@ import org.slf4j.LoggerFactory;
  *   stopped before the observation ends. If the holder has raised the ceiling again, the takeover fails.
  * - The margin (an eighth of the lease) covers clocks that run at different speeds. Wall clocks may jump arbitrarily.
  *
- * A server without requests becomes idle. A standby server need not know whether the holder is alive, and the holder
- * lets its lease expire, so that the stores have nothing to replicate. On the next request, an idle server checks the
- * register before it responds. The holder finds its own value and renews the lease, which takes one write. Another
- * server observes the value for a lease from then on. Clients that have lost the holder try one server after the other.
+ * A server with few requests becomes idle. A standby server need not know whether the holder is alive, and the holder
+ * lets its lease expire, so that the stores have nothing to replicate: each request pays for one renewal in advance. On
+ * the next request, an idle server checks the register before it responds. The holder finds its own value and renews
+ * the lease, which takes one write. Another server observes the value for a lease from then on. Clients that have lost
+ * the holder try one server after the other, again and again. A server that was asked only once does not take over:
+ * that client has found the holder, which may be idle again.
  *
  * Each server has its own number, from a second register, which it stores in the low bits of its ceilings. After a
  * compare-and-set with an unknown outcome (its response was lost), the server reads the register. If it finds its own
@@ -86,8 +88,14 @@ final class TimestampServer implements AutoCloseable {
   /** Number of leases after an unanswered request during which the register is checked frequently. */
   private static final int ACTIVE_LEASES = 5;
   private static final int RENEWALS_PER_LEASE = 3;
-  /** Number of renewals without a request after which the holder becomes idle. */
-  private static final int IDLE_RENEWALS = 10 * RENEWALS_PER_LEASE;
+  /** Maximum number of renewals without a request, after which the holder becomes idle. */
+  private static final int MAX_CREDIT = 10 * RENEWALS_PER_LEASE;
+  /** The first requests after an idle period buy no renewal. Background work sends so many at a time. */
+  private static final int IDLE_CREDIT = -2;
+  /** If a renewal takes more than this part of the lease, few requests should wait for one: each pays for all. */
+  private static final int SLOW_RENEWAL_PART = 10;
+  /** A request counts as another one if it arrives this part of a lease after the ceiling was first seen. */
+  private static final int ASKED_AGAIN_PART = 4;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 
   private final Environment environment;
@@ -114,7 +122,6 @@ final class TimestampServer implements AutoCloseable {
   private long newestVersion;
   /** The ceiling at which this server takes over, until its lease begins; 0 = none. */
   private long gapStart;
-  private int idleRenewals;
   /** Null = the server is active and checks the register regularly. */
   private volatile @Nullable IdlePeriod idlePeriod;
   /** Time of the last request that this server could not answer. */
@@ -125,8 +132,9 @@ final class TimestampServer implements AutoCloseable {
   private long ceiling;
   private long leaseEndNanos;
   private boolean leased;
-  /** True if there was a request since the last renewal. */
-  private boolean requested;
+  /** The renewals that requests have paid for. */
+  private int credit;
+  private boolean renewsSlowly;
   private long issued;
   private final Histogram batches;
   private final Counter renewals;
@@ -190,13 +198,13 @@ final class TimestampServer implements AutoCloseable {
   synchronized long take(int count) {
     if (count < 1 || count > MAX_COUNT)
       throw new IllegalArgumentException("count is " + count + ", expected 1 to " + MAX_COUNT);
-    requested = true;
     if (!leased) return 0;
     long first = Math.max(last + 1, Timestamp.of(time.slewedMillis(), 0));
     if (first + count > ceiling) return 0;
     last = first + count - 1;
     // Checked after the timestamps are taken: see "Pauses" above.
     if (!leaseHolds()) return 0;
+    credit = renewsSlowly ? MAX_CREDIT : Math.min(MAX_CREDIT, credit + 1);
     issued += count;
     batches.update(count);
     return first;
@@ -263,30 +271,34 @@ final class TimestampServer implements AutoCloseable {
     else checkRegister();
   }
 
-  /** Reads the register. Takes over if its value is unset, was set by this server, or has not changed for a lease. */
+  /**
+   * Reads the register. Takes over if its value is unset or was set by this server, or if it has not changed for a
+   * lease in which clients have gone on asking.
+   */
   private void checkRegister() {
     long readNanos = clock.nanos();
     callRegister(register::read, (value, error) -> {
       long now = clock.nanos();
       if (value == null) {
         stepAfter(retryNanos());
-      } else
-        if (value == 0 || isOwnCeiling(value) || (value == observedCeiling && now - observedSinceNanos >= leaseNanos)) {
-          renew(value);
-        } else {
-          if (value != observedCeiling) {
-            // Computed after the previous ceiling was set, but perhaps long before this one was.
-            time.observe(value - Timestamp.of(windowMillis, 0), earlierReadNanos);
-            earlierReadNanos = lastReadNanos;
-            observedCeiling = value;
-            observedSinceNanos = now;
-          }
-          lastReadNanos = readNanos;
-          if (now - lastUnansweredNanos < ACTIVE_LEASES * leaseNanos)
-            stepAfter(Math.min(leaseNanos / RENEWALS_PER_LEASE, observedSinceNanos + leaseNanos - now));
-          else
-            becomeIdle();
-        }
+        return;
+      }
+      boolean expired = value == observedCeiling && now - observedSinceNanos >= leaseNanos;
+      boolean askedAgain = lastUnansweredNanos - observedSinceNanos >= leaseNanos / ASKED_AGAIN_PART;
+      if (value == 0 || isOwnCeiling(value) || (expired && askedAgain)) {
+        renew(value);
+        return;
+      }
+      if (value != observedCeiling) {
+        // Computed after the previous ceiling was set, but perhaps long before this one was.
+        time.observe(value - Timestamp.of(windowMillis, 0), earlierReadNanos);
+        earlierReadNanos = lastReadNanos;
+        observedCeiling = value;
+        observedSinceNanos = now;
+      }
+      lastReadNanos = readNanos;
+      if (expired || now - lastUnansweredNanos >= ACTIVE_LEASES * leaseNanos) becomeIdle();
+      else stepAfter(Math.min(leaseNanos / RENEWALS_PER_LEASE, observedSinceNanos + leaseNanos - now));
     });
   }
 
@@ -323,9 +335,12 @@ final class TimestampServer implements AutoCloseable {
       } else if (done) {
         heldCeiling = target;
         noteGap(target, () -> {
-          idleRenewals = startLease(target, beganNanos) ? 0 : idleRenewals + 1;
-          if (idleRenewals > IDLE_RENEWALS) becomeIdle();
-          else stepAfter(Math.max(0, beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos()));
+          startLease(target, beganNanos);
+          endIdlePeriod();
+          schedule(beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos(), () -> {
+            if (spendCredit()) step();
+            else becomeIdle();
+          });
         });
       } else {
         heldCeiling = 0;
@@ -369,19 +384,23 @@ final class TimestampServer implements AutoCloseable {
     return Timestamp.of(Math.max(millis, Timestamp.physicalMillis(found) + 1), number);
   }
 
-  /** Starts a new lease. Returns true if there was a request since the last renewal. */
-  private synchronized boolean startLease(long target, long beganNanos) {
-    boolean hadRequests = requested;
-    requested = false;
-    if (closed) return hadRequests;
+  /** Returns true if the next renewal is paid for. */
+  private synchronized boolean spendCredit() {
+    credit = credit > 0 ? credit - 1 : IDLE_CREDIT;
+    return credit >= 0;
+  }
+
+  private synchronized void startLease(long target, long beganNanos) {
+    if (closed) return;
+    renewsSlowly = clock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_PART;
+    if (!leased) credit = MAX_CREDIT;
     ceiling = target;
     leaseEndNanos = beganNanos + leaseNanos - marginNanos;
     renewals.inc();
-    if (leased) return hadRequests;
+    if (leased) return;
     leased = true;
     takeovers.inc();
     environment.events().report(EventLog.Level.INFO, "timestamp-server-changed", name + " now serves timestamps");
-    return hadRequests;
   }
 
   private synchronized void endLease() {

@@ -331,6 +331,16 @@ final class SimulatedServers {
     proceed(time);
   }
 
+  /** Asks the servers in turn, as a client does. Returns the one that has answered. */
+  int askFrom(int first) {
+    for (int index = first;; index = (index + 1) % machines.size()) {
+      var answer = machines.get(index).server.takeAsync(1).toCompletableFuture();
+      do proceed(Duration.ofMillis(5));
+      while (!answer.isDone());
+      if (answer.join() != 0) return index;
+    }
+  }
+
   /** Stops all clients. */
   void stopClients() {
     silent = true;

@@ -119,6 +119,30 @@ final class TimestampServerTest {
     }
   }
 
+  /** Method: a request every two seconds, and now and then a new client that tries the other servers first. */
+  @Test
+  void rareRequestsCostOneRenewalEachAndNewClientsCauseNoTakeover() {
+    for (long seed = 1; seed <= 20; seed++) {
+      var world = new SimulatedServers(seed, 4, 0);
+      world.run(Duration.ofSeconds(5), false);
+      world.stopClients();
+      int holder = world.askFrom(0);
+      world.proceed(Duration.ofSeconds(15));
+      int before = world.registerOperations;
+      for (int request = 0; request < 20; request++) {
+        assertEquals(holder, world.askFrom(holder));
+        world.proceed(Duration.ofSeconds(2));
+      }
+      assertEquals(20, world.registerOperations - before, "seed " + seed);
+      for (int request = 0; request < 20; request++) {
+        assertEquals(holder, world.askFrom(holder));
+        if (request % 4 == 0) assertEquals(holder, world.askFrom((holder + 1) % 4));
+        world.proceed(Duration.ofSeconds(2));
+      }
+      assertEquals(1, world.takeovers(), "seed " + seed);
+    }
+  }
+
   /** Monotonic clocks are up to a twentieth too fast or too slow here. */
   @Test
   void theTimeStaysSteadyWhenServersWithWrongClocksTakeOver() {
