@@ -19,6 +19,7 @@ import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
+import nokv.spi.txn.RegionLookup;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,6 +47,9 @@ public final class OrphanCollector implements CommitListener {
   private static final int MAX_STEPS = 1000;
   private static final Duration STEP_INTERVAL = Duration.ofSeconds(1);
   private static final Duration PASS_INTERVAL = Duration.ofMinutes(1);
+  /** The last step of a pass can cross thousands of empty regions. The pause after it is so many times as long. */
+  private static final int PAUSE_FACTOR = 500;
+  private static final Duration MAX_PASS_INTERVAL = Duration.ofMinutes(10);
 
   /**
    * Elements of one kind and version without a reference.
@@ -82,7 +86,9 @@ public final class OrphanCollector implements CommitListener {
     this.reclaimed = reclaimed;
     this.deleted = deleted;
     this.listener = listener;
-    this.task = PeriodicTask.paced(environment, "orphans", STEP_INTERVAL, this::run);
+    // The regions of a cluster that starts have no leaders yet, and a pass would elect them one by one.
+    Duration first = store.unwrap(RegionLookup.class).isPresent() ? PASS_INTERVAL : STEP_INTERVAL;
+    this.task = PeriodicTask.paced(environment, "orphans", first, this::run);
   }
 
   /**
@@ -118,6 +124,7 @@ public final class OrphanCollector implements CommitListener {
 
   private Duration run() {
     boolean more = false;
+    long began = environment.clock().nanos();
     try {
       more = responsible.getAsBoolean() && step();
     } catch (NoKVException e) {
@@ -125,7 +132,10 @@ public final class OrphanCollector implements CommitListener {
         LOG.warn("deleting the elements of expired and overwritten collections failed, will retry: {}", e.getMessage());
       }
     }
-    return more ? STEP_INTERVAL : PASS_INTERVAL;
+    long pause = PAUSE_FACTOR * (environment.clock().nanos() - began);
+    return more
+        ? STEP_INTERVAL
+        : Duration.ofNanos(Math.clamp(pause, PASS_INTERVAL.toNanos(), MAX_PASS_INTERVAL.toNanos()));
   }
 
   /**
