@@ -168,6 +168,9 @@ public final class OsVfs implements Vfs {
 
   @Override
   public long freeBytes(String path) {
+    // Finding a file store reads the table of mounts. It is needed only to tell a full disk from a failure.
+    long free = toPath(path).toFile().getUsableSpace();
+    if (free > 0) return free;
     try {
       return Files.getFileStore(toPath(path)).getUsableSpace();
     } catch (IOException e) {
