@@ -119,7 +119,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       StorageEngine opened = engine.get();
       var stores = StoreListRecord.restore(opened, config.topology(), settings.placement.replicas());
       var network = closeLater(parts, new GrpcNetwork(transport, own, stores::address));
-      var store = closeLater(parts, Store.open(environment, transport, options, config, opened, stores, network));
+      var store = closeLater(parts,
+          Store.open(environment, transport, transport::schedule, options, config, opened, stores, network));
       var regions = store.regionAccess();
       var commands = closeLater(parts,
           new TransactionScheduler(environment, transport, opened, regions, store.safePoint(),

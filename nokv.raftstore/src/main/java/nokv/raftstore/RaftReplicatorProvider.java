@@ -50,7 +50,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
         + "Commands above 256 KiB are counted apart, so that they do not keep out small ones."));
     options.add(Option.of("region_max_size", Option.Type.SIZE, "256MiB", "Size in tables and value log above which a "
         + "region is split near its middle. Neighbours with at most a quarter of it and little load are merged again; "
-        + "0 = neither. "
+        + "0 = neither, otherwise at least 1MiB. "
         + "Smaller: more regions to balance over the stores, but each has its own log and heartbeats, and transactions "
         + "over several regions need a second phase."));
     options.add(Option.of("region_max_load", Option.Type.INTEGER, "20000", "Keys read or written per second above "

@@ -38,14 +38,15 @@ public final class UnchangedRegions {
 
   /** Collects the answers of the stores. Thread-safe. */
   static final class Answers {
-    private record Member(long store, long region, long peer) {}
-
     private record Leader(Route route, long term, boolean unchanged) {}
 
     private final KeyRange range;
     private final RegionCache cache;
-    private final Map<Member, Long> terms = new HashMap<>();
-    private final List<Leader> leaders = new ArrayList<>();
+    /** By store id, then by region id. */
+    private final Map<Long, Map<Long, PeerState>> states = new HashMap<>();
+    private final UnchangedRegions led = new UnchangedRegions();
+    private final UnchangedRegions unchanged = new UnchangedRegions();
+    private List<Leader> unconfirmed = new ArrayList<>();
     private int missing;
 
     /** @param cache learns the regions and leaders that were confirmed */
@@ -60,8 +61,12 @@ public final class UnchangedRegions {
      * so that a lost store delays nothing. Otherwise returns null.
      */
     synchronized @Nullable UnchangedRegions add(long store, List<PeerState> peers) {
+      if (missing == 0) return null;
+      Map<Long, PeerState> byRegion = HashMap.newHashMap(peers.size());
+      states.put(store, byRegion);
+      List<Leader> leaders = unconfirmed;
       for (PeerState peer : peers) {
-        terms.put(new Member(store, peer.getRegionId(), peer.getPeerId()), peer.getTerm());
+        byRegion.put(peer.getRegionId(), peer);
         if (!peer.hasLed()) continue;
         var route = new Route(peer.getLed(), null);
         Peer own = route.peerOn(store);
@@ -69,14 +74,18 @@ public final class UnchangedRegions {
         leaders.add(new Leader(route, peer.getTerm(), peer.getUnchanged()));
       }
       missing--;
-      var led = new UnchangedRegions();
-      var unchanged = new UnchangedRegions();
+      unconfirmed = new ArrayList<>();
       for (Leader leader : leaders) {
-        if (!isConfirmed(leader)) continue;
+        if (!isConfirmed(leader)) {
+          unconfirmed.add(leader);
+          continue;
+        }
         led.byStart.put(leader.route.start, leader.route);
         if (leader.unchanged) unchanged.byStart.put(leader.route.start, leader.route);
       }
       if (missing > 0 && led.skip(range) != null) return null;
+      // The result must not change any more.
+      missing = 0;
       for (Route route : led.byStart.values()) cache.update(route.region, route.leader());
       return unchanged;
     }
@@ -87,8 +96,8 @@ public final class UnchangedRegions {
       for (Peer peer : leader.route.region.getPeersList()) {
         if (peer.getLearner()) continue;
         voters++;
-        Long term = terms.get(new Member(peer.getStoreId(), leader.route.region.getId(), peer.getPeerId()));
-        if (term != null && term <= leader.term) confirming++;
+        PeerState state = states.getOrDefault(peer.getStoreId(), Map.of()).get(leader.route.region.getId());
+        if (state != null && state.getPeerId() == peer.getPeerId() && state.getTerm() <= leader.term) confirming++;
       }
       return confirming > voters / 2;
     }

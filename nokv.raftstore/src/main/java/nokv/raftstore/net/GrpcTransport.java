@@ -11,16 +11,19 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import nokv.net.grpc.HostResolver;
 import nokv.spi.Environment;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Security;
+import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,6 +91,15 @@ public final class GrpcTransport implements Executor, AutoCloseable {
   public void execute(Runnable work) {
     Executor here = currentLoopOrNull();
     (here == null ? environment.io() : here).execute(work);
+  }
+
+  /** Runs short work on an event loop after a delay. That wakes one thread; a timer whose task sends wakes three. */
+  public Timer.Cancellable schedule(Duration delay, Runnable work) {
+    EventLoop here = currentLoopOrNull();
+    EventLoop loop = here == null ? loops.next() : here;
+    // As a task of its own, because the exception of a scheduled one is not logged.
+    Future<?> scheduled = loop.schedule(() -> loop.execute(work), delay.toNanos(), TimeUnit.NANOSECONDS);
+    return () -> scheduled.cancel(false);
   }
 
   /**

@@ -71,6 +71,9 @@ final class StoreConnection {
   private static final long READY_MILLIS = 3_000;
   private static final long FIRST_BACKOFF_MILLIS = 20;
   private static final long LONGEST_BACKOFF_MILLIS = 500;
+  /** Each attempt builds a channel, which would be most of the work of an idle cluster without one store. */
+  private static final long LONG_OUTAGE_MILLIS = 60_000;
+  private static final long OUTAGE_BACKOFF_MILLIS = 2_000;
   private static final long IDLE_MILLIS = 10_000;
   private static final long DROP_REPORT_MILLIS = 20;
   private static final long CALL_BYTES = 32L << 20;
@@ -479,11 +482,13 @@ final class StoreConnection {
             cause));
     if (wasReady && (clock.nanos() - connectStartNanos) / 1_000_000 > READY_MILLIS)
       backoffMillis = FIRST_BACKOFF_MILLIS;
-    long wait = backoffMillis / 2 + random.nextLong(backoffMillis / 2 + 1);
+    long downMillis = (clock.nanos() - downSinceNanos) / 1_000_000;
+    long backoff = downMillis > LONG_OUTAGE_MILLIS ? OUTAGE_BACKOFF_MILLIS : backoffMillis;
+    long wait = backoff / 2 + random.nextLong(backoff / 2 + 1);
     backoffMillis = Math.min(LONGEST_BACKOFF_MILLIS, backoffMillis * 2);
     var _ = loop.schedule(this::reconnect, wait, TimeUnit.MILLISECONDS);
     if (ownStoreId != 0) unreachable.accept(storeId);
-    if ((clock.nanos() - downSinceNanos) / 1_000_000 > (wasReached ? REPORT_MILLIS : FIRST_REPORT_MILLIS)) {
+    if (downMillis > (wasReached ? REPORT_MILLIS : FIRST_REPORT_MILLIS)) {
       transport.environment.events().problem(part(), EventLog.Level.WARNING, "store-unreachable",
           failure.getMessage() + ". This process keeps trying");
     }

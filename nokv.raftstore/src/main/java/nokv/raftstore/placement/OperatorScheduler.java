@@ -56,6 +56,8 @@ final class OperatorScheduler {
   private static final Duration PAUSE_AFTER_REFUSAL = Duration.ofSeconds(10);
   private static final int MAX_ENDED_OPERATORS = 64;
   private static final int MAX_LEARNING_REPORTS = 60;
+  /** Reports without a further region that end the learning. Large stores elect almost none in their first seconds. */
+  private static final int LEARNING_PAUSE_REPORTS = 10;
 
   private static final class RunningOperator {
     private final Operator operator;
@@ -117,7 +119,7 @@ final class OperatorScheduler {
       lastReportNanos = now;
       log.tick(now);
       boolean progress = removeFinished(now);
-      if (!hasHeardAll(now) || isLearning(now)) return;
+      if (!hasHeardAll(now) || isLearning()) return;
       if (!progress && now - lastDecisionNanos < options.report().toNanos()) return;
       lastDecisionNanos = now;
       int replicas = stores.replicas();
@@ -139,10 +141,12 @@ final class OperatorScheduler {
    * Returns true while the regions become known, as they do when the leaders of a large cluster are elected. Until
    * then the totals of the stores would seem uneven.
    */
-  private boolean isLearning(long now) {
+  synchronized boolean isLearning() {
+    long now = environment.clock().nanos();
     knewAllRegions = knewAllRegions || state.regions.isComplete();
     long report = options.report().toNanos();
-    return !knewAllRegions && now - lastNewRegionNanos < 2 * report && now - startNanos < MAX_LEARNING_REPORTS * report;
+    return !knewAllRegions && now - lastNewRegionNanos < LEARNING_PAUSE_REPORTS * report
+        && now - startNanos < MAX_LEARNING_REPORTS * report;
   }
 
   private List<Operator> operators() {

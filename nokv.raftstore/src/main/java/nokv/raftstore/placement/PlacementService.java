@@ -54,6 +54,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class PlacementService implements RequestHandler, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PlacementService.class);
+  /** Report intervals for which a confirmation of the leadership serves for reports without news. */
+  private static final int CONFIRMED_REPORTS = 2;
+
+  private record Confirmation(long region, long term, long nanos) {}
 
   /** Parts that are available once the cluster accepts requests. */
   private record ClusterClients(Router router, Oracle oracle, Feeds feeds) {}
@@ -78,6 +82,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
   private final StoreRegistry registry;
   private @Nullable ClusterClients clusterClients;
   private @Nullable PlacementTerm activeTerm;
+  private volatile @Nullable Confirmation confirmation;
   private volatile boolean closed;
 
   /**
@@ -128,7 +133,9 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
 
   @Override
   public CompletionStage<Response> handle(Request request) {
-    return regions.confirmLeadership(request.getContext()).thenCompose(lead -> {
+    RegionAccess.Leadership recent = isRoutine(request) ? recentLeadership(request) : null;
+    var leadership = recent == null ? confirmLeadership(request) : CompletableFuture.completedFuture(recent);
+    return leadership.thenCompose(lead -> {
       if (!RegionRange.of(lead.region()).contains(PlacementKey.bytes())) {
         throw RegionErrors.keyNotInRegion(lead.region());
       }
@@ -136,8 +143,32 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
       registry.read();
       return request.hasChangeStore()
           ? changeStore(lead, duty, request.getChangeStore())
-          : CompletableFuture.completedFuture(handleActive(lead, request, duty));
+          : CompletableFuture.completedFuture(handleActive(lead, request, duty, recent == null));
     });
+  }
+
+  private synchronized boolean isRoutine(Request request) {
+    return request.hasStoreReport() && request.getStoreReport().getRegionsCount() == 0 && activeTerm != null
+        && !activeTerm.safePoint.isDue();
+  }
+
+  private CompletionStage<RegionAccess.Leadership> confirmLeadership(Request request) {
+    long began = environment.clock().nanos();
+    return regions.confirmLeadership(request.getContext()).thenApply(lead -> {
+      confirmation = new Confirmation(lead.region().getId(), lead.term(), began);
+      return lead;
+    });
+  }
+
+  /**
+   * Returns the leadership if a majority has confirmed it lately, otherwise null. A confirmation wakes the region, and
+   * the reports of all stores would keep it awake.
+   */
+  private RegionAccess.@Nullable Leadership recentLeadership(Request request) {
+    RegionAccess.Leadership lead = regions.knownLeadership(request.getContext());
+    Confirmation last = confirmation;
+    return lead != null && last != null && last.region == lead.region().getId() && last.term == lead.term()
+        && environment.clock().nanos() - last.nanos < CONFIRMED_REPORTS * options.report().toNanos() ? lead : null;
   }
 
   private CompletionStage<Response> changeStore(RegionAccess.Leadership lead, PlacementTerm duty, ChangeStore change) {
@@ -179,7 +210,8 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
     return started;
   }
 
-  private Response handleActive(RegionAccess.Leadership lead, Request request, PlacementTerm duty) {
+  /** @param confirmed true if the leadership was confirmed for this request */
+  private Response handleActive(RegionAccess.Leadership lead, Request request, PlacementTerm duty, boolean confirmed) {
     return switch (request.getCommandCase()) {
       case CLIENT_REPORT -> {
         duty.safePoint.onReport(request.getClientReport());
@@ -193,8 +225,9 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
           duty.feeds.raiseFloor(report.getFeedFloor());
           duty.feeds.describe(result);
           duty.safePoint.onReport(report);
-          duty.safePoint.tick();
           duty.scheduler.onReport(report);
+          // A deposed leader lacks the reports of clients. Regions without a leader would be searched one by one.
+          if (confirmed && !duty.scheduler.isLearning()) duty.safePoint.tick();
           result.setSafePoint(duty.safePoint.publishedSafePoint()).setDuty(duty.id);
         }
         yield Response.newBuilder().setStoreReport(result).build();

@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
  * Searching for locks and feeds lets most regions sleep, but costs each store a pass over its regions. The safe point
  * therefore rests when it is well past the last write reported by the stores, because there is nothing to drop. It also
  * rests at the position of a feed, which changes only with a write. Entries that expire in the meantime are dropped
- * after the next move, at the latest after an hour.
+ * after the next move, at the latest after ten minutes.
  */
 /**
  * Moves the cluster's safe point while this store leads the register's region, for one term. Thread-safe; no method
@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
 final class SafePointManager {
   private static final Logger LOG = LoggerFactory.getLogger(SafePointManager.class);
 
-  private static final Duration MAX_REST = Duration.ofHours(1);
+  private static final Duration MAX_REST = Duration.ofMinutes(10);
   /** An engine compacts deleted ranges only when the safe point has been past them for a while. */
   private static final Duration PAST_LAST_WRITE = Duration.ofMinutes(2);
 
@@ -120,16 +120,18 @@ final class SafePointManager {
     return clients.size();
   }
 
+  synchronized boolean isDue() {
+    long now = clock.nanos();
+    return !moving && now - startNanos >= options.lease().toNanos()
+        && now - lastMoveNanos >= options.interval().toNanos();
+  }
+
   /** Moves the safe point if the interval has passed. */
   void tick() {
-    long now = clock.nanos();
     synchronized (this) {
-      if (moving || now - startNanos < options.lease().toNanos()
-          || now - lastMoveNanos < options.interval().toNanos()) {
-        return;
-      }
+      if (!isDue()) return;
       moving = true;
-      lastMoveNanos = now;
+      lastMoveNanos = clock.nanos();
     }
     move().whenComplete((safePoint, error) -> {
       if (error == null) publishedSafePoint = Math.max(publishedSafePoint, safePoint);

@@ -15,7 +15,11 @@ public final class IdSet {
   }
 
   public static IdSet of(long... ids) {
-    return new IdSet(LongStream.of(ids).sorted().distinct().toArray());
+    long[] sorted = ids.clone();
+    Arrays.sort(sorted);
+    int size = 0;
+    for (long id : sorted) if (size == 0 || sorted[size - 1] != id) sorted[size++] = id;
+    return new IdSet(Arrays.copyOf(sorted, size));
   }
 
   public int size() {

@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedSet;
@@ -20,9 +21,9 @@ import nokv.raftstore.key.PlacementKey;
  * A turn ends when the peer sleeps again, which it also does after a failure (PeerTicker). So slow disks or processors
  * slow the queue down, and the number of peers that are awake without a request stays bounded.
  *
- * A lane that has to yield begins one turn a tick. Long lanes yield while the process starts, so that the cluster
- * serves first. Peers that are not candidates yield to those that are: meanwhile the candidates on the other stores
- * wake most of them.
+ * Peers that are not candidates yield to those that are, and begin one turn a tick: meanwhile the candidates on the
+ * other stores wake most of them. A store that starts with many regions holds both lanes for a while. Their elections
+ * would take the processor from the start of the timestamp service and the gateways, and no request waits for them.
  */
 
 /** Wakes the peers of a store that need an election or contact with their group. Used by the store loop only. */
@@ -38,11 +39,12 @@ final class ElectionQueue {
   private static final int MAX_ELECTIONS = 32;
   /** Election timeouts after which a turn ends although the peer is awake: it has requests by then. */
   private static final int TURN_ELECTIONS = PeerTicker.ATTEMPT_ELECTIONS + 2;
-  /** Election timeouts after the start in which long lanes yield. */
-  private static final int START_ELECTIONS = 12;
-  /** The register of the timestamp service, which every transaction needs. */
-  private static final byte[] TIMESTAMP_KEY = "tso.ceiling".getBytes(StandardCharsets.UTF_8);
-  private static final byte[] PLACEMENT_KEY = PlacementKey.bytes();
+  /** Fewer regions have their leaders within a second. */
+  private static final int MANY_REGIONS = 512;
+  /** Election timeouts for which a store that starts with many regions gives only urgent turns. */
+  static final int HOLD_ELECTIONS = 16;
+  /** The registers of the timestamp service, which every transaction needs, and of placement. */
+  static final List<byte[]> SYSTEM_KEYS = List.of("tso.ceiling".getBytes(StandardCharsets.UTF_8), PlacementKey.bytes());
 
   private enum Urgency {
     /** The regions of timestamps and placement. */
@@ -70,19 +72,37 @@ final class ElectionQueue {
 
   private final StoreLoop loop;
   private final long turnTicks;
-  private final long startTicks;
+  private final long holdTicks;
   private final Map<Urgency, Lane> lanes = new EnumMap<>(Urgency.class);
+  private long heldUntil;
 
   ElectionQueue(StoreLoop loop, StoreOptions options) {
     this.loop = loop;
     turnTicks = (long) TURN_ELECTIONS * options.electionTicks();
-    startTicks = (long) START_ELECTIONS * options.electionTicks();
+    holdTicks = (long) HOLD_ELECTIONS * options.electionTicks();
     for (Urgency urgency : Urgency.values()) lanes.put(urgency, new Lane());
+  }
+
+  /** Called when the store starts, with the number of its regions. */
+  void onStart(int regions) {
+    if (regions > MANY_REGIONS) heldUntil = loop.ticksRun() + holdTicks;
+  }
+
+  /** Returns true while only urgent turns begin. */
+  boolean isHeld() {
+    return loop.ticksRun() < heldUntil;
+  }
+
+  /** Returns true if no peer waits for a turn. */
+  boolean isEmpty() {
+    for (Lane lane : lanes.values()) if (!lane.waiting.isEmpty()) return false;
+    return true;
   }
 
   /** Adds a sleeping peer. One that waits already keeps its place. */
   void add(RegionPeer peer, boolean candidate) {
     lane(peer, candidate ? Urgency.CANDIDATE : Urgency.OTHER).waiting.add(peer);
+    loop.resumeTicks();
   }
 
   /** Adds a sleeping peer for which a request waits. Its turn begins at once if possible. */
@@ -94,7 +114,8 @@ final class ElectionQueue {
 
   private Lane lane(RegionPeer peer, Urgency urgency) {
     KeyRange keys = RegionState.range(peer.region());
-    boolean system = keys.contains(TIMESTAMP_KEY) || keys.contains(PLACEMENT_KEY);
+    boolean system = false;
+    for (byte[] key : SYSTEM_KEYS) system |= keys.contains(key);
     return Objects.requireNonNull(lanes.get(system ? Urgency.SYSTEM : urgency));
   }
 
@@ -115,6 +136,7 @@ final class ElectionQueue {
     for (var each : lanes.entrySet()) {
       boolean urgent = each.getKey().isUrgent();
       Lane lane = each.getValue();
+      if (lane.waiting.isEmpty() && lane.turns.isEmpty()) continue;
       // A requested region stays awake after its election.
       lane.turns.entrySet()
           .removeIf(turn -> now - turn.getValue() > turnTicks || (urgent && turn.getKey().leader() != null));
@@ -122,7 +144,7 @@ final class ElectionQueue {
         beginTurns(lane, MAX_TURNS);
         continue;
       }
-      if (now < startTicks && lane.waiting.size() > MAX_TURNS) left = 1;
+      if (isHeld()) return;
       left -= beginTurns(lane, Math.min(left, MAX_ELECTIONS - lane.elections()));
       if (!lane.waiting.isEmpty()) left = 1;
     }

@@ -1,9 +1,7 @@
 package nokv.raftstore.store;
 
-import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -49,16 +47,6 @@ final class PeerRegistry {
 
   private record EarlyVoteRequest(Peer from, Peer to, Message.VoteRequest request) {}
 
-  /** The first key of a region, which never changes. During a merge or a split, two regions may have the same. */
-  private record Start(ByteString key, long region) {
-    static final Comparator<Start> ORDER = Comparator
-        .comparing(Start::key, ByteString.unsignedLexicographicalComparator()).thenComparingLong(Start::region);
-
-    static Start of(Region region) {
-      return new Start(region.getStartKey(), region.getId());
-    }
-  }
-
   final long storeId;
   private final StoreLoop loop;
   private final SnapshotInstaller snapshotInstaller;
@@ -67,7 +55,7 @@ final class PeerRegistry {
   private final TreeMap<Long, RegionPeer> peers = new TreeMap<>();
   /** The changes of stores that some peers do not know yet, each with the id of the first region that does not. */
   private final SequencedMap<StoreLiveness.Change, Long> storeChanges = new LinkedHashMap<>();
-  private final TreeMap<Start, RegionPeer> byStart = new TreeMap<>(Start.ORDER);
+  private final TreeMap<RegionStart, RegionPeer> byStart = new TreeMap<>();
   /** Contains all peers that are awake or wait for the disk. Periodic work visits only these. */
   private final Set<RegionPeer> busy = new LinkedHashSet<>();
   final ElectionQueue elections;
@@ -112,6 +100,7 @@ final class PeerRegistry {
    * @param firstLeaders by region id: the store that should lead it at first, or 0
    */
   void restore(List<RegionState> states, LongUnaryOperator firstLeaders) {
+    elections.onStart(states.size());
     for (RegionState state : states) {
       switch (state.status()) {
         case NORMAL -> add(state).ticker.startAsleep(firstLeaders.applyAsLong(state.region().getId()));
@@ -163,8 +152,8 @@ final class PeerRegistry {
   }
 
   /** Returns the last peer whose region begins at or before a key, or null. */
-  private @Nullable RegionPeer floor(ByteString key) {
-    var below = byStart.floorEntry(new Start(key, Long.MAX_VALUE));
+  private @Nullable RegionPeer floor(byte[] key) {
+    var below = byStart.floorEntry(RegionStart.after(key));
     return below == null ? null : below.getValue();
   }
 
@@ -208,8 +197,8 @@ final class PeerRegistry {
   RegionException epochNotMatch(Region region, long askedVersion) {
     var current = new ArrayList<>(List.of(region));
     while (current.size() < MAX_REPORTED_REGIONS && !current.getLast().getEndKey().isEmpty()) {
-      ByteString end = current.getLast().getEndKey();
-      var next = byStart.subMap(new Start(end, Long.MIN_VALUE), true, new Start(end, Long.MAX_VALUE), true).values()
+      byte[] end = current.getLast().getEndKey().toByteArray();
+      var next = byStart.subMap(new RegionStart(end, Long.MIN_VALUE), RegionStart.after(end)).values()
           .stream().map(RegionPeer::region)
           .filter(each -> each.getPeersCount() > 0 && each.getEpoch().getVersion() > askedVersion)
           .findFirst();
@@ -226,9 +215,9 @@ final class PeerRegistry {
   RegionException missingRegion(long region) {
     RegionState tombstone = removedRegions.find(region);
     if (tombstone == null || !tombstone.region().hasMerge()) return RegionErrors.notFound(region);
-    ByteString start = tombstone.region().getStartKey();
+    byte[] start = tombstone.region().getStartKey().toByteArray();
     RegionPeer holder = floor(start);
-    return holder == null || !RegionState.range(holder.region()).contains(start.toByteArray())
+    return holder == null || !RegionState.range(holder.region()).contains(start)
         ? RegionErrors.notFound(region)
         : epochNotMatch(holder.region(), tombstone.region().getEpoch().getVersion() - 1);
   }
@@ -292,6 +281,7 @@ final class PeerRegistry {
   /** Called when a peer has work. */
   void markBusy(RegionPeer peer) {
     busy.add(peer);
+    loop.resumeTicks();
   }
 
   /** Publishes changed regions, once per round. */
@@ -311,7 +301,7 @@ final class PeerRegistry {
 
   /** Called once per tick. */
   void tick(long now) {
-    notifyOfStoreChanges();
+    if (!elections.isHeld()) notifyOfStoreChanges();
     elections.tick();
     busy.removeIf(peer -> !peer.isBusy());
     for (RegionPeer peer : busy()) {
@@ -320,9 +310,28 @@ final class PeerRegistry {
     }
   }
 
-  /** Called when a store has left or returned. The peers learn of it in the next ticks. */
+  /** Returns true if no peer needs ticks. */
+  boolean isIdle() {
+    return busy.isEmpty() && storeChanges.isEmpty() && elections.isEmpty();
+  }
+
+  /**
+   * Called when a store has left or returned. The peers learn of it in the next ticks. While the queue is held, only
+   * those do that can get a turn: the regions of timestamps and placement, and those that requests have woken.
+   */
   void onStoreChanged(StoreLiveness.Change change) {
     storeChanges.putLast(change, Long.MIN_VALUE);
+    if (!elections.isHeld()) return;
+    var urgent = new LinkedHashSet<RegionPeer>();
+    for (byte[] key : ElectionQueue.SYSTEM_KEYS) if (floor(key) instanceof RegionPeer peer) urgent.add(peer);
+    for (RegionPeer peer : busy) if (!peer.ticker.isAsleep()) urgent.add(peer);
+    for (RegionPeer peer : urgent) notifyPeer(peer, change);
+  }
+
+  private static void notifyPeer(RegionPeer peer, StoreLiveness.Change change) {
+    if (!peer.isClosed() && RegionTransitions.isOnStore(peer.region(), change.store())) {
+      peer.ticker.onStoreChanged(change.event());
+    }
   }
 
   private void notifyOfStoreChanges() {
@@ -333,9 +342,7 @@ final class PeerRegistry {
           storeChanges.put(change, peer.region().getId());
           return;
         }
-        if (!peer.isClosed() && RegionTransitions.isOnStore(peer.region(), change.store())) {
-          peer.ticker.onStoreChanged(change.event());
-        }
+        notifyPeer(peer, change);
       }
     }
   }
@@ -350,8 +357,8 @@ final class PeerRegistry {
   private RegionPeer add(RegionState state) {
     RegionPeer peer = peerFactory.apply(this, state);
     RegionPeer replaced = peers.put(state.region().getId(), peer);
-    if (replaced != null) byStart.remove(Start.of(replaced.region()));
-    byStart.put(Start.of(state.region()), peer);
+    if (replaced != null) byStart.remove(RegionStart.of(replaced.region()));
+    byStart.put(RegionStart.of(state.region()), peer);
     markBusy(peer);
     markChanged(state.region().getId());
     return peer;
@@ -397,7 +404,7 @@ final class PeerRegistry {
    */
   boolean isRangeFree(Region region, @Nullable RegionPeer own) {
     // The usual obstacle is the region before a split. Others can hide behind the leftovers of a merge.
-    RegionPeer obstacle = floor(region.getStartKey());
+    RegionPeer obstacle = floor(region.getStartKey().toByteArray());
     if (obstacle == null || !occupies(obstacle, region, own)) {
       obstacle = peers.values().stream().filter(peer -> occupies(peer, region, own)).findFirst().orElse(null);
     }
@@ -429,7 +436,7 @@ final class PeerRegistry {
   /** Returns false if the peer was not registered. */
   private boolean remove(RegionPeer peer) {
     if (!peers.remove(peer.region().getId(), peer)) return false;
-    byStart.remove(Start.of(peer.region()));
+    byStart.remove(RegionStart.of(peer.region()));
     markChanged(peer.region().getId());
     return true;
   }

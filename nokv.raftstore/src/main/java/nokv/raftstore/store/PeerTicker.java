@@ -32,8 +32,6 @@ import nokv.raftstore.raft.Message;
 final class PeerTicker {
   /** Election timeouts after which a peer without requests gives up and waits for another turn. */
   static final int ATTEMPT_ELECTIONS = 4;
-  /** Heartbeat intervals without work before a leader falls asleep. */
-  private static final int SLEEP_AFTER_HEARTBEATS = 2;
   /** Minimum number of rounds in an election timeout. */
   private static final int ROUNDS_PER_ELECTION = 4;
   /** Spreads region ids, which are allocated in steps, evenly (Fibonacci hashing). */
@@ -236,7 +234,8 @@ final class PeerTicker {
   }
 
   private void sleepIfQuiet() {
-    if (quietTicks < (long) SLEEP_AFTER_HEARTBEATS * options.heartbeatTicks() || !peer.mayFallAsleep()) return;
+    // Before the next heartbeat, whose round takes more messages than the notice.
+    if (quietTicks < Math.max(1, options.heartbeatTicks() - 1) || !peer.mayFallAsleep()) return;
     boolean givesUp = quietTicks >= (long) ATTEMPT_ELECTIONS * peer.node.quorumTicks();
     if (peer.leads()) {
       sleepAsLeader(givesUp);

@@ -2,7 +2,6 @@ package nokv.raftstore.store;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -33,20 +32,11 @@ public final class RegionCatalog {
     void onChanged(long region, @Nullable RegionStatus before, @Nullable RegionStatus now);
   }
 
-  /** Two regions can have the same first key for a while, if one of them was merged elsewhere. */
-  private record Start(ByteString key, long region) {
-    Start(RegionStatus status) {
-      this(status.getRegion().getStartKey(), status.getRegion().getId());
-    }
-  }
-
   private final PeerRegistry peers;
   /** Regions whose peers have changed since they were last copied. Used by the store loop only. */
   private final SequencedSet<Long> changed = new LinkedHashSet<>();
   private final TreeMap<Long, RegionStatus> byId = new TreeMap<>();
-  private final TreeSet<Start> byStart = new TreeSet<>(
-      Comparator.comparing(Start::key, ByteString.unsignedLexicographicalComparator())
-          .thenComparingLong(Start::region));
+  private final TreeSet<RegionStart> byStart = new TreeSet<>();
   private final List<Listener> listeners = new ArrayList<>();
 
   RegionCatalog(PeerRegistry peers) {
@@ -91,8 +81,8 @@ public final class RegionCatalog {
 
   private void replace(long id, @Nullable RegionStatus now) {
     RegionStatus before = now == null ? byId.remove(id) : byId.put(id, now);
-    if (before == null && now != null) byStart.add(new Start(now));
-    else if (before != null && now == null) byStart.remove(new Start(before));
+    if (before == null && now != null) byStart.add(RegionStart.of(now.getRegion()));
+    else if (before != null && now == null) byStart.remove(RegionStart.of(before.getRegion()));
     else if (Objects.equals(before, now)) return;
     for (Listener listener : listeners) listener.onChanged(id, before, now);
   }
@@ -123,13 +113,13 @@ public final class RegionCatalog {
 
   /** Returns the region that contains a key, if this store has it, and the next ones in the order of their keys. */
   synchronized List<RegionStatus> from(ByteString key, int limit) {
-    Start floor = byStart.floor(new Start(key, Long.MAX_VALUE));
+    RegionStart floor = byStart.floor(RegionStart.after(key.toByteArray()));
     // The nearest region may be a leftover of a merge, inside the one before it.
-    Start lower = floor == null ? null : byStart.lower(floor);
+    RegionStart lower = floor == null ? null : byStart.lower(floor);
     var found = new ArrayList<RegionStatus>();
-    for (Start start : lower == null ? byStart : byStart.tailSet(lower, true)) {
+    for (RegionStart start : lower == null ? byStart : byStart.tailSet(lower, true)) {
       if (found.size() == limit) break;
-      RegionStatus status = byId.get(start.region);
+      RegionStatus status = byId.get(start.region());
       if (status != null && endsAfter(status.getRegion(), key)) found.add(status);
     }
     return found;

@@ -124,9 +124,14 @@ public record RegionState(Region region, long peerId, Status status, long applie
   }
 
   static Configuration configuration(Region region) {
-    var voters = region.getPeersList().stream().filter(peer -> !peer.getLearner()).mapToLong(Peer::getPeerId).toArray();
-    var learners = region.getPeersList().stream().filter(Peer::getLearner).mapToLong(Peer::getPeerId).toArray();
-    return Configuration.of(IdSet.of(voters), IdSet.of(learners));
+    return Configuration.of(members(region, false), members(region, true));
+  }
+
+  private static IdSet members(Region region, boolean learners) {
+    long[] ids = new long[region.getPeersCount()];
+    int count = 0;
+    for (Peer peer : region.getPeersList()) if (peer.getLearner() == learners) ids[count++] = peer.getPeerId();
+    return IdSet.of(Arrays.copyOf(ids, count));
   }
 
   public static KeyRange range(Region region) {

@@ -19,6 +19,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.RegionHook;
 import nokv.spi.StorageEngine;
+import nokv.spi.Timer;
 
 /*
  * How a store is put together
@@ -61,9 +62,9 @@ public final class Store implements AutoCloseable {
   private final AdminHandler admin;
   private long lastCheckTick;
 
-  private Store(Environment environment, Executor tasks, StoreOptions options, NodeConfig config, StorageEngine engine,
-      KnownStores stores, Network network, RaftLogs logs, MemoryBudget.Claim memory, List<RegionState> states,
-      StoreIdentity own, Map<Long, StoreIdentity> known) {
+  private Store(Environment environment, Executor tasks, Timer ticks, StoreOptions options, NodeConfig config,
+      StorageEngine engine, KnownStores stores, Network network, RaftLogs logs, MemoryBudget.Claim memory,
+      List<RegionState> states, StoreIdentity own, Map<Long, StoreIdentity> known) {
     this.options = options;
     this.network = network;
     this.memory = memory;
@@ -72,7 +73,7 @@ public final class Store implements AutoCloseable {
     safePoint = new SafePoint(engine);
     recentWrites = new RecentWrites(engine, environment);
     feedHistory = new FeedHistory(engine, options.feedHistoryBytes());
-    loop = new StoreLoop(storeId, environment, tasks, options, this::endRound, this::stopRegions);
+    loop = new StoreLoop(storeId, environment, tasks, ticks, options, this::endRound, this::stopRegions);
     identities = new StoreIdentities(loop, engine, own, known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
     var messenger = new StoreMessenger(loop, network, identities, engine, safePoint, environment.metrics());
@@ -126,13 +127,15 @@ public final class Store implements AutoCloseable {
    * directory.
    *
    * @param tasks runs short tasks that do not wait for disk writes
+   * @param ticks runs the ticks, which are such tasks
    * @param config contains the topology and the store id; the engine must sync every write
    * @param stores the stores of the cluster, see {@link StoreListRecord#restore}
    * @param network connects this store to the others
    * @throws ConfigException if the engine does not sync every write, the topology does not list the store, or the
    *     directory belongs to another store
    */
-  public static Store open(Environment environment, Executor tasks, StoreOptions options, NodeConfig config,
+  public static Store open(Environment environment, Executor tasks, Timer ticks, StoreOptions options,
+      NodeConfig config,
       StorageEngine engine, KnownStores stores, Network network) {
     Long storeId = config.storeId();
     if (storeId == null) {
@@ -149,7 +152,8 @@ public final class Store implements AutoCloseable {
       SnapshotFile.deleteOthers(engine.vfs(), config.directory(),
           states.stream().filter(state -> state.status() == RegionState.Status.APPLYING)
               .map(state -> state.region().getId()).collect(Collectors.toSet()));
-      return new Store(environment, tasks, options, config, engine, stores, network, logs, memory, states, own, known);
+      return new Store(environment, tasks, ticks, options, config, engine, stores, network, logs, memory, states, own,
+          known);
     } catch (Throwable e) {
       memory.close();
       throw e;
@@ -161,7 +165,7 @@ public final class Store implements AutoCloseable {
     loop.post(() -> {
       greeter.start();
       // Sleeping peers, too, apply the entries that are committed in their logs.
-      peers.all().forEach(RegionPeer::scheduleWork);
+      for (RegionPeer peer : peers.all()) if (peer.isBusy()) peer.scheduleWork();
     });
     loop.startTicks(this::tick);
   }
@@ -189,17 +193,19 @@ public final class Store implements AutoCloseable {
     catalog.publish();
   }
 
-  private void tick() {
+  /** Returns the number of ticks until the next call. */
+  private int tick() {
     long now = loop.ticks();
     greeter.tick(now);
     disk.check();
     if (loop.stopReason() == null) liveness.check(disk.problem() == null).forEach(peers::onStoreChanged);
     peers.tick(now);
-    int period = options.electionTicks() / 3;
-    if (now - lastCheckTick < period) return;
-    lastCheckTick = now;
-    monitor.check(now);
-    messages.askForLeaders(now);
+    if (now - lastCheckTick >= options.electionTicks() / 3) {
+      lastCheckTick = now;
+      monitor.check(now);
+      messages.askForLeaders(now);
+    }
+    return peers.isIdle() ? liveness.ticksToNextCheck() : 1;
   }
 
   // The parts that others use

@@ -37,8 +37,10 @@ final class StoreGreeter {
   /** Ticks before a silent store is asked again. The pause doubles up to the maximum. */
   private static final int MIN_PAUSE_TICKS = 1;
   private static final int MAX_PAUSE_TICKS = 20;
-  /** Ticks after which a waiting store logs what it waits for. */
+  /** Ticks after which the health of a waiting store says what it waits for. */
   private static final int REPORT_AFTER_TICKS = 100;
+  /** Ticks after which it warns too. The stores of a new cluster are often started by hand, one after the other. */
+  private static final int WARN_AFTER_TICKS = 600;
   /** Election timeouts for which peers leave the first election to the leader that the topology names. */
   private static final int INITIAL_ELECTION_DELAY = 16;
 
@@ -131,7 +133,7 @@ final class StoreGreeter {
       Attempt attempt = attempt(other);
       if (!attempt.inFlight && attempt.dueTick <= now) greet(other, attempt);
     }
-    if (now > REPORT_AFTER_TICKS && isUndecided() && !originDecided) reportMissingAnswers();
+    if (now > REPORT_AFTER_TICKS && isUndecided() && !originDecided) reportMissingAnswers(now);
   }
 
   private Attempt attempt(long other) {
@@ -332,13 +334,13 @@ final class StoreGreeter {
     return missing;
   }
 
-  private void reportMissingAnswers() {
+  private void reportMissingAnswers(long now) {
     var missing = missingAnswers();
     if (missing.isEmpty()) return;
     startupObstacle = "store " + storeId + " has an empty directory and does not take part yet: stores " + missing
         + " have not confirmed that it had no earlier one; start them. If this is a new"
         + " cluster that should start without them, remove them from regions[].peers in " + config.source();
-    warnOnce(startupObstacle);
+    if (now > WARN_AFTER_TICKS) warnOnce(startupObstacle);
   }
 
   private void joinAsNewStore(long witness) {
@@ -365,7 +367,8 @@ final class StoreGreeter {
   private void addInitialRegions(List<RegionState> regions) {
     Map<Long, Long> leaders = Bootstrap.initialLeaders(config);
     peers.restore(regions, region -> leaders.getOrDefault(region, 0L));
-    loop.postLater(options.tick().multipliedBy((long) INITIAL_ELECTION_DELAY * options.electionTicks()), () -> {
+    long elections = (long) INITIAL_ELECTION_DELAY + (peers.elections.isHeld() ? ElectionQueue.HOLD_ELECTIONS : 0);
+    loop.postLater(options.tick().multipliedBy(elections * options.electionTicks()), () -> {
       for (RegionPeer peer : peers.all()) if (peer.leader() == null) peer.ticker.wakeInTurn();
     });
   }

@@ -99,11 +99,15 @@ final class StoreLiveness {
 
   /** Called for every message of another store. */
   void onMessage(long store) {
-    contact(store).heard = loop.ticksRun();
+    Contact contact = contact(store);
+    contact.heard = loop.ticksRun();
+    if (contact.state == State.SILENT) loop.resumeTicks();
   }
 
   void onSignOfLife(long store, boolean absent) {
-    contact(store).saysAbsent = absent;
+    Contact contact = contact(store);
+    if (contact.saysAbsent != absent) loop.resumeTicks();
+    contact.saysAbsent = absent;
   }
 
   /** Called when messages to a store are being lost. */
@@ -128,6 +132,16 @@ final class StoreLiveness {
       if (!stores.isRemoved(store)) signal(store, contact);
     });
     return changes;
+  }
+
+  /** Returns the ticks until {@link #check} has work: the next signs of life, unless one of another store is late. */
+  int ticksToNextCheck() {
+    if (!present) return 1;
+    long now = loop.ticksRun();
+    for (Contact contact : contacts.values()) {
+      if (contact.state != State.SILENT && now - contact.heard > 2L * signTicks) return 1;
+    }
+    return signTicks - (int) (now % signTicks);
   }
 
   private void update(Contact contact) {
@@ -161,7 +175,9 @@ final class StoreLiveness {
   private void signal(long store, Contact contact) {
     boolean absent = !present || contact.state == State.SILENT;
     long now = loop.ticksRun();
-    if (contact.signalled != NEVER && now - contact.signalled < signTicks && absent == contact.signalledAbsent) return;
+    // All stores get theirs in the same tick, so that an idle store needs no other.
+    boolean due = contact.signalled == NEVER || now / signTicks != contact.signalled / signTicks;
+    if (!due && absent == contact.signalledAbsent) return;
     contact.signalled = now;
     contact.signalledAbsent = absent;
     messenger.sendSignOfLife(store, absent);

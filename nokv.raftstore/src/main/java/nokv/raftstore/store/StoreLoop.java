@@ -10,8 +10,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import nokv.raftstore.net.ByteLimit;
 import nokv.spi.Environment;
+import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -44,32 +46,44 @@ final class StoreLoop {
   private final long storeId;
   private final Environment environment;
   private final Executor tasks;
+  private final Timer timer;
   private final StoreOptions options;
   private final Runnable endRound;
   private final Consumer<RegionException> onStop;
   private final long startNanos;
+  private final long tickNanos;
   private final Queue<Event> events = new ConcurrentLinkedQueue<>();
   private final ByteLimit bytes = new ByteLimit();
   private final AtomicBoolean running = new AtomicBoolean();
   private final ArrayDeque<Runnable> roundWork = new ArrayDeque<>();
+  private IntSupplier onTick = () -> 1;
+  private Timer.Cancellable nextTick = () -> {};
+  private long scheduledTicks;
+  /** Up to the last tick, without those that have passed of the gap after it. */
   private long ticksRun;
+  /** The ticks from the last one to the next, and the value of {@link #ticks} at the last. */
+  private int gapTicks = 1;
+  private long gapStart;
   private @Nullable RegionException stopReason;
   private volatile boolean closed;
 
   /**
    * @param tasks runs the rounds and completes futures
+   * @param timer runs the rounds of the ticks
    * @param endRound called at the end of each round, after the work that its events have scheduled
    * @param onStop called when the loop stops, with the error for all further requests
    */
-  StoreLoop(long storeId, Environment environment, Executor tasks, StoreOptions options, Runnable endRound,
+  StoreLoop(long storeId, Environment environment, Executor tasks, Timer timer, StoreOptions options, Runnable endRound,
       Consumer<RegionException> onStop) {
     this.storeId = storeId;
     this.environment = environment;
     this.tasks = tasks;
+    this.timer = timer;
     this.options = options;
     this.endRound = endRound;
     this.onStop = onStop;
     startNanos = environment.clock().nanos();
+    tickNanos = options.tick().toNanos();
   }
 
   // Events
@@ -149,29 +163,60 @@ final class StoreLoop {
 
   // Ticks
 
-  /** Runs an event at every tick, until the loop is closed. */
-  void startTicks(Runnable onTick) {
-    environment.timer().schedule(options.tick(), () -> {
-      if (closed) return;
-      postAndRun(() -> {
-        ticksRun++;
-        onTick.run();
-      });
-      startTicks(onTick);
+  /**
+   * Runs an event at every tick, until the loop is closed.
+   *
+   * @param event returns the number of ticks until it is needed again. {@link #resumeTicks} ends such a gap
+   */
+  void startTicks(IntSupplier event) {
+    post(() -> {
+      onTick = event;
+      scheduleTick(1);
     });
+  }
+
+  private void scheduleTick(int ticks) {
+    if (closed) return;
+    gapTicks = ticks;
+    gapStart = ticks();
+    long number = ++scheduledTicks;
+    nextTick = timer.schedule(Duration.ofNanos(tickNanos * ticks), () -> {
+      if (!closed) postAndRun(() -> tick(number));
+    });
+  }
+
+  private void tick(long number) {
+    // It was cancelled too late.
+    if (number != scheduledTicks) return;
+    ticksRun += gapTicks;
+    gapTicks = 1;
+    int next = 1;
+    try {
+      next = onTick.getAsInt();
+    } finally {
+      scheduleTick(next);
+    }
+  }
+
+  /** Called when something needs every tick again. Used by the loop only. */
+  void resumeTicks() {
+    if (gapTicks == 1) return;
+    ticksRun = ticksRun();
+    nextTick.cancel();
+    scheduleTick(1);
   }
 
   /** Returns the number of ticks since the start. */
   long ticks() {
-    return (environment.clock().nanos() - startNanos) / options.tick().toNanos();
+    return (environment.clock().nanos() - startNanos) / tickNanos;
   }
 
   /**
-   * Returns how many ticks have run. Unlike {@link #ticks}, it does not grow while this process is paused. Used by the
-   * loop only.
+   * Returns how many ticks have run or were left out. Unlike {@link #ticks}, it does not grow while this process is
+   * paused. Used by the loop only.
    */
   long ticksRun() {
-    return ticksRun;
+    return gapTicks == 1 ? ticksRun : ticksRun + Math.min(ticks() - gapStart, gapTicks - 1);
   }
 
   // Completions

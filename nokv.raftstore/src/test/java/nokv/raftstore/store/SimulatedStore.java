@@ -96,7 +96,7 @@ final class SimulatedStore {
     openEngine(environment, faulty ? FaultVfs.over(disk, world.random().nextLong(), rules) : disk);
     known = StoreListRecord.restore(engine, topology, placement == null ? 0 : placement.replicas());
     Network own = network.of(id, other -> known.address(other) != null);
-    store = Store.open(environment, environment.io(),
+    store = Store.open(environment, environment.io(), environment.timer(),
         StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions)), config(),
         hangingLog.over(engine), known, own);
     regions = store.regionAccess();

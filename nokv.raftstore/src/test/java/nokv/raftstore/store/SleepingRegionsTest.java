@@ -72,7 +72,7 @@ final class SleepingRegionsTest {
     var environment = cluster.world.start().environment();
     router = new Router(environment, cluster.network.of(99), cluster.topology, Router.Settings.of(cluster.topology));
     client = new RaftStore(environment, router, cluster.oracle, 1 << 20, Duration.ofSeconds(10));
-    awaitLeaders(1, 2, 3);
+    awaitLeadersAfterStart();
     // The region of placement is busy with reports.
     await("sleep", ALL_REGIONS, () -> awake() <= (placement == null ? 0 : 3));
   }
@@ -128,6 +128,12 @@ final class SleepingRegionsTest {
         () -> peers(stores).filter(RegionPeer::leads).map(peer -> peer.region().getId()).distinct().count() == regions);
   }
 
+  private void awaitLeadersAfterStart() {
+    if (store(1).store.peers.all().size() < regions) cluster.pass(Duration.ofMillis(500));
+    await("the end of the hold", ALL_REGIONS, () -> !store(1).store.peers.elections.isHeld());
+    awaitLeaders(1, 2, 3);
+  }
+
   /** Waits until no peer has been awake for longer than any timeout. */
   private void awaitLastingSleep() {
     long[] since = {cluster.world.nanos()};
@@ -178,6 +184,42 @@ final class SleepingRegionsTest {
     compareIdleEvents(10_000);
   }
 
+  /** Method: count tasks. Each tick takes one, and so does each sign of life that arrives. */
+  @Test
+  void anIdleStoreTicksOnlyForItsSignsOfLife() {
+    start(FEW, null);
+    awaitLastingSleep();
+    long sent = cluster.network.sent;
+    long ticks = store(1).store.loop.ticksRun();
+    int tasks = 0;
+    for (long end = cluster.world.nanos() + 10_000_000_000L; cluster.world.nanos() < end;) {
+      if (!cluster.world.runTask()) cluster.world.advanceToNextTimer(Duration.ofMillis(10));
+      else if (store(1).ranLast()) tasks++;
+    }
+    assertEquals(200, store(1).store.loop.ticksRun() - ticks, 4, "ticks that count");
+    assertEquals(300, cluster.network.sent - sent, 12, "signs of life");
+    assertTrue(tasks < 200, tasks + " tasks");
+  }
+
+  /** A gateway renews its record all the time. */
+  @Test
+  void reportsAndRenewalsLetTheRegionOfPlacementSleepAndTheSafePointRest() {
+    start(FEW, PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of())));
+    var seen = new int[2];
+    cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Message.Heartbeat heartbeat && heartbeat.from() / 100 == 1) seen[0]++;
+      if (said instanceof Request request && request.hasFindChanges()) seen[1]++;
+      return false;
+    };
+    for (int round = 0; round < 40; round++) {
+      if (round == 28) java.util.Arrays.fill(seen, 0);
+      get(SOON, client.writeAsync(new WriteBatch().put(ColumnFamily.REDIS_SYSTEM, key(5), key(round))));
+      cluster.pass(Duration.ofSeconds(10));
+    }
+    assertTrue(seen[0] < 180, seen[0] + " heartbeats for 180 reports");
+    assertEquals(0, seen[1], "passes over the regions");
+  }
+
   @Test
   void aRegionSleepsSoonAfterItsWork() {
     start(FEW, null);
@@ -226,21 +268,45 @@ final class SleepingRegionsTest {
     await("a leader for timestamps", Duration.ofMillis(500),
         () -> peers(1, 2, 3).anyMatch(peer -> peer.leads() && peer.region().getId() == regions));
     assertTrue(peers(1, 2, 3).filter(RegionPeer::leads).count() < regions / 2);
-    awaitLeaders(1, 2, 3);
+    awaitLeadersAfterStart();
     long moved = peers(1, 2, 3)
         .filter(peer -> peer.leads() && peer.self().getStoreId() != 1 + (peer.region().getId() - 1) % 3).count();
     assertTrue(moved < regions / 20, moved + " leaders have moved");
   }
 
   @Test
-  void mostRegionsOfALargeStoreWaitWhileItStartsButNoRequestDoes() {
+  void theRegionsOfALargeStoreWaitWhileItStartsButNoRequestDoes() {
     start(MANY, null);
     cluster.stores.forEach(SimulatedStore::crash);
     cluster.start();
     cluster.pass(SOON);
-    assertTrue(peers(1, 2, 3).filter(RegionPeer::leads).count() < regions / 4);
+    assertTrue(peers(1, 2, 3).filter(RegionPeer::leads).count() <= 3, "only the cluster's own regions");
     write(regions - 5, Duration.ofMillis(500));
-    awaitLeaders(1, 2, 3);
+    store(2).crash();
+    write(regions - 5, SOON);
+    write(7, SOON);
+    store(2).start();
+    awaitLeadersAfterStart();
+  }
+
+  /** Totals of some of the regions would seem uneven, and a sweep would elect the others one by one. */
+  @Test
+  void placementMovesNothingAndSweepsNothingWhileALargeClusterElectsItsLeaders() {
+    var options = PlacementOptions.of("raft", Options.parse("raft", PlacementOptions.DECLARED, Map.of()));
+    start(600, options);
+    cluster.stores.forEach(SimulatedStore::crash);
+    var requests = new AtomicInteger();
+    cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Request request && (request.hasScanLocks() || request.hasTransferLeader())) {
+        requests.incrementAndGet();
+      }
+      return false;
+    };
+    cluster.start();
+    awaitLeadersAfterStart();
+    cluster.pass(Duration.ofSeconds(15));
+    assertEquals(0, requests.get());
+    assertTrue(store(1).store.safePoint().get() > 0);
   }
 
   /** The other stores notice no silence. */

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +19,7 @@ class StoreLoopTest {
   private final Simulation world = new Simulation(1);
   private final Environment environment = world.start().environment();
   private final List<String> seen = new ArrayList<>();
-  private final StoreLoop loop = new StoreLoop(1, environment, environment.io(),
+  private final StoreLoop loop = new StoreLoop(1, environment, environment.io(), environment.timer(),
       StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of("mailbox_size", "64KiB"))),
       () -> seen.add("end of round"), reason -> seen.add("stopped"));
 
@@ -32,6 +33,28 @@ class StoreLoopTest {
     loop.post(() -> seen.add("event"));
     run();
     assertEquals(List.of("event", "work", "end of round"), seen);
+  }
+
+  @Test
+  void ticksThatAreLeftOutCountAndWorkEndsTheGap() {
+    var gap = new int[] {10};
+    loop.startTicks(() -> {
+      seen.add("tick " + loop.ticksRun());
+      return gap[0];
+    });
+    pass(700);
+    assertEquals(14, loop.ticksRun());
+    gap[0] = 1;
+    loop.post(loop::resumeTicks);
+    pass(110);
+    assertEquals(List.of("tick 1", "tick 11", "tick 15", "tick 16"),
+        seen.stream().filter(each -> each.startsWith("tick")).toList());
+  }
+
+  private void pass(long millis) {
+    for (long end = world.nanos() + millis * 1_000_000; world.nanos() < end;) {
+      if (!world.runTask()) world.advanceToNextTimer(Duration.ofMillis(1));
+    }
   }
 
   @Test

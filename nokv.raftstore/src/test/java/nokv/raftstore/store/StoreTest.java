@@ -159,7 +159,7 @@ class StoreTest {
     var world = new Simulation(1);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()));
     var refused = assertThrows(ConfigException.class,
-        () -> Store.open(world.start().environment(), Runnable::run, options, config,
+        () -> Store.open(world.start().environment(), Runnable::run, (delay, task) -> () -> {}, options, config,
             new SimulatedCluster(1, 3, Map.of()).stores.getFirst().engine, new KnownStores(config.topology()),
             new SimulatedNetwork(world).of(1)));
     assertTrue(refused.getMessage().contains("engine.sync"), refused.getMessage());

@@ -93,7 +93,7 @@ class StoreThreadsTest {
         Map.of("memtable_size", "1MiB", "block_cache_size", "1MiB", "wal_segment_size", "1MiB")), disk, values, "store",
         false);
     var config = new NodeConfig("test", "store", NodeConfig.Plugins.EMBEDDED, topology, Map.of(), id, false);
-    var store = Store.open(environment, environment.io(),
+    var store = Store.open(environment, environment.io(), environment.timer(),
         StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of())), config, engine,
         new KnownStores(topology), network());
     store.regionAccess().listen(new RegionAccess.LeadershipListener() {

@@ -81,8 +81,14 @@ public final class RegionLoadStats {
     RegionLoad load = loadOf(region);
     load.writes.increment();
     load.writtenKeys.add(Math.max(1, keys.size()));
-    if (!keys.isEmpty() && keys.getFirst().family() != ColumnFamily.REGISTER.id()) writes.increment();
+    if (!keys.isEmpty() && !isRenewal(keys)) writes.increment();
     onCommand(region, load, keys);
+  }
+
+  /** The timestamp service renews its register, and each gateway its record, also in an idle cluster. */
+  private static boolean isRenewal(List<RegionOrderedKey> keys) {
+    int family = keys.getFirst().family();
+    return family == ColumnFamily.REGISTER.id() || (family == ColumnFamily.REDIS_SYSTEM.id() && keys.size() == 1);
   }
 
   private void onCommand(long region, RegionLoad load, List<RegionOrderedKey> keys) {
@@ -125,7 +131,7 @@ public final class RegionLoadStats {
         .limit(BUSIEST_REGIONS).map(Map.Entry::getKey).collect(Collectors.toSet());
   }
 
-  /** Returns the number of commands that wrote keys of any region, without registers. */
+  /** Returns the number of commands that wrote keys of any region, without registers and single records of gateways. */
   public long writes() {
     return writes.sum();
   }
