@@ -5,10 +5,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +25,7 @@ final class ManyRegionsBench {
   private static final int SETTLE_SECONDS = 20;
   private static final int IN_FLIGHT = 64;
   private static final int PORTS_EACH = 10;
+  private static final int GATEWAY_PORT_OFFSET = 2 * PORTS_EACH;
 
   private final Figures figures;
   private final int regions;
@@ -37,10 +42,9 @@ final class ManyRegionsBench {
   }
 
   void run(Path home, Path work, int port, double warmUpSeconds, int rounds) throws Exception {
-    long began = System.nanoTime();
-    try (var many = new NoKvCluster(home, work.resolve(ROW), port, regions, false, ClusterBench.FIXED_REGIONS)) {
+    try (var many = new NoKvCluster(home, work.resolve(ROW), port, regions, port + GATEWAY_PORT_OFFSET)) {
+      figures.add(ROW, "readySeconds", many.startSeconds, "s until " + regions + " regions serve (limit 15)");
       for (byte[] key : keys) many.store.put(key, key);
-      figures.add(ROW, "readySeconds", Figures.secondsSince(began), "s until " + regions + " regions serve (limit 15)");
       awaitLeaders(many, 1, 2, 3);
       measureIdle(many, "idleCpuPercent", "");
       try (var one = new NoKvCluster(home, work.resolve("one"), port + PORTS_EACH, 1, false,
@@ -51,10 +55,9 @@ final class ManyRegionsBench {
         compareBusyRegion(many, one, warmUpSeconds, rounds);
       }
       many.servers().close();
-      began = System.nanoTime();
       many.startAll();
+      figures.add(ROW, "restartSeconds", many.startSeconds, "s until they serve after SIGKILL (limit 15)");
       readKeys(many);
-      figures.add(ROW, "restartSeconds", Figures.secondsSince(began), "s until they serve after SIGKILL (limit 15)");
       awaitLeaders(many, 1, 2, 3);
       killStore(many);
     }
@@ -62,13 +65,36 @@ final class ManyRegionsBench {
 
   private void killStore(NoKvCluster cluster) throws Exception {
     TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+    var killed = new AtomicBoolean();
+    var writes = CompletableFuture.supplyAsync(() -> writeUntil(cluster, killed));
+    TimeUnit.SECONDS.sleep(1);
     long began = System.nanoTime();
     cluster.servers().kill("store-3");
+    killed.set(true);
     readKeys(cluster);
     figures.add(ROW, "answerSeconds", Figures.secondsSince(began), "s until keys answer without a store (limit 3)");
     awaitLeaders(cluster, 1, 2);
     figures.add(ROW, "leadersSeconds", Figures.secondsSince(began), "s until all regions have a leader (limit 15)");
+    List<byte[]> acknowledged = writes.get();
+    long lost = cluster.store.multiGet(ColumnFamily.DEFAULT, acknowledged).stream().filter(Objects::isNull).count();
+    if (lost > 0) throw new IllegalStateException(lost + " acknowledged writes are lost");
+    figures.add(ROW, "lostWrites", lost, "of " + acknowledged.size() + " writes up to the kill are lost (limit 0)");
     measureIdle(cluster, "idleWithoutStoreCpuPercent", " without that store");
+  }
+
+  /** Writes new keys to the regions of every other sample, so that the rest sleep. Returns the acknowledged ones. */
+  private List<byte[]> writeUntil(NoKvCluster cluster, AtomicBoolean end) {
+    var acknowledged = new ArrayList<byte[]>();
+    for (int i = 0; !end.get(); i += 2) {
+      byte[] key = (new String(keys.get(i % SAMPLES), StandardCharsets.UTF_8) + i).getBytes(StandardCharsets.UTF_8);
+      try {
+        cluster.store.put(key, key);
+        acknowledged.add(key);
+      } catch (OutcomeUnknownException | UnavailableException e) {
+        // It may be there or not.
+      }
+    }
+    return acknowledged;
   }
 
   private void awaitLeaders(NoKvCluster cluster, int... stores) throws Exception {

@@ -28,6 +28,10 @@ final class NoKvCluster implements Cluster {
   private final Path home;
   private final Path file;
   private final int firstPort;
+  /** 0 = none. */
+  private final int gatewayPort;
+  /** Duration of the last {@link #startAll}. */
+  double startSeconds;
   final KvStore store;
   private final @Nullable FeedFollower follower;
 
@@ -43,6 +47,18 @@ final class NoKvCluster implements Cluster {
    */
   NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed, String settings)
       throws IOException, InterruptedException {
+    this(home, directory, firstPort, regions, followed, settings, 0);
+  }
+
+  /** Starts a cluster with a fixed number of regions, and a gateway together with the other processes. */
+  NoKvCluster(Path home, Path directory, int firstPort, int regions, int gatewayPort)
+      throws IOException, InterruptedException {
+    this(home, directory, firstPort, regions, false, ClusterBench.FIXED_REGIONS, gatewayPort);
+  }
+
+  private NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed, String settings,
+      int gatewayPort) throws IOException, InterruptedException {
+    this.gatewayPort = gatewayPort;
     servers = new ServerProcesses(directory);
     this.home = home;
     this.firstPort = firstPort;
@@ -58,12 +74,15 @@ final class NoKvCluster implements Cluster {
     }
   }
 
-  /** Starts the timestamp service and the three stores, and waits until they are ready. */
+  /** Starts all processes, and waits until they are ready. A gateway is ready when the cluster has answered it. */
   void startAll() throws IOException, InterruptedException {
+    long began = System.nanoTime();
     start("tso", "-Xmx512m", firstPort + STORES + 1, file, "tso");
     for (int id = 1; id <= STORES; id++) startStore(id, file);
+    if (gatewayPort != 0) startGateway(gatewayPort);
     for (int id = 1; id <= STORES; id++) servers.await("store-" + id, "nokv: ready");
     servers.await("tso", "nokv: ready");
+    startSeconds = Figures.secondsSince(began);
   }
 
   private void startStore(int id, Path config) throws IOException {

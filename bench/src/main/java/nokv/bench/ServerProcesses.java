@@ -18,7 +18,7 @@ final class ServerProcesses implements AutoCloseable {
   private static final int USER_TIME = 11;
   private static final int RESIDENT_PAGES = 21;
   private static final double PAGE_BYTES = 4096;
-  private static final int TIMEOUT_SECONDS = 60;
+  private static final int TIMEOUT_SECONDS = 120;
   private static final Pattern COMPILER = Pattern.compile("^\\d+ \\(C[12] Compiler");
 
   private final Path directory;
