@@ -184,6 +184,17 @@ public final class RegionLog implements Storage {
     return index;
   }
 
+  /** Returns the index up to which a truncation frees the oldest segment that this log needs. */
+  public long lastIndexOfOldestSegment() {
+    EngineLog.Position oldest = firstNeededPosition();
+    long index = truncatedIndex;
+    for (EntryRun run : runs) {
+      if (oldest == null || run.position.segment() > oldest.segment()) break;
+      index = run.last;
+    }
+    return index;
+  }
+
   /** Returns the first position in the engine's log that this log needs, or null. */
   EngineLog.@Nullable Position firstNeededPosition() {
     EngineLog.Position state = statePosition;

@@ -1,11 +1,13 @@
 package nokv.raftstore.store;
 
+import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
+import nokv.raftstore.log.RegionLog;
 import nokv.spi.StorageEngine;
 
 /**
- * Truncates the raft logs of a store. If old log segments stay pinned, flushes the engine or rewrites the entries that
- * pin them. Used by the store loop only.
+ * Truncates the raft logs of a store. Above the limit of the store's log, frees its oldest segment: drops the entries
+ * there that are in tables, and writes the other records again. Used by the store loop only.
  */
 final class LogTruncator {
   private static final int TICKS_BETWEEN_TRUNCATIONS = 20;
@@ -42,24 +44,45 @@ final class LogTruncator {
     nextTick = loop.ticks() + TICKS_BETWEEN_TRUNCATIONS;
     boolean overLimit = logs.pinnedBytes() > options.pinnedBytes();
     boolean all = flushed || overLimit;
-    flushed = false;
     var batch = logs.batch();
-    boolean unflushed = false;
-    for (RegionPeer peer : all ? peers.all() : peers.busy()) {
-      if (!all && peer.isClosed()) continue;
-      long durable = Math.min(peer.applier.flushedIndex(), peer.appliedIndex());
-      long index = peer.log.truncationIndex(durable, overLimit ? 0 : options.keepBytes());
-      if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
-      unflushed |= durable < peer.appliedIndex();
-    }
-    unflushed |= peers.removedRegions.isUnflushed();
+    if (overLimit) freeOldestSegment(batch);
+    if (batch.isEmpty()) truncateLongLogs(batch);
     peers.removedRegions.removeLogs(batch);
-    if (batch.isEmpty() && overLimit) {
-      // The oldest segment is pinned by entries that are not flushed to tables yet, or by regions with little activity.
-      if (unflushed) engine.flush();
-      else logs.regionsPinningOldestSegment().forEach(batch::appendAgain);
-    }
     if (!batch.isEmpty()) logWriter.append(batch, logs::release);
     else if (all) logs.release();
+  }
+
+  private void truncateLongLogs(LogBatch batch) {
+    for (RegionPeer peer : flushed ? peers.all() : peers.busy()) {
+      if (!flushed && peer.isClosed()) continue;
+      long index = peer.log.truncationIndex(durableIndex(peer), options.keepBytes());
+      if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
+    }
+    flushed = false;
+  }
+
+  /** Drops only the oldest entries, so that a store that was away for a short time needs no snapshots. */
+  private void freeOldestSegment(LogBatch batch) {
+    boolean unflushed = peers.removedRegions.isUnflushed();
+    boolean copies = false;
+    for (RegionLog log : logs.regionsPinningOldestSegment()) {
+      RegionPeer peer = peers.findRegistered(log.region());
+      long index = log.lastIndexOfOldestSegment();
+      if (peer == null || index > peer.appliedIndex()) {
+        batch.appendAgain(log);
+        copies = true;
+      } else if (index > Math.max(durableIndex(peer), log.truncatedIndex())) {
+        unflushed = true;
+      } else {
+        batch.truncate(log, index);
+      }
+    }
+    if (unflushed) engine.flush();
+    // Writes may fill several segments a second. Copies could keep the log above its limit for good.
+    else if (!copies) nextTick = loop.ticks() + 1;
+  }
+
+  private static long durableIndex(RegionPeer peer) {
+    return Math.min(peer.applier.flushedIndex(), peer.appliedIndex());
   }
 }

@@ -39,7 +39,7 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
       Option.of("log_keep", Option.Type.SIZE, "32MiB",
           "Size of a region's log that is kept for slow peers. A peer that lags further receives a snapshot."),
       Option.of("log_limit", Option.Type.SIZE, "512MiB", "Size of the store's log that may be kept only for raft. "
-          + "Above it, tables are flushed and the entries of idle regions are rewritten."),
+          + "Above it, the oldest entries are dropped; a store that was away for longer receives snapshots."),
       Option.of("mailbox_size", Option.Type.SIZE, "8MiB",
           "Maximum size of pending messages and commands. Above it, messages are dropped, which raft tolerates, and "
               + "commands are refused as busy. Those above 256 KiB are counted apart."),

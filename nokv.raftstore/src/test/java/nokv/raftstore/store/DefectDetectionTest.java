@@ -87,7 +87,7 @@ class DefectDetectionTest {
   @Test
   void aLogCutBeyondWhatIsDurableIsFoundByChance() throws ReflectiveOperationException {
     var classes = new DefectInjector(
-        List.of(new CallSite(place(LogTruncator.class), "work", "flushedIndex", "everything")));
+        List.of(new CallSite(place(LogTruncator.class), "durableIndex", "flushedIndex", "everything")));
     var simulation = Class.forName(ClusterSimulation.class.getName(), true, classes);
     var constructor = simulation.getDeclaredConstructor(long.class, Duration.class);
     constructor.setAccessible(true);
