@@ -11,12 +11,13 @@ import nokv.raftstore.proto.RaftGrpc;
 import nokv.raftstore.proto.SnapshotAccepted;
 import nokv.raftstore.proto.SnapshotChunk;
 import nokv.spi.EventLog;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** The gRPC service for raft messages and snapshots of other stores; passes them to the {@link StoreEndpoint}. */
 final class RaftService extends RaftGrpc.RaftImplBase {
   /** Limit for concurrent incoming snapshots. Others are refused, and their senders retry later. */
-  static final int MAX_INCOMING_SNAPSHOTS = 4;
+  static final int MAX_INCOMING_SNAPSHOTS = 8;
 
   private final GrpcTransport transport;
   private final StoreEndpoint receiver;
@@ -160,7 +161,7 @@ final class RaftService extends RaftGrpc.RaftImplBase {
       if (failure != null) {
         release();
         stream.onError(
-            Status.FAILED_PRECONDITION.withDescription("refused: " + failure.getMessage()).withCause(failure)
+            Status.FAILED_PRECONDITION.withDescription(Stages.cause(failure).getMessage()).withCause(failure)
                 .asRuntimeException());
       } else if (!closed) {
         stream.request(1);

@@ -6,6 +6,7 @@ import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import java.util.ArrayDeque;
 import java.util.HashSet;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -124,8 +125,9 @@ final class SnapshotSender implements AutoCloseable {
 
     @Override
     public void onError(Throwable cause) {
-      fail(new UnavailableException(
-          "the transfer of a snapshot to " + store + " failed: " + Status.fromThrowable(cause), cause));
+      Status status = Status.fromThrowable(cause);
+      fail(new UnavailableException("the transfer of a snapshot to " + store + " failed: "
+          + Objects.requireNonNullElse(status.getDescription(), status.getCode().name()), cause));
     }
 
     @Override

@@ -138,6 +138,13 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
             + peer.region().getId() + ", so it cannot lead"));
         return;
       }
+      // The region would refuse writes while it waits for that peer.
+      if (!peer.membership.hasCaughtUp(to)) {
+        peer.ticker.wake();
+        loop.fail(done, RegionErrors.busy("the peer of region " + peer.region().getId() + " on store " + to.getStoreId()
+            + " has not caught up, so it cannot lead yet"));
+        return;
+      }
       peer.transferLeadership(to);
       loop.complete(done, Response.newBuilder().setTransferLeader(Done.getDefaultInstance()).build());
     });

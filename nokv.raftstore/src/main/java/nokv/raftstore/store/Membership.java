@@ -131,13 +131,18 @@ final class Membership {
     }
     for (Peer each : peer.region().getPeersList()) {
       if (identities.mayBeLost(each)) continue;
-      long matched = peer.node.matchIndex(each.getPeerId());
       boolean due = each.getPromote() || awaitingPromotion.containsKey(each.getPeerId());
-      if (!due || matched == 0 || matched + MAX_LAG < peer.node.committed()) continue;
+      if (!due || !hasCaughtUp(each)) continue;
       promotion = new CompletableFuture<>();
       propose(each, ConfChange.Type.ADD_VOTER, promotion);
       return;
     }
+  }
+
+  /** Returns true if this leader knows that a member needs only a few entries, and no snapshot. */
+  boolean hasCaughtUp(Peer member) {
+    long matched = peer.node.matchIndex(member.getPeerId());
+    return matched > 0 && matched >= peer.log.truncatedIndex() && matched + MAX_LAG >= peer.node.committed();
   }
 
   private static boolean isUnderWay(@Nullable CompletableFuture<Region> change) {

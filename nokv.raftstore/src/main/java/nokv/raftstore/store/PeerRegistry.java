@@ -59,6 +59,7 @@ final class PeerRegistry {
   /** Contains all peers that are awake or wait for the disk. Periodic work visits only these. */
   private final Set<RegionPeer> busy = new LinkedHashSet<>();
   final ElectionQueue elections;
+  final SnapshotQueue snapshotQueue = new SnapshotQueue();
   final LeadershipTable leadership;
   final RegionTombstones removedRegions;
   final RegionEventPublisher events;
@@ -303,6 +304,7 @@ final class PeerRegistry {
   void tick(long now) {
     if (!elections.isHeld()) notifyOfStoreChanges();
     elections.tick();
+    snapshotQueue.tick();
     busy.removeIf(peer -> !peer.isBusy());
     for (RegionPeer peer : busy()) {
       if (peer.isAbandoned(now)) dropEmpty(peer);

@@ -2,9 +2,7 @@ package nokv.raftstore.store;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import nokv.raftstore.net.MessageCodec;
 import nokv.raftstore.proto.Peer;
@@ -12,6 +10,7 @@ import nokv.raftstore.proto.SnapshotHeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.Ready;
 import nokv.raftstore.raft.SnapshotMetadata;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,8 +32,6 @@ final class PeerSnapshots {
   private final StoreMessenger messenger;
   private final RegionPeer peer;
   private @Nullable PreparedSnapshot prepared;
-  /** Ids of the peers to which the last transfer failed. */
-  private final Set<Long> failedPeers = new HashSet<>();
   /** A staged snapshot, while the node decides on it and while it is being installed. */
   private @Nullable SnapshotHeader offered;
   private @Nullable CompletableFuture<Void> offerCompletion;
@@ -58,6 +55,7 @@ final class PeerSnapshots {
   /** Pins a snapshot of the engine's current state, which may be slightly newer than the index known to the node. */
   @Nullable
   SnapshotMetadata prepare() {
+    if (!peers.snapshotQueue.admit(peer)) return null;
     var pinned = messenger.pin(peer.region().getId());
     if (pinned == null) return null;
     releasePrepared();
@@ -66,6 +64,11 @@ final class PeerSnapshots {
         RegionState.configuration(state.region()), new byte[0]);
     prepared = new PreparedSnapshot(snapshot, pinned);
     return snapshot;
+  }
+
+  /** Returns true if this leader has to send a snapshot, and will be woken when it may. */
+  boolean isWaitingToSend() {
+    return peers.snapshotQueue.isWaiting(peer);
   }
 
   private void releasePrepared() {
@@ -82,20 +85,21 @@ final class PeerSnapshots {
       loop.post(() -> report(install.to(), false));
       return;
     }
+    peers.snapshotQueue.onSending();
     messenger.sendSnapshot(taken.pinned, peer.messageTo(to).setMessage(MessageCodec.encode(install)),
         error -> onSent(to, error));
   }
 
   private void onSent(Peer to, @Nullable Throwable error) {
+    peers.snapshotQueue.onSent();
     long id = to.getPeerId();
     if (error == null) {
-      failedPeers.remove(id);
       report(id, true);
       return;
     }
-    if (failedPeers.add(id)) {
-      LOG.info("cannot send a snapshot of region {} to store {}; retrying every {} s: {}", peer.region().getId(),
-          to.getStoreId(), RETRY_DELAY.toSeconds(), error.getMessage());
+    if (peers.snapshotQueue.isTimeToLog(to.getStoreId(), loop.ticks())) {
+      LOG.info("cannot send a snapshot of region {} to store {}, will retry: {}", peer.region().getId(),
+          to.getStoreId(), Stages.cause(error).getMessage());
     }
     loop.postLater(RETRY_DELAY, () -> report(id, false));
   }

@@ -255,11 +255,12 @@ final class PeerTicker {
       if (liveness.isPresent(member.getStoreId())) lagging |= !peer.node.isUpToDate(member.getPeerId());
       else missing = true;
     }
-    if (lagging && !givesUp) return;
+    boolean queued = peer.snapshots.isWaitingToSend();
+    if (lagging && !givesUp && !queued) return;
     sleep(lagging || missing);
     peer.notifyOthers(
         note -> note.setSleep(true).setCommittedIndex(peer.node.committed()).setCommittedTerm(peer.node.term()));
-    if (lagging) wakeInTurn();
+    if (lagging && !queued) wakeInTurn();
   }
 
   // Ticks

@@ -1,6 +1,7 @@
 package nokv.raftstore.store;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -17,6 +18,10 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotReceiver {
   /** Maximum number of snapshots that are received at a time. */
   private static final int MAX_CONCURRENT_SNAPSHOTS = 2;
+  /** Further ones wait this long for their turn. A refusal costs the sender a connection and the first chunks. */
+  private static final Duration MAX_WAIT = Duration.ofSeconds(5);
+
+  private record Admission(SnapshotHeader header, CompletableFuture<Void> done) {}
 
   private final Environment environment;
   private final StoreLoop loop;
@@ -27,6 +32,8 @@ final class SnapshotReceiver {
   private final SnapshotInstaller snapshotInstaller;
   /** By region id. Used by the store loop only. */
   private final Map<Long, SnapshotHeader> admitted = new HashMap<>();
+  /** The network limits their number. Used by the store loop only. */
+  private final ArrayDeque<Admission> waiting = new ArrayDeque<>();
 
   SnapshotReceiver(Environment environment, StoreLoop loop, StoreIdentities identities,
       PeerRegistry peers, DiskHealth disk, SafePoint safePoint, SnapshotInstaller snapshotInstaller) {
@@ -39,30 +46,37 @@ final class SnapshotReceiver {
     this.snapshotInstaller = snapshotInstaller;
   }
 
-  /**
-   * Admits a snapshot. Fails if its peer does not need it or another snapshot of the region is in progress.
-   */
+  /** Admits a snapshot in its turn. Fails if its peer does not need it or already receives one. */
   private CompletionStage<Void> admit(SnapshotHeader header) {
-    var done = new CompletableFuture<Void>();
-    loop.post(() -> {
-      long region = header.getRegion().getId();
-      boolean meant = identities.accepts(header.getMessage());
-      RegionPeer peer = meant ? peers.findRegistered(region) : null;
-      if (peer == null && meant && loop.stopReason() == null) peer = peers.createEmpty(header.getMessage());
-      String unwritable = disk.problem();
-      boolean free = admitted.size() < MAX_CONCURRENT_SNAPSHOTS && !admitted.containsKey(region);
-      if (unwritable != null) {
-        loop.fail(done, RegionErrors.busy("store " + peers.storeId + " takes no snapshots while it cannot write: "
-            + unwritable));
-      } else if (!free || !isNeeded(header, peer)) {
-        loop.fail(done, RegionErrors.busy("store " + peers.storeId + " does not need a snapshot of region " + region
-            + " now"));
-      } else {
-        admitted.put(region, header);
-        loop.complete(done, null);
-      }
-    });
-    return done;
+    var admission = new Admission(header, new CompletableFuture<>());
+    loop.post(() -> decide(admission));
+    return admission.done;
+  }
+
+  private void decide(Admission admission) {
+    SnapshotHeader header = admission.header;
+    long region = header.getRegion().getId();
+    boolean meant = identities.accepts(header.getMessage());
+    RegionPeer peer = meant ? peers.findRegistered(region) : null;
+    if (peer == null && meant && loop.stopReason() == null) peer = peers.createEmpty(header.getMessage());
+    String unwritable = disk.problem();
+    if (unwritable != null) {
+      refuse(admission, "takes no snapshots while it cannot write: " + unwritable);
+    } else if (admitted.containsKey(region) || !isNeeded(header, peer)) {
+      refuse(admission, "does not need a snapshot of region " + region + " now");
+    } else if (admitted.size() < MAX_CONCURRENT_SNAPSHOTS) {
+      admitted.put(region, header);
+      loop.complete(admission.done, null);
+    } else {
+      waiting.add(admission);
+      loop.postLater(MAX_WAIT, () -> {
+        if (waiting.remove(admission)) refuse(admission, "is receiving other snapshots");
+      });
+    }
+  }
+
+  private void refuse(Admission admission, String why) {
+    loop.fail(admission.done, RegionErrors.busy("store " + peers.storeId + " " + why));
   }
 
   private boolean isNeeded(SnapshotHeader header, @Nullable RegionPeer peer) {
@@ -85,7 +99,10 @@ final class SnapshotReceiver {
   }
 
   private void release(SnapshotHeader header) {
-    loop.post(() -> admitted.remove(header.getRegion().getId(), header));
+    loop.post(() -> {
+      admitted.remove(header.getRegion().getId(), header);
+      while (admitted.size() < MAX_CONCURRENT_SNAPSHOTS && !waiting.isEmpty()) decide(waiting.remove());
+    });
   }
 
   /** Starts to receive a snapshot. */

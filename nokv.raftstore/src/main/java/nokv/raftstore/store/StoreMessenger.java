@@ -11,9 +11,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Sends messages and snapshots to other stores. Used by the store loop only. */
 final class StoreMessenger {
-  /** Maximum number of snapshots that are sent at a time. */
-  private static final int MAX_CONCURRENT_SNAPSHOTS = 2;
-
   private final StoreLoop loop;
   private final Network network;
   private final StoreIdentities identities;
@@ -21,7 +18,6 @@ final class StoreMessenger {
   private final SafePoint safePoint;
   private final Counter snapshotsSent;
   private final Counter snapshotsFailed;
-  private int snapshotsInProgress;
 
   StoreMessenger(StoreLoop loop, Network network, StoreIdentities identities, StorageEngine engine,
       SafePoint safePoint, MetricRegistry metrics) {
@@ -52,13 +48,9 @@ final class StoreMessenger {
   /** A region's state in a pinned view of the engine, ready to be sent with its data. */
   record PinnedRegion(RegionState state, StorageEngine.Pin pin) {}
 
-  /**
-   * Pins the current state of a region. Returns null if this store is sending enough snapshots or does not have the
-   * region's data.
-   */
+  /** Pins the current state of a region. Returns null if this store does not have the region's data. */
   @Nullable
   PinnedRegion pin(long region) {
-    if (snapshotsInProgress >= MAX_CONCURRENT_SNAPSHOTS) return null;
     var pin = engine.pin();
     RegionState state = RegionState.load(engine, region, pin);
     if (state != null && state.status() == RegionState.Status.NORMAL) return new PinnedRegion(state, pin);
@@ -73,14 +65,10 @@ final class StoreMessenger {
    * @param done receives null, or the error if the snapshot has not arrived
    */
   void sendSnapshot(PinnedRegion pinned, RaftMessage.Builder message, Consumer<@Nullable Throwable> done) {
-    snapshotsInProgress++;
     var stream = new SnapshotStream(engine, pinned.pin, pinned.state, fromHere(message), safePoint.get());
     network.sendSnapshot(message.getTo().getStoreId(), stream).whenComplete((sent, error) -> {
       (error == null ? snapshotsSent : snapshotsFailed).inc();
-      loop.post(() -> {
-        snapshotsInProgress--;
-        done.accept(error);
-      });
+      loop.post(() -> done.accept(error));
     });
   }
 }

@@ -30,6 +30,7 @@ import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
 import nokv.raftstore.txn.client.LockGarbageCollector;
@@ -56,6 +57,8 @@ final class SleepingRegionsTest {
   /** More than the queues of all stores wake at a time. */
   private static final int MANY = 1_500;
   private static final int FEW = 30;
+  private static final long SMALL_LOG_BYTES = 512 << 10;
+  private static final Map<String, String> SMALL_LOG = Map.of("log_limit", Long.toString(SMALL_LOG_BYTES));
 
   private SimulatedCluster cluster;
   private Router router;
@@ -65,9 +68,13 @@ final class SleepingRegionsTest {
   private long mostAwake;
 
   private void start(int count, @Nullable PlacementOptions placement) {
+    start(count, placement, Map.of());
+  }
+
+  private void start(int count, @Nullable PlacementOptions placement, Map<String, String> raftOptions) {
     regions = count;
     String[] bounds = IntStream.range(1, count).mapToObj(i -> "r%06d".formatted(i)).toArray(String[]::new);
-    cluster = new SimulatedCluster(count, 3, Map.of(), placement, bounds);
+    cluster = new SimulatedCluster(count, 3, raftOptions, placement, bounds);
     cluster.start();
     var environment = cluster.world.start().environment();
     router = new Router(environment, cluster.network.of(99), cluster.topology, Router.Settings.of(cluster.topology));
@@ -196,8 +203,8 @@ final class SleepingRegionsTest {
       if (!cluster.world.runTask()) cluster.world.advanceToNextTimer(Duration.ofMillis(10));
       else if (store(1).ranLast()) tasks++;
     }
-    assertEquals(200, store(1).store.loop.ticksRun() - ticks, 4, "ticks that count");
-    assertEquals(300, cluster.network.sent - sent, 12, "signs of life");
+    assertEquals(200.0, (double) store(1).store.loop.ticksRun() - ticks, 4, "ticks that count");
+    assertEquals(300.0, (double) cluster.network.sent - sent, 12, "signs of life");
     assertTrue(tasks < 200, tasks + " tasks");
   }
 
@@ -257,6 +264,70 @@ final class SleepingRegionsTest {
   @Tag("long")
   void theLossAndTheReturnOfAStoreWakeTenThousandRegionsInTurns() {
     loseStoreAndGetItBack(10_000);
+  }
+
+  /** Writes about this many KiB to the first region. */
+  private void fillLog(int kibibytes) {
+    for (int i = 0; i < kibibytes; i += 8) {
+      get(SOON, client.writeAsync(new WriteBatch().put(FAMILY, key(0), new byte[8 << 10])));
+      cluster.pass(Duration.ofMillis(20));
+    }
+  }
+
+  @Test
+  void idleRegionsDoNotHoldTheLogAboveItsLimitBesideABusyOne() {
+    start(FEW, null, SMALL_LOG);
+    for (int round = 0; round < 8; round++) {
+      write(round + 1, SOON);
+      fillLog(512);
+      for (SimulatedStore store : cluster.stores) {
+        assertTrue(store.engine.log().pinnedBytes() < 2 * SMALL_LOG_BYTES, "round " + round);
+      }
+    }
+  }
+
+  private long snapshots(String outcome) {
+    return cluster.stores.stream()
+        .mapToLong(store -> store.environment.metrics().counter("transport.snapshots_" + outcome).getCount()).sum();
+  }
+
+  @Test
+  void aShortOutageNeedsNoSnapshotsAlthoughTheLogIsAtItsLimit() {
+    start(FEW, null, SMALL_LOG);
+    fillLog(1024);
+    store(3).crash();
+    for (int i = 0; i < FEW; i++) write(i, SOON);
+    fillLog(128);
+    cluster.pass(SOON);
+    store(3).start();
+    awaitEqualSleepingReplicas();
+    assertEquals(0, snapshots("sent"));
+  }
+
+  /** Method: a slow log makes each snapshot last, and the network counts the heartbeats meanwhile. */
+  @Test
+  void afterALongOutageLeadersSleepUntilTheirSnapshotsAreSentAndDoNotHandOverToThatStore() {
+    start(200, null, SMALL_LOG);
+    store(3).crash();
+    for (int i = 0; i < regions; i++) write(i, SOON);
+    fillLog(1024);
+    store(3).start();
+    store(3).slowLog(Duration.ofMillis(100));
+    var heartbeats = new AtomicInteger();
+    var handovers = new AtomicInteger();
+    cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Message.Heartbeat) heartbeats.incrementAndGet();
+      if (said instanceof Message.TimeoutNow) handovers.incrementAndGet();
+      return false;
+    };
+    RegionPeer last = peers(1).filter(RegionPeer::leads).toList().getLast();
+    assertTrue(cluster.ask(store(1), Request.newBuilder().setContext(SimulatedCluster.context(last.region()))
+        .setTransferLeader(TransferLeader.newBuilder().setPeer(last.region().getPeers(2))).build()).hasRegionError());
+    await("all snapshots", Duration.ofMinutes(1), () -> snapshots("sent") >= regions);
+    awaitEqualSleepingReplicas();
+    assertEquals(0, handovers.get());
+    assertTrue(snapshots("failed") < regions / 20, snapshots("failed") + " snapshots were refused");
+    assertTrue(heartbeats.get() < 25 * regions, heartbeats + " heartbeats");
   }
 
   @Test
