@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
 /** Formats a JSON tree as text: aligned names and values, indented blocks, and lists of blocks as tables. */
 public final class TableFormatter {
   private static final Pattern CONTROL = Pattern.compile("\\p{Cc}");
+  /** A longer cell, such as a long key, shifts the rest of its own row instead of widening all rows. */
+  private static final int MAX_WIDTH = 60;
 
   private final StringBuilder out = new StringBuilder();
 
@@ -53,7 +55,9 @@ public final class TableFormatter {
       rows.add(columns.stream().map(column -> escape(cell(((Map<?, ?>) row).get(column)))).toList());
     }
     var widths = new int[columns.size()];
-    for (List<String> row : rows) Arrays.setAll(widths, i -> Math.max(widths[i], row.get(i).length()));
+    for (List<String> row : rows) {
+      Arrays.setAll(widths, i -> Math.max(widths[i], Math.min(MAX_WIDTH, row.get(i).length())));
+    }
     for (List<String> row : rows) {
       out.append(indent);
       for (int i = 0; i < row.size(); i++) {

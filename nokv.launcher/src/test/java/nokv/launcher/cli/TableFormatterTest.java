@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 final class TableFormatterTest {
@@ -17,6 +18,14 @@ final class TableFormatterTest {
           lagging
           region 1 entries 7, region 2
         """, TableFormatter.write(Map.of("stores", List.of(Map.of("lagging", List.of(lag, Map.of("region", 2)))))));
+  }
+
+  @Test
+  void oneLongCellDoesNotWidenAllRows() {
+    var rows = List.of(new TreeMap<>(Map.of("key", "k".repeat(500), "size", "1")),
+        new TreeMap<>(Map.of("key", "k", "size", "2")));
+    var lengths = TableFormatter.write(Map.of("regions", rows)).lines().map(String::length).toList();
+    assertEquals(List.of(7, 68, 505, 65), lengths);
   }
 
   @Test
