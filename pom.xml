@@ -44,6 +44,7 @@
     <module>services/nokv.admin</module>
     <module>services/nokv.standby</module>
     <module>services/nokv.backup</module>
+    <module>services/nokv.backup.s3</module>
     <module>packaging/embedded</module>
     <module>integrations/kafka-streams</module>
     <module>integrations/micrometer</module>
@@ -69,6 +70,7 @@
     <release.skip>false</release.skip>
     <!-- Named by the modules that use it: the Spring Boot integration takes Spring's version. -->
     <jackson.version>3.3.0</jackson.version>
+    <aws.version>2.59.7</aws.version>
     <kafka.version>4.4.0</kafka.version>
     <micrometer.version>1.18.0</micrometer.version>
     <spring-boot.version>4.2.0</spring-boot.version>
@@ -149,6 +151,7 @@
       <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.standby</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.backup</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>nokv</groupId><artifactId>nokv.backup.s3</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><version>${project.version}</version></dependency>

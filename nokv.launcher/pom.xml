@@ -7,6 +7,11 @@
   <name>nokv.launcher</name>
   <description>The launcher: reads the topology file, assembles a node and runs it</description>
 
+  <properties>
+    <!-- The libraries that nokv.backup.s3 loads from lib-s3/ when it is first used. -->
+    <s3.groups>software.amazon.awssdk,org.reactivestreams</s3.groups>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.backup</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>
@@ -31,6 +36,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.protocol.resp</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.redis.json</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.standby</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.backup.s3</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId><scope>test</scope></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.history</artifactId><scope>test</scope></dependency>
     <!-- The examples are built against it. -->
@@ -61,7 +67,17 @@
         <executions>
           <execution>
             <id>distribution-jars</id><phase>package</phase><goals><goal>copy-dependencies</goal></goals>
-            <configuration><includeScope>runtime</includeScope><outputDirectory>${project.build.directory}/nokv/lib</outputDirectory></configuration>
+            <configuration>
+              <includeScope>runtime</includeScope><excludeGroupIds>${s3.groups}</excludeGroupIds>
+              <outputDirectory>${project.build.directory}/nokv/lib</outputDirectory>
+            </configuration>
+          </execution>
+          <execution>
+            <id>s3-jars</id><phase>package</phase><goals><goal>copy-dependencies</goal></goals>
+            <configuration>
+              <includeScope>runtime</includeScope><includeGroupIds>${s3.groups}</includeGroupIds>
+              <outputDirectory>${project.build.directory}/nokv/lib-s3</outputDirectory>
+            </configuration>
           </execution>
         </executions>
       </plugin>

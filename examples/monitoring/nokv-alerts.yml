@@ -164,6 +164,17 @@ groups:
             A feed has exceeded its limits, or was restored from a backup: its reader gets no more changes.
             nokv-launcher feed list shows which. Drop it, and let the reader begin anew. The feed of a Redis consumer
             group needs XGROUP SETID instead, and only if the group gets an error.
+      # For nightly backups, and for a series whose full backup takes less than two hours.
+      - alert: BackupOld
+        expr: nokv_backup_age_millis > 26 * 3600 * 1000 or nokv_backup_series_age_millis > 2 * 3600 * 1000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the last backup of {{ $labels.instance }} is too old"
+          description: >-
+            No backup was completed for too long. /health says why a server adds none; otherwise check the job that runs
+            nokv-launcher backup.
       - alert: OldSnapshot
         expr: nokv_txn_oldest_snapshot_age_millis > 3.6e6
         labels:

@@ -5,5 +5,8 @@ module nokv.backup {
 
   exports nokv.backup;
 
+  uses nokv.backup.BackupStorageProvider;
+
+  provides nokv.backup.BackupStorageProvider with nokv.backup.DirectoryStorageProvider;
   provides nokv.service.ServiceProvider with nokv.backup.BackupProvider, nokv.backup.SeriesProvider;
 }

@@ -1,24 +1,23 @@
 package nokv.launcher;
 
-import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import nokv.admin.client.AdminClient;
 import nokv.admin.client.AdminStore;
 import nokv.admin.client.CheckpointReader;
 import nokv.api.ConfigException;
-import nokv.api.KeyRange;
 import nokv.api.KvStore;
-import nokv.backup.BackupSeries;
-import nokv.backup.Backups;
-import nokv.backup.RateLimit;
+import nokv.backup.BackupSource;
+import nokv.backup.BackupWriter;
+import nokv.backup.Steps;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
-import nokv.spi.Backup;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
@@ -34,31 +33,31 @@ import picocli.CommandLine.Spec;
  * it, so that the backup does not load the node. A cluster is read by a client at one timestamp.
  */
 @Command(name = "backup",
-    description = "Backs up an embedded node, running or stopped, or a running cluster to a directory from which "
-        + "restore can recreate it.")
+    description = "Backs up an embedded node, running or stopped, or a running cluster to a directory or a bucket, "
+        + "from which restore can recreate it.")
 final class BackupCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin
   private final NodeOptions options = new NodeOptions();
-  @Option(names = "--to", required = true, paramLabel = "DIR",
-      description = "Target directory; must be empty or not exist.")
-  private Path to;
-
+  @Option(names = "--to", paramLabel = "DIR",
+      description = "Target directory or s3://BUCKET/PREFIX; must be empty or not exist. Required.")
+  private String to;
   @Option(names = "--after", paramLabel = "DIR",
       description = "Previous backup; only changes since then are backed up. txn.keep_versions, or "
           + "raft.keep_versions of a cluster, must be longer than the time between the two backups.")
   private @Nullable String after;
-
   @Option(names = "--rate", paramLabel = "SIZE",
-      description = "Maximum number of bytes written per second, such as 20MiB. Default: no limit.")
+      description = "Maximum number of bytes written or uploaded per second, such as 20MiB. Default: no limit.")
   private @Nullable String rate;
-
   @Option(names = "--follow",
       description = "Continues: adds a backup of the changes to the directory every minute, until it is stopped. "
           + "restore --at then finds the state at any moment. Started again with the same directory, it continues "
           + "there.")
   private boolean follow;
-
+  @Option(names = "--keep", paramLabel = "TIME",
+      description = "Deletes the backups of the series that no moment of this last time needs, such as 14d. Without "
+          + "--follow, adds one backup to the series and ends.")
+  private @Nullable String keep;
   @Spec
   private CommandSpec spec;
 
@@ -69,6 +68,8 @@ final class BackupCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
+    if (to == null) throw new ConfigException("missing --to; see \"" + spec.qualifiedName() + " --help\"");
+    if (to.isEmpty()) throw new ConfigException("--to is empty, expected a directory or s3://BUCKET/PREFIX");
     var access = new StoreAccess(options, plugins);
     NodeConfig config = access.config();
     boolean embedded = config.topology().embedded();
@@ -76,36 +77,56 @@ final class BackupCommand implements Callable<Integer> {
       throw new ConfigException("--store-id does not apply to backup, which copies the whole cluster; remove it. "
           + "For a copy of one store's directory, use checkpoint");
     }
-    if (follow) return follow(access, config);
+    if (follow || keep != null) return addToSeries(access, config);
+    Function<Node, Map<String, Object>> ofOpenNode = node -> write(node, BackupSource.of(node));
     var used = embedded
-        ? access.run(false, stopped -> copy(stopped, () -> {}, to.toString(), after),
-            node -> copyNode(config, node, to.toString(), after))
-        : access.runOnCluster(cluster -> withNode(cluster, node -> copy(node, 0, to.toString(), after)));
-    return ResultPrinter.print(spec.commandLine(),
-        new StoreAccess.Used<>(Backups.describe(used.answer(), to.toString()), used.source()), false);
+        ? access.run(false, stopped -> withStore(stopped, ofOpenNode),
+            running -> withFiles(config, to, files -> write(files, source(config, running))))
+        : access.runOnCluster(cluster -> withNode(cluster, ofOpenNode));
+    return ResultPrinter.print(spec.commandLine(), used, false);
   }
 
-  /** Adds backups to the directory until the process is stopped. */
-  private int follow(StoreAccess access, NodeConfig config) {
-    if (after != null) throw new ConfigException("--after does not apply to --follow, which continues what --to has");
+  private Steps steps() {
+    return ProgressPrinter.steps(spec.commandLine().getErr());
+  }
+
+  private Map<String, Object> write(Node files, BackupSource source) {
+    try (var writer = new BackupWriter(files, source, steps(), rate)) {
+      return writer.write(to, after);
+    }
+  }
+
+  private int addToSeries(StoreAccess access, NodeConfig config) {
+    String flag = follow ? "--follow" : "--keep";
+    if (after != null) {
+      throw new ConfigException("--after does not apply to " + flag + ", which continues what --to has");
+    }
     if (!config.topology().embedded()) {
-      return withNode(config, cluster -> follow(cluster.store(), cluster,
-          (directory, previous) -> copy(cluster, 0, directory, previous)));
+      return withNode(config, cluster -> addToSeries(cluster.store(), cluster, BackupSource.of(cluster)));
     }
     AdminClient running = access.run(false, directory -> withNode(directory.withReadOnly(true), node -> {
       // If a node has the directory open, this fails, and the node is asked.
       if (node.vfs().exists(directory.directory())) node.engine();
-      throw new ConfigException("--follow needs a running node, but none has " + directory.directory()
+      throw new ConfigException(flag + " needs a running node, but none has " + directory.directory()
           + " open; start it first, or name it with -Dmetrics.listen_addr=HOST:PORT");
     }), node -> node).answer();
-    return withNode(config.withDirectory(to.toString()).withReadOnly(true), files -> follow(new AdminStore(running),
-        files, (directory, previous) -> copyNode(config, running, directory, previous)));
+    return withFiles(config, to, files -> addToSeries(new AdminStore(running), files, source(config, running)));
   }
 
-  private int follow(KvStore store, Node node, BackupSeries.Copier copier) {
-    StopSignals.exitWith(ExitCode.OK); // the only way in which it ends without an error
-    BackupSeries.follow(store, node, to.toString(), copier, spec.commandLine().getOut(), spec.commandLine().getErr());
-    return 0;
+  private int addToSeries(KvStore store, Node files, BackupSource source) {
+    if (follow) StopSignals.exitWith(ExitCode.OK); // the only way in which it ends without an error
+    try (var writer = new BackupWriter(files, source, steps(), rate)) {
+      writer.addToSeries(store, to, keep, follow, spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+    return ExitCode.OK;
+  }
+
+  private BackupSource source(NodeConfig config, AdminClient running) {
+    return new BackupSource(Objects.requireNonNullElse(running.directory(), running.address()),
+        copy -> CheckpointReader.read(config, running, (checkpoint, opened) -> withStore(checkpoint, node -> {
+          opened.run();
+          return copy.apply(node);
+        })), running::reportBackup);
   }
 
   private <T> T withNode(NodeConfig config, Function<Node, T> action) {
@@ -115,27 +136,17 @@ final class BackupCommand implements Callable<Integer> {
     }
   }
 
-  private Backup copyNode(NodeConfig config, AdminClient running, String target, @Nullable String previous) {
-    return CheckpointReader.read(config, running, (checkpoint, opened) -> copy(checkpoint, opened, target, previous));
+  /** Provides the file system without touching the node's directory, for which this user may lack the permission. */
+  private <T> T withFiles(NodeConfig config, String backups, Function<Node, T> action) {
+    return withNode(config.withDirectory(backups).withReadOnly(true), action);
   }
 
-  /** @param opened runs when all files of the node are open */
-  private Backup copy(NodeConfig config, Runnable opened, String target, @Nullable String previous) {
+  /** Runs the action when all files of the node are open. */
+  private <T> T withStore(NodeConfig config, Function<Node, T> action) {
     return withNode(config.withReadOnly(true), node -> {
       NodeOptions.requireDirectory(node);
       node.store();
-      opened.run();
-      return copy(node, node.engine().approximateBytes(KeyRange.ALL), target, previous);
+      return action.apply(node);
     });
-  }
-
-  /**
-   * @param expectedBytes approximate size of the data; 0 = unknown
-   * @param previous the previous backup; null = a full one
-   */
-  private Backup copy(Node node, long expectedBytes, String target, @Nullable String previous) {
-    try (var progress = new ProgressPrinter(spec.commandLine().getErr(), "backup", expectedBytes)) {
-      return Backups.write(node, target, previous, rate == null ? progress : RateLimit.of(progress, rate));
-    }
   }
 }

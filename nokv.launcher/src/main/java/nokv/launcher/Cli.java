@@ -72,7 +72,7 @@ public final class Cli {
     commands.put("stats", () -> new StatsCommand(plugins));
     commands.put("top", () -> new TopCommand(plugins));
     commands.put("checkpoint", () -> new CheckpointCommand(plugins));
-    commands.put("backup", () -> new BackupCommand(plugins));
+    commands.put("backup", () -> BackupCatalogCommand.addTo(new BackupCommand(plugins), plugins));
     commands.put("restore", () -> new RestoreCommand(plugins));
     commands.put("standby", () -> PromoteCommand.group(plugins));
     commands.put("config", () -> ConfigCommand.create(plugins));

@@ -31,7 +31,7 @@ final class RestoreCommand implements Callable<Integer> {
   @Mixin
   private final NodeOptions options = new NodeOptions();
   @Parameters(paramLabel = "BACKUP", arity = "1..*",
-      description = "Backup directories: the full backup, then the incremental ones in order.")
+      description = "Directories or s3://BUCKET/PREFIX: a series, or the full backup and then the incremental ones.")
   private List<String> backups;
   @Option(names = "--at", paramLabel = "TIME",
       description = "Restores the state at this moment: a time such as 2026-05-31T14:05:00Z or as date prints it, by "
@@ -59,11 +59,7 @@ final class RestoreCommand implements Callable<Integer> {
     Map<String, Object> result;
     try (var threads = ProcessEnvironment.ofCommand(config, plugins);
         var node = Node.assemble(config, threads.environment(), plugins)) {
-      result = Restore.run(node, cluster, backups, given, (name, bytes, step) -> {
-        try (var progress = new ProgressPrinter(spec.commandLine().getErr(), name, bytes)) {
-          step.accept(progress);
-        }
-      });
+      result = Restore.run(node, cluster, backups, given, ProgressPrinter.steps(spec.commandLine().getErr()));
     }
     return ResultPrinter.print(spec.commandLine().getOut(), result, false);
   }

@@ -84,6 +84,11 @@ public abstract class ForwardingVfs implements Vfs {
   }
 
   @Override
+  public Vfs encrypting(Vfs stored) {
+    return inner.encrypting(stored);
+  }
+
+  @Override
   public void close() {
     inner.close();
   }

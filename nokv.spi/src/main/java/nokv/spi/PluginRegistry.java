@@ -32,7 +32,8 @@ public final class PluginRegistry {
    * server without having all of its parts.
    */
   private static final Set<String> OWN_BLOCKS = Set.of("os", "mem", "fault", "vlog", "inline", "engine", "local", "txn",
-      "oracle", "tso", "raft", "resp", Security.BLOCK, "metrics", "standby", "backup_series", "encrypted");
+      "oracle", "tso", "raft", "resp", Security.BLOCK, "metrics", "standby", "backup_series", "encrypted",
+      "backup_s3", "backup_upload");
 
   private final Map<Class<? extends Provider>, Map<String, Provider>> byKind = new LinkedHashMap<>();
 

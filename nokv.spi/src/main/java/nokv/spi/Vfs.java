@@ -135,6 +135,16 @@ public interface Vfs extends AutoCloseable {
     return null;
   }
 
+  /**
+   * Returns another file system within this one's encryption, for copies of its files, such as backups. Preview.
+   *
+   * @param stored has the files as {@link #unencrypted} has them
+   * @return {@code stored} if this file system does not encrypt
+   */
+  default Vfs encrypting(Vfs stored) {
+    return stored;
+  }
+
   /** Releases the file system's resources. Close all files before. */
   @Override
   void close();

@@ -102,7 +102,9 @@ public final class CommandErrors {
       return "missing " + missing.getMissing().stream().map(CommandErrors::label).collect(Collectors.joining(", "))
           + "; see \"" + command.getCommandSpec().qualifiedName() + " --help\"";
     }
-    if (!command.getSubcommands().isEmpty() && command.getParseResult() != null) {
+    boolean isGroup = !command.getSubcommands().isEmpty() && command.getCommandSpec().options().stream()
+        .allMatch(option -> option.usageHelp() || option.versionHelp());
+    if (isGroup && command.getParseResult() != null) {
       return "missing command; expected one of " + String.join(", ", visibleCommands(command));
     }
     return Failures.describe(error);

@@ -3,6 +3,7 @@ package nokv.launcher.cli;
 import java.io.PrintWriter;
 import java.util.Locale;
 import java.util.function.LongConsumer;
+import nokv.backup.Steps;
 import nokv.spi.Command;
 
 /**
@@ -28,6 +29,15 @@ public final class ProgressPrinter implements LongConsumer, Command.Progress, Au
     this.err = err;
     this.what = what;
     this.total = total;
+  }
+
+  /** Returns steps that each have a printer. */
+  public static Steps steps(PrintWriter err) {
+    return (name, bytes, step) -> {
+      try (var progress = new ProgressPrinter(err, name, bytes)) {
+        step.accept(progress);
+      }
+    };
   }
 
   @Override

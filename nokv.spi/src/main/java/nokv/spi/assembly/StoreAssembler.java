@@ -250,6 +250,7 @@ public final class StoreAssembler {
     var blocks = new TreeMap<>(Map.of("admin", "metrics", "standby", "standby", "backup-series", "backup_series"));
     for (ServiceStarter starter : plugins.all(ServiceStarter.class)) blocks.putAll(starter.blocks(plugins));
     var handled = new HashSet<@Nullable String>();
+    handled.add("backup_upload"); // Every writer of backups reads it.
     for (String name : config.services()) handled.add(blocks.get(name));
     for (var service : blocks.entrySet()) {
       String block = service.getValue();

@@ -23,4 +23,9 @@ final class EncryptedVfs extends ForwardingVfs {
   public Vfs unencrypted() {
     return inner;
   }
+
+  @Override
+  public Vfs encrypting(Vfs stored) {
+    return new EncryptedVfs(stored, keys);
+  }
 }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
@@ -15,6 +16,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.Node;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.Vfs;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -34,32 +36,41 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
   /**
    * Returns the version at which the next backup of a node begins.
    *
+   * @param vfs has the backups
    * @param previous the directory of the backup that it continues; null = none
    * @throws InvalidArgumentException if that is of another store, or of a state that the store has lost
    */
-  static long nextVersion(Node node, @Nullable String previous) {
+  static long nextVersion(Node node, Vfs vfs, @Nullable String previous) {
     if (previous == null) return 0;
-    Backup backup = Backup.read(node.vfs(), previous);
-    if (isOfAnotherStore(node, backup, previous)) {
+    Backup backup = Backup.read(vfs, previous);
+    if (isOfAnotherStore(node, vfs, backup, previous)) {
       throw new InvalidArgumentException("the store lacks entries of " + previous + ": it has gone back to an "
           + "earlier state, or is another store, such as a promoted standby; take a full backup");
     }
     return backup.to();
   }
 
-  /** Reads the smallest table. A backup without lasting entries there passes. */
-  private static boolean isOfAnotherStore(Node node, Backup backup, String directory) {
+  /** Reads the beginning of the smallest table. A backup without lasting entries there passes. */
+  private static boolean isOfAnotherStore(Node node, Vfs vfs, Backup backup, String directory) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     var origin = new BackupOrigin();
     // Only the descriptor is needed to continue a backup, so its tables may have been moved away.
     backup.tables().stream().min(Comparator.comparingLong(Backup.Table::bytes))
         .map(table -> directory + "/" + table.name())
-        .filter(node.vfs()::exists).ifPresent(path -> tables.readTable(node.vfs(), path, origin));
+        .filter(vfs::exists).ifPresent(path -> origin.takeSamples(tables, vfs, path));
     try {
       return !origin.samples.isEmpty()
           && origin.samples.stream().noneMatch(each -> has(node.store(), each, backup.to() - 1));
     } catch (SnapshotTooOldException e) {
       return false; // The store refuses the backup, unless it ends exactly at one of its own commits.
+    }
+  }
+
+  private void takeSamples(StorageEngineProvider tables, Vfs vfs, String path) {
+    try {
+      tables.readTable(vfs, path, this);
+    } catch (CancellationException _) {
+      // The rest of the table need not be downloaded.
     }
   }
 
@@ -72,7 +83,8 @@ final class BackupOrigin implements Consumer<EngineBatch.Entry> {
   /** The versions of a key come from new to old. */
   @Override
   public void accept(EngineBatch.Entry version) {
-    if (samples.size() == SAMPLES || Limits.isInternal(version.family())) return;
+    if (samples.size() == SAMPLES) throw new CancellationException();
+    if (Limits.isInternal(version.family())) return;
     boolean isOlder = last != null && last.family() == version.family() && Arrays.equals(last.key(), version.key());
     last = version;
     if (!isOlder && version.kind() == Kind.PUT && version.expiryMillis() == 0) samples.add(version);

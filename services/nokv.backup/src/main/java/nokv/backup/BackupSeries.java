@@ -2,22 +2,21 @@ package nokv.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.PrintWriter;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
+import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
-import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.api.Feed;
 import nokv.api.FeedEndedException;
@@ -30,6 +29,7 @@ import nokv.api.NoKVException;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.spi.Backup;
+import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.Node;
@@ -38,6 +38,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -57,15 +58,19 @@ import org.jspecify.annotations.Nullable;
  *
  * No backup is ever empty, because the feed's position is written in between. One that has nothing else is replaced by
  * a descriptor without tables. While the store stays idle, this descriptor is extended, and no directory is added.
+ *
+ * Old backups can only be deleted if there is a later full one, so a series that keeps a limited time adds full ones.
+ * Such a backup has only the state at its end. It therefore skips a number, which an incremental backup of the old
+ * chain gets right afterwards, while the feed still holds the versions. The two chains overlap, and no moment is lost.
  */
 
-/** Numbered backups in one directory: a full one, and then incremental ones. Not thread-safe. Preview. */
-public final class BackupSeries implements AutoCloseable {
-  private static final Duration INTERVAL = Duration.ofMinutes(1);
+/** Numbered backups in one directory: a full one, and then incremental ones. Not thread-safe. */
+final class BackupSeries implements AutoCloseable {
+  private static final Duration FULL_RETRY = Duration.ofHours(1);
   private static final ColumnFamily FAMILY = ColumnFamily.of(255, "unused");
   private static final KeyRange RANGE = KeyRange.prefix("nokv backup".getBytes(UTF_8));
 
-  private static final String NAME_FILE = "FEED";
+  static final String NAME_FILE = "FEED";
   private static final String LOCK_FILE = "LOCK";
   private static final int MAX_DIGITS = 12;
   /** A larger backup is not searched for changes of data. */
@@ -79,7 +84,11 @@ public final class BackupSeries implements AutoCloseable {
   private final Copier copier;
   private final Consumer<String> notices;
   private final SeriesCheck check;
+  /** Null = the series is written in place. */
+  private @Nullable SeriesUploads uploads;
+  private @Nullable Retention retention;
   private @Nullable AutoCloseable lock;
+  private LongConsumer backedUp = millis -> {};
   private String name = "";
   /** The backup that the next one continues; null = that is a full one. */
   private @Nullable String last;
@@ -89,6 +98,9 @@ public final class BackupSeries implements AutoCloseable {
   private @Nullable ChangeBatch reached;
   /** The other feeds that the backups have. A restore ends them, wherever they are. */
   private List<String> savedFeeds = List.of();
+  private long fullPostponedToMillis;
+  /** The number of the last full backup before which no gap is left to close. */
+  private int bridged;
 
   /** The last backup of a series, and the time of its last state. */
   record End(String backup, Instant time) {
@@ -98,8 +110,8 @@ public final class BackupSeries implements AutoCloseable {
     }
   }
 
-  /** Writes one backup. Preview. */
-  public interface Copier {
+  /** Writes one backup. */
+  interface Copier {
     /**
      * Writes a backup to a new directory.
      *
@@ -118,23 +130,29 @@ public final class BackupSeries implements AutoCloseable {
     this.directory = directory;
     this.copier = copier;
     this.notices = notices;
-    this.check = new SeriesCheck(vfs, tables);
+    this.check = new SeriesCheck(vfs, tables, BackupFiles.isUrl(directory));
   }
 
-  /** Locks the directory, and continues its series or begins one. Close the result. */
-  static BackupSeries start(KvStore store, Node node, String directory, Copier copier, Consumer<String> notices) {
+  /**
+   * Locks the location, and continues its series or begins one. Close the result.
+   *
+   * @param keep how long each moment stays restorable; null = for ever
+   */
+  static BackupSeries start(KvStore store, BackupWriter writer, String location, @Nullable Duration keep,
+      Consumer<String> notices) {
+    Node node = writer.files.node;
+    String directory = writer.mount(location);
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
-    var series = new BackupSeries(store, !node.config().topology().embedded(), node.vfs(), tables, directory, copier,
-        notices);
+    var series = new BackupSeries(store, !node.config().topology().embedded(), writer.files, tables, directory,
+        (to, after) -> writer.copy(to, after, writer.limited), notices);
+    series.backedUp = writer.source.backedUp();
+    if (keep != null) series.retention = new Retention(writer.files, directory, keep);
+    if (BackupFiles.isUrl(directory)) series.uploads = new SeriesUploads(writer, directory);
+    series.lock = series.uploads != null ? series.uploads : lock(writer.files, directory);
     try {
-      node.vfs().createDirectories(directory);
-      series.lock = node.vfs().lock(directory + "/" + LOCK_FILE);
-    } catch (VfsException e) {
-      if (e.kind() != VfsException.Cause.LOCKED) throw e;
-      throw new LockedException("another backup --follow adds to " + directory + " already", e);
-    }
-    try {
+      writer.files.prefetch(directory);
       series.open();
+      if (series.uploads != null) series.uploads.takeOver();
       return series;
     } catch (RuntimeException e) {
       try (series) {
@@ -143,34 +161,31 @@ public final class BackupSeries implements AutoCloseable {
     }
   }
 
-  /**
-   * Adds a backup every minute until the thread is interrupted. Fails if the first one does. Later ones are tried
-   * again, unless only an operator can remove the cause.
-   *
-   * @param store has the feed of the series
-   * @param node has the file system and the configuration; its store is not opened
-   * @param out receives a line for each backup
-   * @param err receives the failures of later backups
-   */
-  public static void follow(KvStore store, Node node, String directory, Copier copier, PrintWriter out,
-      PrintWriter err) {
-    Consumer<String> lines = line -> {
-      out.println(line);
-      out.flush();
-    };
-    try (var series = start(store, node, directory, copier, lines)) {
-      lines.accept(series.addBackup().toString());
-      while (pause()) {
-        try {
-          lines.accept(series.addBackup().toString());
-        } catch (InvalidArgumentException | ConfigException e) {
-          throw e;
-        } catch (NoKVException e) {
-          err.println("nokv: no backup was added, trying again in a minute: " + e.getMessage());
-          err.flush();
-        }
-      }
+  private static AutoCloseable lock(Vfs vfs, String directory) {
+    try {
+      vfs.createDirectories(directory);
+      return vfs.lock(directory + "/" + LOCK_FILE);
+    } catch (VfsException e) {
+      if (e.kind() != VfsException.Cause.LOCKED) throw e;
+      throw new LockedException("another backup --follow adds to " + directory + " already", e);
     }
+  }
+
+  static String path(String series, int number) {
+    return series + "/" + VfsFiles.padded(number, 6);
+  }
+
+  static int numberOf(String backup) {
+    return Integer.parseInt(backup.substring(backup.lastIndexOf('/') + 1));
+  }
+
+  /** Returns the time of a backup's last state. */
+  static long endMillis(Backup backup) {
+    return Timestamp.physicalMillis(Math.max(0, backup.to() - 1));
+  }
+
+  private boolean isComplete(int backup) {
+    return vfs.exists(path(directory, backup) + "/" + Backup.DESCRIPTOR);
   }
 
   /** Continues the series of the directory, or begins one. */
@@ -190,7 +205,7 @@ public final class BackupSeries implements AutoCloseable {
       name = new String(bytes, UTF_8);
     }
     last = check.open(directory);
-    if (last != null) number = Integer.parseInt(last.substring(last.lastIndexOf('/') + 1));
+    if (last != null) number = numberOf(last);
     // After an interrupted first backup, another store may have a feed of this name.
     if (ownFeed(store.feeds()) == null) chooseName(nameFile);
   }
@@ -261,12 +276,40 @@ public final class BackupSeries implements AutoCloseable {
 
   /** Adds the changes since the last backup. */
   End addBackup() {
-    String next = String.format(Locale.ROOT, "%s/%06d", directory, number + 1);
-    // What an interrupted backup has left.
-    delete(next);
-    List<FeedStatus> all = store.feeds();
-    List<String> feeds = all.stream().map(FeedStatus::name).toList();
-    FeedStatus own = ownFeed(all);
+    try {
+      if (uploads != null) {
+        uploads.requireOwn();
+        adoptUploads();
+      }
+      List<FeedStatus> all = store.feeds();
+      prepareFeed(ownFeed(all));
+      closeGap();
+      Backup backup = addPlannedFull() instanceof Backup full ? full : addNext();
+      savedFeeds = all.stream().map(FeedStatus::name).toList();
+      ChangeBatch before = reached;
+      if (before != null && before.resolved() != 0 && before.resolved() < backup.to()) {
+        release(before);
+        acknowledged = before.resolved();
+        reached = null;
+      }
+      backedUp.accept(endMillis(backup));
+      return new End(Objects.requireNonNull(last), Instant.ofEpochMilli(endMillis(backup)));
+    } finally {
+      if (uploads != null) uploads.forget();
+    }
+  }
+
+  /** Counts backups that were completed without an answer, or by the previous writer. They are never overwritten. */
+  private void adoptUploads() {
+    for (int next = number + 1; next <= number + 2; next++) {
+      if (!isComplete(next)) continue;
+      number = next;
+      last = path(directory, next);
+      check.add(last, Backup.read(vfs, last).from() == 0);
+    }
+  }
+
+  private void prepareFeed(@Nullable FeedStatus own) {
     if (own != null && own.ended()) reached = null;
     else if (own != null && last != null && findBreak(own, last) instanceof String reason) beginAnew(reason);
     if (!vfs.exists(directory + "/" + NAME_FILE)) {
@@ -274,30 +317,105 @@ public final class BackupSeries implements AutoCloseable {
       writeName(directory + "/" + NAME_FILE);
     }
     if (reached == null) reached = present();
-    Backup backup;
+  }
+
+  private Backup addNext() {
+    String next = path(directory, number + 1);
+    String written;
     try {
-      backup = copier.copy(next, last);
+      written = copy(next, last);
     } catch (SnapshotTooOldException | InvalidArgumentException e) {
       if (last == null || ownFeed(store.feeds()) == null) throw e;
       beginAnew("the store refuses an incremental one (" + e.getMessage() + ")");
-      delete(next);
       reached = present();
-      backup = copier.copy(next, null);
+      written = copy(next, null);
     }
-    String target = isIdle(backup, next) ? replaceByEmpty(backup, next) : next;
+    Backup backup = Backup.read(vfs, written);
+    String target = next;
+    if (isIdle(backup, written)) target = replaceByEmpty(backup, next);
+    else if (uploads != null) uploads.upload(next);
     if (target.equals(next)) {
       number++;
       check.add(next, backup.from() == 0);
     }
     last = target;
-    savedFeeds = feeds;
-    ChangeBatch before = reached;
-    if (before != null && before.resolved() != 0 && before.resolved() < backup.to()) {
-      release(before);
-      acknowledged = before.resolved();
-      reached = null;
+    return backup;
+  }
+
+  /** Writes a backup, and returns where it is: in its place, or where it waits for its upload. */
+  private String copy(String backup, @Nullable String after) {
+    if (uploads != null) return uploads.stage(name, backup, after);
+    // What an interrupted backup has left.
+    delete(vfs, backup);
+    copier.copy(backup, after);
+    return backup;
+  }
+
+  /** Adds a full backup if the retention needs one; otherwise returns null. */
+  private @Nullable Backup addPlannedFull() {
+    if (retention == null || last == null || reached == null) return null;
+    long now = Math.max(Timestamp.physicalMillis(reached.resolved()), endMillis(Backup.read(vfs, last)));
+    long interval = retention.fullIntervalMillis();
+    if (now < Math.max(fullPostponedToMillis, endMillis(Backup.read(vfs, check.full())) + interval)) return null;
+    String path = path(directory, number + 2);
+    Backup full;
+    try {
+      full = Backup.read(vfs, copy(path, null));
+    } catch (ClosedException e) {
+      throw e;
+    } catch (NoKVException e) {
+      // It may lack room, while the changes still fit.
+      fullPostponedToMillis = now + Math.min(interval, FULL_RETRY.toMillis());
+      notices.accept(directory + " needs a full backup before older ones can be deleted, but that has failed and is "
+          + "tried again later: " + e.getMessage());
+      if (uploads == null) delete(vfs, path);
+      return null;
     }
-    return new End(target, Instant.ofEpochMilli(Timestamp.physicalMillis(backup.to() - 1)));
+    if (uploads != null) uploads.upload(path);
+    number += 2;
+    check.add(path, true);
+    last = path;
+    closeGap();
+    return full;
+  }
+
+  /** Continues the previous chain beyond the end of a planned full backup, also after an interruption. */
+  private void closeGap() {
+    if (last == null || !last.equals(check.full()) || bridged == number) return;
+    if (number > 2 && isComplete(number - 2) && !isComplete(number - 1)) {
+      String path = path(directory, number - 1);
+      try {
+        copy(path, path(directory, number - 2));
+      } catch (SnapshotTooOldException | InvalidArgumentException | CorruptException e) {
+        notices.accept("the moments just before " + last + " cannot be restored: " + e.getMessage());
+        bridged = number;
+        return;
+      }
+      if (uploads != null) uploads.upload(path);
+    }
+    bridged = number;
+  }
+
+  /** Deletes some backups that no kept moment needs, and returns true if there may be more. */
+  boolean deleteExpired(Clock clock) {
+    if (retention == null || last == null) return false;
+    try {
+      if (uploads != null) uploads.requireOwn();
+      // While no backup is added, none expires.
+      return retention.deleteSome(number, Math.min(clock.millis(), endMillis(Backup.read(vfs, last))));
+    } finally {
+      if (uploads != null) uploads.forget();
+    }
+  }
+
+  /** Returns true if a backup since the last call was left by an interrupted upload, and so has an earlier state. */
+  boolean hasContinuedUpload() {
+    return uploads != null && uploads.pollContinued();
+  }
+
+  /** Returns true if another process has taken the series over. This object then adds no more backups. */
+  boolean isReplaced() {
+    return uploads != null && uploads.isReplaced();
   }
 
   /** Returns true if an incremental backup has nothing that a restore needs. */
@@ -323,14 +441,18 @@ public final class BackupSeries implements AutoCloseable {
     String previous = Objects.requireNonNull(last);
     Backup before = Backup.read(vfs, previous);
     boolean extend = before.from() > 0 && before.tables().isEmpty();
-    delete(path);
+    if (uploads != null) {
+      uploads.discard();
+      uploads.requireOwn();
+    }
+    delete(vfs, path);
     String target = extend ? previous : path;
     Backup.writeEmpty(vfs, target, extend ? before.from() : backup.from(), backup.to());
     return target;
   }
 
   /** Deletes the descriptor first, so that a crash leaves no complete backup without its tables. */
-  private void delete(String backup) {
+  static void delete(Vfs vfs, String backup) {
     if (!vfs.exists(backup)) return;
     if (vfs.exists(backup + "/" + Backup.DESCRIPTOR)) {
       vfs.delete(backup + "/" + Backup.DESCRIPTOR);
@@ -345,15 +467,23 @@ public final class BackupSeries implements AutoCloseable {
 
   /** Returns the present position of the feed, which is created anew if it has ended. */
   private ChangeBatch present() {
-    try (Feed feed = openFeed()) {
-      return feed.next();
+    try {
+      return readFeed();
     } catch (FeedEndedException e) {
       if (last != null) beginAnew("its feed has ended, or the store has gone back to an earlier state");
       store.dropFeed(name);
     }
+    return readFeed();
+  }
+
+  private ChangeBatch readFeed() {
+    ChangeBatch position;
     try (Feed feed = openFeed()) {
-      return feed.next();
+      position = Stages.await(feed.nextAsync(Duration.ZERO));
     }
+    // Writes the feed's record. A backup ends with the last write, and only a position before that is acknowledged.
+    openFeed().close();
+    return position;
   }
 
   /** Lets the store drop versions that are older than a batch. A backup may take longer than a feed stays open. */
@@ -370,17 +500,6 @@ public final class BackupSeries implements AutoCloseable {
       if (lock != null) lock.close();
     } catch (Exception e) {
       throw new NoKVException("cannot release the lock of " + directory, e);
-    }
-  }
-
-  /** Returns false if the thread was interrupted. */
-  private static boolean pause() {
-    try {
-      Thread.sleep(INTERVAL);
-      return true;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return false;
     }
   }
 }

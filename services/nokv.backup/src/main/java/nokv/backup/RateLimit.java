@@ -8,9 +8,10 @@ import nokv.api.ConfigException;
 import nokv.spi.Option;
 import nokv.spi.Options;
 
-/** Limits the average rate of an operation by delaying its calls of a progress listener. Preview. */
-public final class RateLimit implements LongConsumer {
-  private static final Option RATE = Option.of("rate", Option.Type.SIZE, "", "Bytes per second.").within("1KiB", "");
+/** Limits the average rate of an operation by delaying its calls of a progress listener. */
+final class RateLimit implements LongConsumer {
+  static final Option RATE = Option.of("rate", Option.Type.SIZE, "",
+      "Bytes per second that are written to the directory, or uploaded. Unset = no limit.").within("1KiB", "");
 
   private final LongConsumer listener;
   private final long bytesPerSecond;
@@ -22,14 +23,15 @@ public final class RateLimit implements LongConsumer {
   }
 
   /**
-   * Returns a listener that delays its caller.
+   * Returns steps whose listeners delay their callers.
    *
    * @param rate bytes per second, such as 20MiB
    * @throws ConfigException if {@code rate} is no size
    */
-  public static RateLimit of(LongConsumer listener, String rate) {
+  static Steps of(Steps steps, String rate) {
     try {
-      return new RateLimit(listener, Options.parse("", List.of(RATE), Map.of("rate", rate)).size("rate"));
+      long limit = Options.parse("", List.of(RATE), Map.of(RATE.name(), rate)).size(RATE.name());
+      return (name, bytes, step) -> steps.run(name, bytes, listener -> step.accept(new RateLimit(listener, limit)));
     } catch (ConfigException e) {
       throw new ConfigException("--rate is \"" + rate + "\", expected a size of 1KiB or more, such as 20MiB", e);
     }

@@ -5,31 +5,19 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import nokv.api.Timestamp;
 import nokv.changes.ClusterHistory;
 import nokv.spi.BackupChain;
 import nokv.spi.Node;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.Vfs;
 import nokv.spi.txn.Stages;
 
 /** Restores backups into a directory or a new, running cluster. Preview. */
 public final class Restore {
   /** Gateways read the mark once a second. They should serve clients when the command ends. */
   private static final Duration GATEWAYS_NOTICE = Duration.ofSeconds(2);
-
-  /** Shows the progress of the steps of a restore. Preview. */
-  public interface Steps {
-    /**
-     * Runs a step.
-     *
-     * @param bytes the size of the backups that it reads
-     * @param step receives a listener for the number of bytes read so far
-     */
-    void run(String name, long bytes, Consumer<LongConsumer> step);
-  }
 
   private Restore() {}
 
@@ -38,13 +26,28 @@ public final class Restore {
    *
    * @param node the target, which is not open yet
    * @param cluster true = into the cluster whose client the node is; false = into the node's directory
-   * @param backups the directories of a full backup and its incremental ones, or that of a series
+   * @param backups the locations of a full backup and its incremental ones, or that of a series
    * @param given a version, or seconds or milliseconds since 1970; 0 = the end of the last backup
    */
   public static Map<String, Object> run(Node node, boolean cluster, List<String> backups, long given, Steps steps) {
-    BackupChain all = BackupChain.read(node.vfs(), backups, given);
+    if (backups.stream().noneMatch(BackupFiles::isUrl)) {
+      return restore(node, node.vfs(), cluster, backups, given, steps);
+    }
+    try (var files = new BackupFiles(node)) {
+      List<String> locations = backups.stream().map(files::mount).toList();
+      locations.forEach(files::prefetch);
+      if (cluster) return restore(node, files, true, locations, given, steps);
+      try (Node target = files.assembleNode()) {
+        return restore(target, files, false, locations, given, steps);
+      }
+    }
+  }
+
+  private static Map<String, Object> restore(Node node, Vfs vfs, boolean cluster, List<String> backups, long given,
+      Steps steps) {
+    BackupChain all = BackupChain.read(vfs, backups, given);
     long version = versionOf(given, all);
-    if (version != given) all = BackupChain.read(node.vfs(), backups, version);
+    if (version != given) all = BackupChain.read(vfs, backups, version);
     BackupChain chain = all.until(version);
     if (cluster) restoreCluster(node, chain, version, steps);
     else steps.run("restore", chain.bytes(), progress -> chain.restore(node, version, progress));
@@ -56,7 +59,7 @@ public final class Restore {
     result.put("state_of", Instant.ofEpochMilli(Timestamp.physicalMillis(restored)).toString());
     result.put("version", String.valueOf(restored));
     result.put("backups", IntStream.range(0, chain.backups().size())
-        .mapToObj(i -> Backups.describe(chain.backups().get(i), chain.directories().get(i))).toList());
+        .mapToObj(i -> BackupWriter.describe(chain.backups().get(i), chain.directories().get(i))).toList());
     return result;
   }
 
@@ -74,7 +77,7 @@ public final class Restore {
 
   private static void restoreCluster(Node node, BackupChain chain, long version, Steps steps) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
-    var restore = new ClusterRestore(node.store(), node.vfs(), tables);
+    var restore = new ClusterRestore(node.store(), chain.vfs(), tables);
     chain.verify(tables, 0);
     restore.requireEmpty();
     restore.mark();

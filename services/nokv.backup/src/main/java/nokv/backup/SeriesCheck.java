@@ -18,16 +18,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds out if the backups of a series since its last full one can still be restored. The first check compares all
  * descriptors with each other and with the sizes of their tables. A later one does so for the full backup, the last one
- * and a bounded number of others. Each check also reads some tables, so that all have their turn. Not thread-safe.
+ * and a bounded number of others. Each check also reads some tables, so that all have their turn; not in a storage,
+ * where each request and each byte may have a price. Not thread-safe.
  */
 final class SeriesCheck {
   private static final int BACKUPS_PER_CHECK = 1_000;
+  private static final int BACKUPS_PER_REMOTE_CHECK = 3;
   private static final long BYTES_PER_CHECK = 64 << 20;
 
   private record Table(String path, long bytes) {}
 
   private final Vfs vfs;
   private final StorageEngineProvider tables;
+  private final boolean remote;
   /** The directories from the last full backup on. */
   private final List<String> chain = new ArrayList<>();
   private final Deque<Table> unread = new ArrayDeque<>();
@@ -35,7 +38,8 @@ final class SeriesCheck {
   private int read;
   private boolean first = true;
 
-  SeriesCheck(Vfs vfs, StorageEngineProvider tables) {
+  SeriesCheck(Vfs vfs, StorageEngineProvider tables, boolean remote) {
+    this.remote = remote;
     this.vfs = vfs;
     this.tables = tables;
   }
@@ -70,6 +74,11 @@ final class SeriesCheck {
         .orElse(chain.getFirst());
   }
 
+  /** Returns the directory of the last full backup. */
+  String full() {
+    return chain.getFirst();
+  }
+
   /** Adds a new backup. */
   void add(String directory, boolean full) {
     if (full) {
@@ -86,10 +95,10 @@ final class SeriesCheck {
     try {
       compare(0);
       compare(chain.size() - 1);
-      int count = first ? chain.size() : Math.min(chain.size(), BACKUPS_PER_CHECK);
+      int count = first ? chain.size() : Math.min(chain.size(), remote ? BACKUPS_PER_REMOTE_CHECK : BACKUPS_PER_CHECK);
       for (int i = 0; i < count; i++) compare(compared = (compared + 1) % chain.size());
       first = false;
-      readSome();
+      if (!remote) readSome();
       return null;
     } catch (CorruptException | InvalidArgumentException e) {
       return e.getMessage();

@@ -14,7 +14,7 @@ import nokv.spi.Options;
 /** Keeps a {@link BackupSeries} from within a server or an application; in a cluster, from one at a time. Preview. */
 public final class SeriesProvider implements ServiceProvider {
   private static final String DIRECTORY = "directory";
-  private static final String INTERVAL = "interval";
+  static final String INTERVAL = "interval";
 
   /** For the service loader. */
   public SeriesProvider() {}
@@ -33,9 +33,11 @@ public final class SeriesProvider implements ServiceProvider {
   public List<Option> options() {
     return List.of(
         Option.of(DIRECTORY, Type.TEXT, "",
-            "Directory to which this process adds [backups](../guide/backup.md#from-a-server-or-an-application), as "
-                + "`backup --follow` does. Unset = none."),
-        Option.of(INTERVAL, Type.DURATION, "1m", "Pause between two backups.").within("10ms", ""));
+            "Directory or `s3://BUCKET/PREFIX` to which this process adds "
+                + "[backups](../guide/backup.md#from-a-server-or-an-application), as `backup --follow` does. "
+                + "Unset = none."),
+        Option.of(INTERVAL, Type.DURATION, "1m", "Pause between two backups.").within("10ms", ""),
+        Retention.KEEP, RateLimit.RATE);
   }
 
   /** A series that the configuration names runs without a directory, too, and so reports that this is missing. */
@@ -51,11 +53,11 @@ public final class SeriesProvider implements ServiceProvider {
 
   @Override
   public void validate(Options options, NodeConfig config, MemoryBudget memory) {
-    if (config.services().contains(name())) directory(options);
+    if (options.has(DIRECTORY) || config.services().contains(name())) directory(options);
   }
 
   private static String directory(Options options) {
-    if (options.has(DIRECTORY)) return options.text(DIRECTORY);
+    if (options.has(DIRECTORY)) return BackupFiles.normalize(options.text(DIRECTORY));
     throw new ConfigException("backup_series.directory is missing, expected the directory for the service "
         + "backup-series");
   }
@@ -67,6 +69,6 @@ public final class SeriesProvider implements ServiceProvider {
 
   @Override
   public Service open(ServiceContext context) {
-    return new SeriesService(context.host().node(), directory(context.options()), context.options().duration(INTERVAL));
+    return new SeriesService(context.host().node(), directory(context.options()), context.options());
   }
 }

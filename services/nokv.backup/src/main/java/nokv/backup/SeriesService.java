@@ -12,10 +12,11 @@ import nokv.service.Failures;
 import nokv.service.Health;
 import nokv.service.Panel;
 import nokv.service.Service;
-import nokv.spi.Backup;
-import nokv.spi.EventLog.Level;
 import nokv.spi.EventLog;
+import nokv.spi.EventLog.Level;
 import nokv.spi.Node;
+import nokv.spi.Options;
+import nokv.spi.OwnMetrics;
 import nokv.spi.PeriodicTask;
 import org.jspecify.annotations.Nullable;
 
@@ -29,18 +30,29 @@ final class SeriesService implements Service {
   private final Node node;
   private final EventLog events;
   private final String directory;
+  private final @Nullable Duration keep;
+  private final @Nullable String rate;
+  private final long startMillis;
+  private final OwnMetrics metrics;
   private final PeriodicTask task;
   private final Lock adding = new ReentrantLock();
   /** Null until the directory is locked and its series is known to be of this store. */
   private @Nullable BackupSeries series;
+  private volatile @Nullable BackupWriter writer;
   private volatile BackupSeries.@Nullable End end;
   private volatile @Nullable String problem;
   private volatile boolean closed;
 
-  SeriesService(Node node, String directory, Duration interval) {
+  SeriesService(Node node, String directory, Options options) {
     this.node = node;
     this.events = node.environment().events();
     this.directory = directory;
+    Duration interval = options.duration(SeriesProvider.INTERVAL);
+    keep = options.has(Retention.KEEP.name()) ? options.duration(Retention.KEEP.name()) : null;
+    rate = options.has(RateLimit.RATE.name()) ? String.valueOf(options.size(RateLimit.RATE.name())) : null;
+    startMillis = node.environment().clock().millis();
+    metrics = new OwnMetrics(node.environment().metrics());
+    metrics.gauge("backup.series_age_millis", this::ageMillis);
     task = PeriodicTask.paced(node.environment(), PART, FIRST_PAUSE, () -> {
       addBackup();
       return interval;
@@ -52,20 +64,25 @@ final class SeriesService implements Service {
     task.wake();
   }
 
+  private long ageMillis() {
+    long since = end instanceof BackupSeries.End last ? last.time().toEpochMilli() : startMillis;
+    return Math.max(0, node.environment().clock().millis() - since);
+  }
+
   private void addBackup() {
     adding.lock();
+    String failure = "no backup was added to ";
     try {
       if (closed) return;
-      if (series == null) {
-        series = BackupSeries.start(node.store(), node, directory, this::copy,
-            notice -> events.report(Level.WARNING, "backup-full", notice));
-      }
+      if (series == null) series = start();
       end = series.addBackup();
+      failure = "expired backups were not deleted from ";
+      series.deleteExpired(node.environment().clock());
       problem = null;
       events.solved(PART, "backup-added", "backups are added to " + directory + " again");
     } catch (RuntimeException e) {
       if (closed) return;
-      String text = "no backup was added to " + directory + ", will retry: " + Failures.describe(e);
+      String text = failure + directory + ", will retry: " + Failures.describe(e);
       // A defect is logged with its stack trace.
       if (problem == null && !(e instanceof NoKVException)) {
         events.report(Level.ERROR, "backup-failed", "cannot add a backup to " + directory, e);
@@ -77,10 +94,17 @@ final class SeriesService implements Service {
     }
   }
 
-  private Backup copy(String to, @Nullable String after) {
-    return Backups.write(node, to, after, bytes -> {
-      if (closed) throw new ClosedException("the series of backups was stopped");
-    });
+  private BackupSeries start() {
+    BackupWriter open = writer;
+    if (open == null) {
+      open = new BackupWriter(node, BackupSource.of(node), (name, bytes, step) -> step.accept(done -> {
+        if (closed) throw new ClosedException("the series of backups was stopped");
+      }), rate);
+      writer = open;
+    }
+    open.files.forget();
+    return BackupSeries.start(node.store(), open, directory, keep,
+        notice -> events.report(Level.WARNING, "backup-full", notice));
   }
 
   @Override
@@ -101,11 +125,13 @@ final class SeriesService implements Service {
     return problem instanceof String text ? Health.warning(text) : Health.OK;
   }
 
-  /** Interrupts a backup in progress, whose remains the next one deletes. */
+  /** Interrupts a backup in progress, whose remains the next one deletes or uploads. */
   @Override
   public void close() {
     closed = true;
     task.close();
+    metrics.close();
+    if (writer instanceof BackupWriter open) open.close();
     try {
       if (adding.tryLock() || adding.tryLock(CLOSE_LIMIT.toNanos(), TimeUnit.NANOSECONDS)) unlock();
     } catch (InterruptedException e) {
@@ -116,7 +142,9 @@ final class SeriesService implements Service {
   /** The thread that has the lock last releases the directory. */
   private void unlock() {
     try {
-      if (closed && series != null) {
+      if (closed && writer instanceof BackupWriter open) open.close();
+      // A series that another process has taken over is opened anew.
+      if (series != null && (closed || series.isReplaced())) {
         series.close();
         series = null;
       }

@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.codahale.metrics.MetricRegistry;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
@@ -87,7 +86,8 @@ final class SeriesServiceTest {
   }
 
   private SeriesService start(Node node) {
-    var service = new SeriesService(node, series().toString(), Duration.ofMillis(50));
+    var service = new SeriesService(node, series().toString(),
+        node.config().with("backup_series", "interval", "50ms").options(new SeriesProvider()));
     service.started();
     return service;
   }
@@ -103,6 +103,7 @@ final class SeriesServiceTest {
     try (Node first = node("first"); Node second = node("second")) {
       try (var service = start(first)) {
         awaitWarning(service, "is not empty");
+        assertTrue(threads.environment().metrics().getGauges().containsKey("backup.series_age_millis"));
         Files.delete(foreign);
         Await.until("a backup is added", () -> service.health().equals(Health.OK));
         assertFalse(service.stats().isEmpty());

@@ -165,6 +165,15 @@ public final class AdminClient {
     request("POST", "/checkpoint/delete?name=" + name, null);
   }
 
+  /** Reports the time of a complete backup, for the node's metric. If that fails, the backup only seems older. */
+  public void reportBackup(long millis) {
+    try {
+      find("POST", "/backup/taken?millis=" + millis, null);
+    } catch (NoKVException e) {
+      // The node has stopped, needs a password, or is of an earlier release.
+    }
+  }
+
   /**
    * Sends a request and returns the JSON object of the response. A failure has the type that it had on the node.
    *

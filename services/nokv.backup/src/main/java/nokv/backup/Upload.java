@@ -1,0 +1,193 @@
+package nokv.backup;
+
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.regex.Pattern;
+import nokv.api.InvalidArgumentException;
+import nokv.backup.BackupStorage.Content;
+import nokv.spi.Backup;
+import nokv.spi.EventLog;
+import nokv.spi.Vfs;
+import nokv.spi.VfsException;
+import nokv.spi.VfsFile;
+
+/*
+ * How an upload survives crashes and other writers
+ *
+ * The tables of a staged backup have a random number in their names, so a name always has the same content. A table or
+ * a part that the storage has is therefore skipped without a comparison, and two writers never overwrite each other.
+ *
+ * The descriptor is stored last, when a listing shows all tables, and only if there is none. So of two writers, the
+ * first one to finish wins. Only then does it delete the tables of other attempts: before, one of them could still
+ * complete a backup without its tables.
+ *
+ * The files are copied as they are on the disk, so encrypted ones stay encrypted. They are streamed, not buffered.
+ */
+/** Copies a staged backup to a storage. Used by one thread. */
+final class Upload {
+  static final String MARK = "UNFINISHED-backup";
+  private static final long PART_BYTES = 8 << 20;
+  private static final int MAX_PARTS = 10_000;
+  private static final int PARALLEL_PARTS = 4;
+  private static final Pattern TABLE = Pattern.compile("[0-9a-f]{16}\\..+");
+
+  private final BackupFiles files;
+  private final Staging staging;
+  private final String target;
+  private final StorageVfs stored;
+  private final BackupStorage storage;
+  private final String key;
+  private long sentBytes;
+
+  /** @param target the URL of the backup */
+  Upload(BackupFiles files, Staging staging, String target) {
+    this.files = files;
+    this.staging = staging;
+    this.target = target;
+    stored = files.stored(target);
+    storage = stored.storage;
+    key = StorageVfs.key(target);
+  }
+
+  /** Refuses a target that has other files, and marks it. So wrong credentials show before the store is read. */
+  void mark() {
+    if (!storage.list(key, "").keySet().stream().allMatch(Upload::isOfAnAttempt)) throw notEmpty();
+    stored.put(target + "/" + MARK, new byte[0]);
+  }
+
+  /** Removes the mark after a failure before the upload. */
+  void unmark(RuntimeException failure) {
+    try {
+      storage.delete(key + "/" + MARK);
+    } catch (RuntimeException e) {
+      failure.addSuppressed(e);
+    }
+  }
+
+  private static boolean isOfAnAttempt(String name) {
+    return name.equals(MARK) || TABLE.matcher(name).matches();
+  }
+
+  private InvalidArgumentException notEmpty() {
+    return new InvalidArgumentException(target + " is not empty; give a new location for the backup");
+  }
+
+  /**
+   * Completes the backup in the storage, and deletes the staged one.
+   *
+   * @param beforeCommit runs just before the descriptor is stored, and may prevent that by an exception
+   * @throws InvalidArgumentException if the target has another backup
+   */
+  void run(Steps steps, Runnable beforeCommit) {
+    var tables = new LinkedHashMap<String, Long>();
+    for (Backup.Table table : Backup.read(files, staging.ready()).tables()) {
+      try (VfsFile file = open(table.name())) {
+        tables.put(table.name(), file.size());
+      }
+    }
+    Map<String, Long> found = storage.list(key, "");
+    if (!found.containsKey(Backup.DESCRIPTOR)) {
+      Map<String, Long> missing = without(tables, found);
+      steps.run("upload", missing.values().stream().mapToLong(size -> size).sum(), progress -> send(missing, progress));
+      found = storage.list(key, "");
+    }
+    boolean won = commit(tables, found, beforeCommit);
+    stored.forget();
+    staging.clear();
+    deleteLeftovers(found.keySet(), tables.keySet(), won);
+    if (!won) throw notEmpty();
+  }
+
+  private static Map<String, Long> without(Map<String, Long> tables, Map<String, Long> found) {
+    var missing = new LinkedHashMap<>(tables);
+    missing.entrySet().removeIf(table -> table.getValue().equals(found.get(table.getKey())));
+    return missing;
+  }
+
+  private VfsFile open(String name) {
+    return files.local().open(staging.ready() + "/" + name, Vfs.Mode.READ);
+  }
+
+  private void send(Map<String, Long> tables, LongConsumer progress) {
+    try (var tasks = new ParallelTasks(stored.executor, PARALLEL_PARTS)) {
+      tables.forEach((name, size) -> {
+        staging.touch();
+        if (size > PART_BYTES) sendParts(name, size, tasks, progress);
+        else send(name, 0, size, content -> storage.put(key + "/" + name, content, true), tasks, progress);
+      });
+    }
+  }
+
+  private void sendParts(String name, long size, ParallelTasks tasks, LongConsumer progress) {
+    long partBytes = Math.max(PART_BYTES, Math.ceilDiv(size, MAX_PARTS));
+    int count = (int) Math.ceilDiv(size, partBytes);
+    BackupStorage.Parts parts = storage.upload(key + "/" + name);
+    var left = new AtomicInteger(count);
+    Runnable partStored = () -> {
+      if (left.decrementAndGet() == 0) parts.complete();
+    };
+    for (int i = 0; i < count; i++) {
+      int number = i + 1;
+      long bytes = Math.min(partBytes, size - i * partBytes);
+      if (parts.has(number, bytes)) {
+        partStored.run();
+        continue;
+      }
+      send(name, i * partBytes, bytes, content -> {
+        parts.put(number, content);
+        partStored.run();
+      }, tasks, progress);
+    }
+  }
+
+  private void send(String name, long position, long bytes, Consumer<Content> put, ParallelTasks tasks,
+      LongConsumer progress) {
+    // Before the bytes are sent, so that a limit of the rate holds at any time.
+    sentBytes += bytes;
+    progress.accept(sentBytes);
+    tasks.run(() -> {
+      try (VfsFile file = open(name)) {
+        put.accept(new Content(file, position, bytes));
+      }
+    });
+  }
+
+  /** Returns false if the target has the descriptor of another backup. */
+  private boolean commit(Map<String, Long> tables, Map<String, Long> found, Runnable beforeCommit) {
+    try (VfsFile descriptor = open(Backup.DESCRIPTOR)) {
+      if (!found.containsKey(Backup.DESCRIPTOR)) {
+        Set<String> lost = without(tables, found).keySet();
+        if (!lost.isEmpty()) {
+          throw new VfsException(VfsException.Cause.IO, target + " lacks " + lost.iterator().next()
+              + ", which was uploaded; repeat the backup to send it again", null);
+        }
+        beforeCommit.run();
+        var content = new Content(descriptor, 0, descriptor.size());
+        if (storage.put(key + "/" + Backup.DESCRIPTOR, content, false)) return true;
+      }
+      // An earlier attempt may have stored it, and lost the answer.
+      var own = new byte[Math.toIntExact(descriptor.size())];
+      descriptor.read(0, MemorySegment.ofArray(own));
+      return Arrays.equals(own, stored.readNow(target + "/" + Backup.DESCRIPTOR));
+    }
+  }
+
+  /** The winner deletes the tables of the others, and each of them its own. */
+  private void deleteLeftovers(Set<String> found, Set<String> own, boolean won) {
+    try {
+      for (String name : found) {
+        if (isOfAnAttempt(name) && own.contains(name) != won) storage.delete(key + "/" + name);
+      }
+      storage.deleteUploads(key);
+    } catch (VfsException e) {
+      files.node.environment().events().report(EventLog.Level.WARNING, "backup-leftovers",
+          "what interrupted uploads have left in " + target + " was not deleted: " + e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package nokv.backup;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import nokv.api.InvalidArgumentException;
+import nokv.spi.BackupChain;
+import nokv.spi.Node;
+import nokv.spi.VfsException;
+import nokv.testkit.StoredFiles;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Goal: every moment of the kept time can be restored, and older backups go. Method: one write and backup a day. */
+final class RetentionTest {
+  private static final int KEPT_DAYS = 4;
+  private static final String FLAKY = "flaky:///series";
+
+  private final TestMachine machine = new TestMachine();
+  private final Node node = machine.node(TestMachine.config("data"));
+  private final List<Long> versions = new ArrayList<>();
+  private final List<String> notices = new ArrayList<>();
+
+  @AfterEach
+  void close() {
+    machine.close();
+  }
+
+  private BackupSeries start(String location) {
+    return BackupSeries.start(node.store(), machine.writer(node), location, Duration.ofDays(KEPT_DAYS), notices::add);
+  }
+
+  private void passDay() {
+    machine.clock.advance(Duration.ofDays(1).plusMinutes(1));
+    versions.add(node.store().put(new byte[] {(byte) versions.size()}, new byte[0]));
+  }
+
+  private void backUpDays(BackupSeries series, int days) {
+    for (int day = 0; day < days; day++) {
+      passDay();
+      series.addBackup();
+      assertFalse(series.deleteExpired(machine.clock));
+    }
+  }
+
+  private void assertRestores(int day) {
+    assertEquals(IntStream.rangeClosed(0, day).boxed().toList(),
+        machine.restoredKeys(TestMachine.config("restored"), versions.get(day), "/series"));
+  }
+
+  private Map<String, Object> verify() {
+    return BackupCatalog.verify(node, List.of("/series"), Steps.SILENT);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/series", FLAKY})
+  void everyKeptMomentIsRestoredAndNoMoreThanOneAndAHalfTimesAsMany(String location) {
+    // An interrupted deletion leaves whole chains.
+    machine.onChange = change -> {
+      if (versions.size() > 1) assertEquals(true, verify().get("ok"), change);
+    };
+    for (int start = 0; start < 3; start++) {
+      try (BackupSeries series = start(location)) {
+        backUpDays(series, 4);
+      }
+    }
+    for (int day = versions.size() - 1 - KEPT_DAYS; day < versions.size(); day++) assertRestores(day);
+    assertThrows(InvalidArgumentException.class, () -> assertRestores(versions.size() - 1 - KEPT_DAYS * 3 / 2 - 1));
+    assertEquals(1, ((List<?>) verify().get("restorable")).size(), verify()::toString);
+    assertEquals(List.of(), notices);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"before .*4/BACKUP", "after .*4/BACKUP", "before .*3/BACKUP", "after .*3/BACKUP"})
+  void theMomentsBeforeAFullBackupSurviveAnInterruption(String lost) {
+    try (BackupSeries series = start(FLAKY)) {
+      backUpDays(series, 2);
+      passDay();
+      machine.onChange = change -> {
+        if (change.matches(lost)) throw TestMachine.lost();
+      };
+      assertThrows(VfsException.class, series::addBackup);
+      machine.onChange = change -> {};
+      if (lost.startsWith("after")) series.addBackup();
+    }
+    try (BackupSeries series = start(FLAKY)) {
+      backUpDays(series, 1);
+      series.addBackup();
+    }
+    assertRestores(2);
+    assertRestores(3);
+    assertEquals(List.of(), notices);
+  }
+
+  @Test
+  void aNightlyJobKeepsOneChainForLongerThanAFeedMayLag() {
+    for (int day = 0; day < 5; day++) {
+      try (BackupSeries series = start("/series")) {
+        backUpDays(series, 1);
+      }
+    }
+    assertEquals(List.of(), notices);
+    assertEquals(1, ((List<?>) verify().get("restorable")).size(), verify()::toString);
+  }
+
+  @Test
+  void nothingExpiresWhileNoBackupIsAdded() {
+    try (BackupSeries series = start("/series")) {
+      backUpDays(series, 3);
+      machine.clock.advance(Duration.ofDays(100));
+      series.deleteExpired(machine.clock);
+    }
+    assertRestores(1);
+  }
+
+  @Test
+  void aFullBackupWithoutItsTableReplacesNoEarlierOne() {
+    try (BackupSeries series = start("/series")) {
+      backUpDays(series, 5);
+      machine.disk.delete("/series/000004/000001.sst");
+      backUpDays(series, 2);
+    }
+    assertRestores(1);
+  }
+
+  @Test
+  void verifyNamesEachDamagedAndMissingBackup() {
+    try (BackupSeries series = BackupSeries.start(node.store(), machine.writer(node), "/series", null, notices::add)) {
+      backUpDays(series, 5);
+    }
+    machine.disk.createDirectories("/series/000006/unfinished");
+    assertEquals(true, verify().get("ok"));
+    List<String> backups = BackupChain.numbered(machine.disk, "/series");
+    StoredFiles.flipBit(machine.disk, backups.get(1) + "/000001.sst", 20);
+    machine.disk.delete(backups.get(3) + "/BACKUP");
+    List<?> problems = (List<?>) verify().get("problems");
+    assertEquals(2, problems.size(), problems::toString);
+    assertTrue(problems.get(0).toString().contains("000002/000001.sst"), problems::toString);
+    assertTrue(problems.get(1).toString().contains("before /series/000005 is missing"), problems::toString);
+  }
+}
