@@ -76,6 +76,17 @@ public interface EngineCursor extends AutoCloseable {
    */
   long expiryMillis();
 
+  /**
+   * Returns a cursor that continues this one, and may leave out what is in none of some groups of keys. Closing
+   * either closes both. Preview: this method may change in any release.
+   *
+   * @param groups see {@link nokv.spi.txn.KeyGroups}
+   * @return the cursor to use from now on
+   */
+  default EngineCursor narrow(int groups) {
+    return this;
+  }
+
   /** Releases the files and memory that the cursor pins. */
   @Override
   void close();

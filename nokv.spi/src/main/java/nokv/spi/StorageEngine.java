@@ -11,6 +11,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -268,6 +269,17 @@ public interface StorageEngine extends AutoCloseable {
    */
   default long approximateBytes(int family, KeyRange range) {
     return approximateBytes(range);
+  }
+
+  /**
+   * Draws a few thousand heads of each of the {@link KeyGroups}, without a scan. Their weights add up to an
+   * estimate of all. May block on file reads. Preview: this method may change in any release.
+   *
+   * @param readTimestamp decides which keys have expired
+   * @return the samples; null if the engine cannot draw them
+   */
+  default @Nullable List<KeyGroups.Sample> sampleKeys(long readTimestamp) {
+    return null;
   }
 
   /**

@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
-import java.util.function.Predicate;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.Direction;
@@ -42,6 +42,7 @@ import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.read.AbstractCursor;
 import nokv.engine.lsm.read.AllVersionsCursor;
 import nokv.engine.lsm.read.ForwardCursor;
+import nokv.engine.lsm.read.KeySampler;
 import nokv.engine.lsm.read.PinnedSuperVersion;
 import nokv.engine.lsm.read.PointReader;
 import nokv.engine.lsm.read.RecentVersions;
@@ -61,6 +62,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.ValueStore;
 import nokv.spi.Version;
 import nokv.spi.Vfs;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -280,6 +282,15 @@ final class LsmEngine implements StorageEngine {
   public boolean visitRecent(long version, int family, KeyRange range, Predicate<EngineBatch.Entry> visitor) {
     try (PinnedSuperVersion pinned = pin()) {
       return RecentVersions.visit(reader, pinned, version, family, range, visitor);
+    } catch (RuntimeException e) {
+      throw readFailure(e);
+    }
+  }
+
+  @Override
+  public @Nullable List<KeyGroups.Sample> sampleKeys(long readTimestamp) {
+    try (PinnedSuperVersion pinned = pin()) {
+      return new KeySampler(pinned, readTimestamp).sample();
     } catch (RuntimeException e) {
       throw readFailure(e);
     }

@@ -5,18 +5,21 @@ import nokv.api.ClosedException;
 import nokv.api.Cursor;
 import nokv.api.NoKVException;
 import nokv.spi.EngineCursor;
+import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
 
 /** A cursor over the engine's live entries. Valid as long as its reader is. */
-final class LocalCursor implements Cursor {
+final class LocalCursor implements Cursor, KeyGroups.Narrowable {
   private final AbstractLocalReader reader;
-  private final EngineCursor entries;
+  private final EngineCursor all;
+  private EngineCursor entries;
   private boolean valid;
   private boolean exhausted;
   private boolean closed;
 
   LocalCursor(AbstractLocalReader reader, EngineCursor entries) {
     this.reader = reader;
+    this.all = entries;
     this.entries = entries;
   }
 
@@ -39,6 +42,11 @@ final class LocalCursor implements Cursor {
     valid = false;
     exhausted = false;
     entries.seek(key);
+  }
+
+  @Override
+  public void narrow(int groups) {
+    entries = all.narrow(groups);
   }
 
   @Override

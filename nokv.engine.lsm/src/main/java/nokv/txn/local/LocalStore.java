@@ -40,6 +40,7 @@ import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.feed.Feeds;
+import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
@@ -50,7 +51,7 @@ import org.jspecify.annotations.Nullable;
  * version and not before the oracle's present, so they miss no commit and expiry is exact. Only the engine decides
  * which versions are visible.
  */
-final class LocalStore extends AbstractLocalReader implements KvStore {
+final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups.Sampler {
   /**
    * Interval for ending old snapshots and updating the engine's retention bound. Both also happen after a certain
    * amount of writes.
@@ -174,6 +175,12 @@ final class LocalStore extends AbstractLocalReader implements KvStore {
     check();
     Limits.checkRange(range);
     return engine.approximateBytes(family.id(), range);
+  }
+
+  @Override
+  public @Nullable List<KeyGroups.Sample> sampleKeys() {
+    check();
+    return engine.sampleKeys(readTimestamp());
   }
 
   private long readTimestamp() {

@@ -52,6 +52,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
 
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
+    if (type == Footprint.class) return Optional.of(type.cast(readWriteSet));
     if (type == WriteSet.class) return Optional.of(type.cast(writes));
     return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
   }

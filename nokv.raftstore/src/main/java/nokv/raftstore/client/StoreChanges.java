@@ -10,6 +10,8 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ClosedException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -18,9 +20,12 @@ import nokv.raftstore.proto.AwaitWrite;
 import nokv.raftstore.proto.FindChanges;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.SampleKeys;
 import nokv.raftstore.store.RecentWrites;
 import nokv.spi.Timer;
+import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Asks each store once about the changes of all its regions, which stay asleep. A store that does not answer causes no
@@ -31,6 +36,8 @@ public final class StoreChanges {
   private static final Duration FIND_TIMEOUT = Duration.ofMillis(300);
   /** The alternative is to wake every region. */
   private static final Duration EMPTY_TIMEOUT = Duration.ofSeconds(5);
+  /** How long samples that cover all regions wait for the other stores, which may be further ahead. */
+  private static final Duration SAMPLE_PATIENCE = Duration.ofMillis(200);
   /** A reader whose versions are closer than this follows a steady flow of writes. */
   private static final long BUSY_DISTANCE = Timestamp.of(50, 0);
 
@@ -74,12 +81,14 @@ public final class StoreChanges {
    * Finds regions that have no locks, and in a range no entry of a family that a reader at a version could see.
    *
    * @param family that of the locks to ask only for them
+   * @param groups not 0 = only these {@link KeyGroups} matter
    * @param version a timestamp that the oracle has returned, or an earlier one
    * @return completes with some of these regions; never fails
    */
-  public CompletionStage<UnchangedRegions> empty(Collection<Long> stores, int family, KeyRange range, long version) {
+  public CompletionStage<UnchangedRegions> empty(Collection<Long> stores, int family, int groups, KeyRange range,
+      long version) {
     var find = FindChanges.newBuilder().setFamily(family).setStartKey(ByteString.copyFrom(range.start()))
-        .setEndKey(end(range)).setVersion(version).build();
+        .setEndKey(end(range)).setVersion(version).setGroups(groups).build();
     return stores.isEmpty()
         ? CompletableFuture.completedFuture(UnchangedRegions.NONE)
         : find(stores, find, range, EMPTY_TIMEOUT);
@@ -99,6 +108,32 @@ public final class StoreChanges {
       });
     }
     return found;
+  }
+
+  /**
+   * Draws samples of the grouped keys of all regions.
+   *
+   * @param version decides which keys have expired
+   * @return completes with null if no store that answers can draw those of some region; never fails
+   */
+  public CompletionStage<@Nullable List<KeyGroups.Sample>> sampleKeys(Collection<Long> stores, long version) {
+    var samples = new StoreSamples();
+    var enough = new CompletableFuture<Boolean>();
+    var missing = new AtomicInteger(stores.size());
+    var covered = new AtomicBoolean();
+    Request request = Request.newBuilder().setSampleKeys(SampleKeys.newBuilder().setVersion(version)).build();
+    if (stores.isEmpty()) enough.complete(true);
+    for (long store : stores) {
+      network.call(store, request, EMPTY_TIMEOUT).whenComplete((response, error) -> {
+        if (error == null) samples.add(store, response.getSampleKeys());
+        if (missing.decrementAndGet() == 0) {
+          enough.complete(true);
+        } else if (!covered.get() && samples.combine() != null && !covered.getAndSet(true)) {
+          timer.completeAfter(SAMPLE_PATIENCE).whenComplete((over, closed) -> enough.complete(true));
+        }
+      });
+    }
+    return enough.<@Nullable List<KeyGroups.Sample>>thenApply(done -> samples.combine());
   }
 
   /** Completes when a key of the range may have been written after a version, or after a second. */

@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
@@ -36,6 +37,7 @@ import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
 import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.Options;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -518,6 +520,26 @@ final class SleepingRegionsTest {
     awaitLastingSleep();
     assertEquals(Set.of(5L, 21L), wokenBy(sweep()));
     assertCommitted(20);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void redisKeysAreCountedOnceAndADatabaseIsLocatedWithoutWakingARegion(boolean storeDown) {
+    start(FEW, null);
+    IntFunction<byte[]> key = i -> "r%06d-%d\0\1%c\0".formatted(i % FEW, i, i == 7 ? 1 : 0)
+        .getBytes(StandardCharsets.US_ASCII);
+    var batch = new WriteBatch();
+    for (int i = 0; i < 4 * FEW; i++) batch.put(ColumnFamily.REDIS, key.apply(i), new byte[2]);
+    get(ALL_REGIONS, client.writeAsync(batch));
+    awaitLastingSleep();
+    if (storeDown) store(1).crash();
+    awaitLastingSleep();
+    long now = get(SOON, cluster.oracle.next());
+    var samples = router.storeChanges().sampleKeys(List.of(1L, 2L, 3L), now);
+    var empty = router.storeChanges().empty(List.of(1L, 2L, 3L), ColumnFamily.REDIS.id(), 1 << 1, KeyRange.ALL, now);
+    assertEquals(Set.of(), wokenBy(samples.thenCompose(done -> empty)));
+    assertEquals(4 * FEW, get(SOON, samples).stream().mapToDouble(KeyGroups.Sample::weight).sum(), 0.01);
+    for (int i = 0; i < FEW; i++) assertEquals(i != 7, get(SOON, empty).contains(KeyRange.prefix(key.apply(i))));
   }
 
   @Test

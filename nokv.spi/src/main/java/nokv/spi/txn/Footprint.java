@@ -92,6 +92,14 @@ public final class Footprint {
     addWrite(family, key, WriteSet.Write.DELETE);
   }
 
+  /**
+   * Throws {@link TransactionTooLargeException} if the records of a write set cannot have this size. Preview: this
+   * method may change in any release.
+   */
+  public void checkFits(long records, long keyAndValueBytes) {
+    checkSize(records * WriteSet.OVERHEAD_BYTES + keyAndValueBytes);
+  }
+
   private void addWrite(int family, byte[] key, WriteSet.Write write) {
     if (readOnly)
       throw new InvalidArgumentException("the transaction is read-only; begin a read-write transaction to write");

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Cursor over stored entries merged with the transaction's own writes, which take precedence. Records the keys that it
  * passes in the read set, if there is one.
  */
-public final class TransactionCursor implements Cursor {
+public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
   private final Runnable checkTransaction;
   private final long startTimestamp;
   private final Cursor stored;
@@ -128,6 +128,11 @@ public final class TransactionCursor implements Cursor {
     advanceWrites = true;
     atStored = false;
     currentWrite = null;
+  }
+
+  @Override
+  public void narrow(int groups) {
+    if (stored instanceof KeyGroups.Narrowable narrowable) narrowable.narrow(groups);
   }
 
   private static boolean isAtOrAbove(byte[] key, byte @Nullable [] end) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WriteSet {
   /** Estimated size of an entry without key and value. */
-  private static final int OVERHEAD_BYTES = 64;
+  static final int OVERHEAD_BYTES = 64;
 
   private TreeMap<FamilyKey, Write> writes = new TreeMap<>();
   private int openViews;

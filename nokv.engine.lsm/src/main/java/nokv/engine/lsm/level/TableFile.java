@@ -13,6 +13,7 @@ import nokv.engine.lsm.manifest.ValueSegmentReference;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.InternalKey;
 import nokv.engine.lsm.table.IteratorEntry;
+import nokv.engine.lsm.table.KeyRuns;
 import nokv.engine.lsm.table.PointLookup;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.TableReader;
@@ -32,6 +33,7 @@ public final class TableFile extends RefCounted {
   private final LongAdder skippedEntries = new LongAdder();
   private final AtomicLong scanCost = new AtomicLong();
   private volatile boolean obsolete;
+  private volatile boolean lacksKeyRuns;
 
   TableFile(TableMeta meta, TableReader reader, TableFileManager fileManager) {
     this.meta = meta;
@@ -102,6 +104,13 @@ public final class TableFile extends RefCounted {
         : (long) ((double) inside / Math.max(1, reader.dataBytes()) * meta.bytes()));
   }
 
+  /** Returns where the grouped keys lie; null = an earlier release has written the table, which is then rewritten. */
+  public @Nullable KeyRuns keyRuns() {
+    KeyRuns runs = reader.properties().groupedKeys();
+    if (runs == null) lacksKeyRuns = true;
+    return runs;
+  }
+
   /** Estimated part of the table inside a span, by data blocks. */
   public double share(Span span) {
     if (span.contains(meta.span())) return 1;
@@ -140,13 +149,14 @@ public final class TableFile extends RefCounted {
    * Returns true if enough of the table can be dropped to justify a rewrite: half of it, or an eighth if scans have
    * skipped as many entries without a live one as a merge would read. Deletes and expired entries count as droppable.
    * Without such scans, the table must also have no entry younger than {@value #MIN_AGE_MILLIS} ms, so that a burst of
-   * deletes is not compacted flush by flush.
+   * deletes is not compacted flush by flush. A table whose {@link #keyRuns} were missed is rewritten too.
    *
    * @param retained the oldest version that readers of its keys may still need
    * @param ignoreAge true to skip that rest period
    */
   public boolean isMostlyGarbage(long retained, boolean ignoreAge) {
     if (retained < 0) return false;
+    if (lacksKeyRuns && !ignoreAge) return true;
     long now = Timestamp.physicalMillis(retained);
     long halfExpiry = reader.properties().halfExpired();
     boolean expired = halfExpiry != 0 && halfExpiry <= now;

@@ -14,6 +14,7 @@ import nokv.engine.lsm.table.ValueHeader;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.ValuePointer;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,7 @@ public final class Memtable implements AutoCloseable {
   private static final int RANGE_TOMBSTONE_BYTES = 200;
 
   private final MemtableIndex index;
+  private final WrittenKeys writtenKeys = new WrittenKeys();
   private byte[] key = new byte[128];
 
   private volatile RangeTombstoneIndex rangeTombstones = RangeTombstoneIndex.NONE;
@@ -91,6 +93,7 @@ public final class Memtable implements AutoCloseable {
         expiryMillis);
     MemorySegment.copy(MemorySegment.ofArray(source), valueAt, segment, at, valueBytes);
     index.insert(entry, key, keyLength);
+    if (family == KeyGroups.FAMILY && kind == Kind.PUT) writtenKeys.add(key, keyLength, version, expiryMillis);
     countEntry(version, (long) keyLength + valueLength);
   }
 
@@ -103,6 +106,7 @@ public final class Memtable implements AutoCloseable {
     ValueHeader.writePointer(index.segment(entry), index.keyOffset(entry) + keyLength, version, kind, startTimestamp,
         expiryMillis, pointer);
     index.insert(entry, key, keyLength);
+    if (family == KeyGroups.FAMILY && kind == Kind.PUT) writtenKeys.add(key, keyLength, version, expiryMillis);
     countEntry(version, (long) keyLength + valueLength);
   }
 
@@ -167,6 +171,10 @@ public final class Memtable implements AutoCloseable {
   public @Nullable WriteOrderIterator inWriteOrder(long after) {
     WriteOrderIterator entries = index.inWriteOrder(after);
     return descending ? null : entries;
+  }
+
+  public WrittenKeys writtenKeys() {
+    return writtenKeys;
   }
 
   /** The range tombstones added so far. */

@@ -17,6 +17,7 @@ import nokv.engine.lsm.table.MergingIterator;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.spi.EngineCursor;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -216,6 +217,11 @@ public abstract class AbstractCursor implements EngineCursor {
   /** Sets a task for the first {@link #close}. */
   public final void onClose(Runnable listener) {
     closeListener = listener;
+  }
+
+  @Override
+  public final EngineCursor narrow(int groups) {
+    return family == KeyGroups.FAMILY ? new NarrowedCursor(this, groups) : this;
   }
 
   @Override

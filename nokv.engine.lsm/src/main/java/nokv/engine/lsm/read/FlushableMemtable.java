@@ -10,6 +10,7 @@ import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.memtable.Memtable;
 import nokv.engine.lsm.memtable.MemtablePool;
 import nokv.engine.lsm.memtable.WriteOrderIterator;
+import nokv.engine.lsm.memtable.WrittenKeys;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.PointLookup;
 import nokv.engine.lsm.table.RangeTombstone;
@@ -174,6 +175,10 @@ public final class FlushableMemtable extends RefCounted {
 
   public InternalIterator iterator() {
     return memtable.iterator();
+  }
+
+  WrittenKeys writtenKeys() {
+    return memtable.writtenKeys();
   }
 
   /** See {@link Memtable#inWriteOrder}. */

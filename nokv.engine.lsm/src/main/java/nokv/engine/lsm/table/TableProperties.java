@@ -6,6 +6,7 @@ import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,11 +27,12 @@ import org.jspecify.annotations.Nullable;
  * @param valueBytes size of all values with their headers
  * @param references references to the value store
  * @param storedBytes where the values in the value store lie; {@link StoredBytes#NONE} in tables of earlier builds
+ * @param keyRuns where the grouped keys lie; null in tables of earlier builds, and outside the grouped family
  */
 public record TableProperties(long entries, long deletes, long rangeTombstones, byte @Nullable [] smallest,
     byte @Nullable [] largest, long minVersion, long maxVersion,
     long minSequence, long maxSequence, boolean outOfOrder, long oldestExpiry, long halfExpired, long keyBytes,
-    long valueBytes, List<Reference> references, StoredBytes storedBytes) {
+    long valueBytes, List<Reference> references, StoredBytes storedBytes, @Nullable KeyRuns keyRuns) {
 
   /**
    * The references of the entries to one segment of the value store.
@@ -59,6 +61,18 @@ public record TableProperties(long entries, long deletes, long rangeTombstones, 
   private static final int HALF_EXPIRED = 15;
   /** The size of the values before a key as a varint, and the key. Repeated for each mark. */
   private static final int STORED_BYTES = 16;
+  private static final int KEY_RUNS = 17;
+
+  /** Returns true if the entries from one key to another may include some of the grouped family. */
+  static boolean spansGroups(byte @Nullable [] smallest, byte @Nullable [] largest) {
+    return smallest != null && largest != null && (smallest[0] & 0xff) <= KeyGroups.FAMILY
+        && KeyGroups.FAMILY <= (largest[0] & 0xff);
+  }
+
+  /** Returns where the grouped keys lie; null = the table may have some anywhere. */
+  public @Nullable KeyRuns groupedKeys() {
+    return spansGroups(smallest, largest) ? keyRuns : KeyRuns.NONE;
+  }
 
   byte[] encode() {
     var out = new ByteArrayOutputStream();
@@ -84,6 +98,7 @@ public record TableProperties(long entries, long deletes, long rangeTombstones, 
       System.arraycopy(mark.key(), 0, field, before.length, mark.key().length);
       put(out, STORED_BYTES, field);
     }
+    if (keyRuns != null) put(out, KEY_RUNS, keyRuns.encoded);
     return out.toByteArray();
   }
 
@@ -111,6 +126,7 @@ public record TableProperties(long entries, long deletes, long rangeTombstones, 
     long[] numbers = new long[HALF_EXPIRED + 1];
     byte[] smallest = null;
     byte[] largest = null;
+    KeyRuns keyRuns = null;
     var references = new ArrayList<Reference>();
     var marks = new ArrayList<StoredBytes.Mark>();
     for (int at = 0; at < bytes.length;) {
@@ -122,6 +138,7 @@ public record TableProperties(long entries, long deletes, long rangeTombstones, 
       else if (tag == LARGEST) largest = field;
       else if (tag == REFERENCE) references.add(reference(field));
       else if (tag == STORED_BYTES) marks.add(mark(field));
+      else if (tag == KEY_RUNS) keyRuns = new KeyRuns(field);
       else if (tag > 0 && tag < numbers.length) numbers[tag] = Varint.get(field, 0);
       at += length;
     }
@@ -129,7 +146,7 @@ public record TableProperties(long entries, long deletes, long rangeTombstones, 
         numbers[MIN_VERSION], numbers[MAX_VERSION],
         numbers[MIN_SEQUENCE], numbers[MAX_SEQUENCE], numbers[OUT_OF_ORDER] != 0, numbers[OLDEST_EXPIRY],
         numbers[HALF_EXPIRED], numbers[KEY_BYTES], numbers[VALUE_BYTES], List.copyOf(references),
-        new StoredBytes(List.copyOf(marks), references.stream().mapToLong(Reference::bytes).sum()));
+        new StoredBytes(List.copyOf(marks), references.stream().mapToLong(Reference::bytes).sum()), keyRuns);
   }
 
   private static StoredBytes.Mark mark(byte[] field) {

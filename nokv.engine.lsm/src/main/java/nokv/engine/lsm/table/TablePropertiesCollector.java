@@ -8,6 +8,7 @@ import java.util.Map;
 import nokv.engine.lsm.table.TableProperties.Reference;
 import nokv.spi.Kind;
 import nokv.spi.ValuePointer;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /** Collects the {@link TableProperties} while a table is written. Not thread-safe. */
@@ -43,6 +44,7 @@ final class TablePropertiesCollector {
   private long[] valueExpiries = {};
   private int valueExpiryCount;
   private final StoredBytes.Builder storedBytes = new StoredBytes.Builder();
+  private final KeyRunsCollector keyRuns = new KeyRunsCollector();
   private long keyBytes;
   private long valueBytes;
 
@@ -58,6 +60,7 @@ final class TablePropertiesCollector {
     valueBytes += valueLength;
     header.read(value, valueAt, valueLength, version);
     if (header.kind() == Kind.DELETE) deletes++;
+    if (key[InternalKey.FAMILY_OFFSET] == KeyGroups.FAMILY) keyRuns.add(key, keyLength, version, header);
     long expiry = header.expiryMillis();
     if (expiry != 0) addExpiry(expiry);
     if (!header.isPointer()) return;
@@ -129,8 +132,13 @@ final class TablePropertiesCollector {
     return storedBytes.build();
   }
 
+  @Nullable
+  KeyRuns keyRuns(byte @Nullable [] largest) {
+    return TableProperties.spansGroups(smallest, largest) ? keyRuns.build() : null;
+  }
+
   TableProperties properties(int rangeDeletes, byte @Nullable [] largest, boolean outOfOrder, long halfExpired,
-      StoredBytes stored) {
+      StoredBytes stored, @Nullable KeyRuns runs) {
     boolean empty = entries == 0 && rangeDeletes == 0;
     List<Reference> references = valueSegments.entrySet().stream()
         .map(e -> new Reference(e.getKey().bucket, e.getKey().segment, e.getValue().bytes,
@@ -138,6 +146,6 @@ final class TablePropertiesCollector {
         .toList();
     return new TableProperties(entries, deletes, rangeDeletes, smallest, largest, empty ? 0 : minVersion, maxVersion,
         empty ? 0 : minSequence, maxSequence,
-        outOfOrder, oldestExpiry, halfExpired, keyBytes, valueBytes, references, stored);
+        outOfOrder, oldestExpiry, halfExpired, keyBytes, valueBytes, references, stored, runs);
   }
 }

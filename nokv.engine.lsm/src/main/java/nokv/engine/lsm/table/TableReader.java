@@ -151,7 +151,8 @@ public final class TableReader implements AutoCloseable {
 
   /** Bytes of memory the open table needs, independent of the cache. */
   public long pinnedBytes() {
-    return index.bytes() + (long) index.blocks() * Integer.BYTES + properties.storedBytes().bytes();
+    return index.bytes() + (long) index.blocks() * Integer.BYTES + properties.storedBytes().bytes()
+        + (properties.keyRuns() instanceof KeyRuns runs ? runs.encoded.length : 0);
   }
 
   /** Size of all data blocks. */

@@ -44,7 +44,8 @@ final class TableVerifier {
     byte[] largest = lastLength == 0 ? null : Arrays.copyOf(last, lastLength - InternalKey.TRAILER_BYTES);
     TableProperties found = statistics.properties(table.rangeTombstones().size(), largest, expected.outOfOrder(),
         expected.halfExpired(),
-        expected.storedBytes().marks().isEmpty() ? expected.storedBytes() : statistics.storedBytes());
+        expected.storedBytes().marks().isEmpty() ? expected.storedBytes() : statistics.storedBytes(),
+        expected.keyRuns());
     if (!Arrays.equals(expected.encode(), found.encode()))
       throw fault(footer.handles()[TableFormat.PROPERTIES].offset(), "the properties are " + expected
           + ", but the content has " + found);

@@ -170,7 +170,7 @@ public final class TableWriter implements AutoCloseable {
     handles[TableFormat.INDEX] = writeBlock(indexOfParts.finish());
     byte[] largest = previousLength == 0 ? null : Arrays.copyOf(previous, previousLength - InternalKey.TRAILER_BYTES);
     TableProperties properties = statistics.properties(rangeTombstones.size(), largest, outOfOrder,
-        statistics.halfExpired(), statistics.storedBytes());
+        statistics.halfExpired(), statistics.storedBytes(), statistics.keyRuns(largest));
     handles[TableFormat.PROPERTIES] = writeBlock(properties.encode());
     MemorySegment footer = arena.allocate(TableFormat.FOOTER_BYTES);
     TableFormat.writeFooter(footer, handles);

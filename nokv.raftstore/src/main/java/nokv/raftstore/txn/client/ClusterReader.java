@@ -142,10 +142,11 @@ final class ClusterReader {
   record Page<E>(List<E> entries, @Nullable KeyRange rest, long version) {}
 
   /** Reads the next entries of a range, in its direction. A page covers at most one region and may be empty. */
-  CompletionStage<Page<Entry>> page(int family, KeyRange range, Direction direction, int limit, long version) {
+  CompletionStage<Page<Entry>> page(int family, int groups, KeyRange range, Direction direction, int limit,
+      long version) {
     if (range.isEmpty()) return CompletableFuture.completedFuture(new Page<>(List.of(), null, version));
     var scan = Scan.newBuilder().setFamily(family).setReverse(direction == Direction.REVERSE).setLimit(limit)
-        .setMaxBytes(PAGE_BYTES).setVersion(version);
+        .setMaxBytes(PAGE_BYTES).setVersion(version).setGroups(groups);
     return page(scan.build(), range, ProtoConversions::entry, parts.begin());
   }
 
@@ -164,8 +165,8 @@ final class ClusterReader {
   }
 
   /** Finds regions in which a scan of a range would read nothing, without waking them. Never fails. */
-  CompletionStage<UnchangedRegions> emptyRegions(int family, KeyRange range, long version) {
-    return parts.router().storeChanges().empty(parts.router().stores().ids(), family, range, version);
+  CompletionStage<UnchangedRegions> emptyRegions(int family, int groups, KeyRange range, long version) {
+    return parts.router().storeChanges().empty(parts.router().stores().ids(), family, groups, range, version);
   }
 
   /**

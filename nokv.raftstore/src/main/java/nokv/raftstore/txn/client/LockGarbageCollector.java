@@ -40,7 +40,7 @@ public final class LockGarbageCollector {
   }
 
   private CompletableFuture<@Nullable Void> askAndResolveFrom(byte[] from, long version) {
-    return router.storeChanges().empty(router.stores().ids(), ColumnFamily.LOCK.id(), KeyRange.ALL, version)
+    return router.storeChanges().empty(router.stores().ids(), ColumnFamily.LOCK.id(), 0, KeyRange.ALL, version)
         .thenCompose(unlocked -> resolveFrom(from, version, unlocked, 0)).toCompletableFuture();
   }
 

@@ -9,13 +9,14 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** Cursor that reads a range in pages and fetches the next page while the current one is read. */
-final class PagedCursor implements Cursor {
+final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private static final int FIRST_PAGE_ENTRIES = 32;
   private static final int LARGEST_PAGE_ENTRIES = 1024;
 
@@ -28,6 +29,8 @@ final class PagedCursor implements Cursor {
   private @Nullable CompletionStage<ClusterReader.Page<Entry>> nextPage;
   private List<Entry> page = List.of();
   private int position = -1;
+  /** True after a seek within the page, until the next move. */
+  private boolean sought;
   private boolean closed;
 
   PagedCursor(AbstractAsyncReader reader, int family, KeyRange range, Direction direction, long version,
@@ -49,6 +52,7 @@ final class PagedCursor implements Cursor {
   @Override
   public boolean next() {
     check();
+    sought = false;
     position++;
     while (position >= page.size()) {
       var awaited = nextPage;
@@ -69,11 +73,33 @@ final class PagedCursor implements Cursor {
   public void seek(byte[] key) {
     check();
     Limits.checkKey(key);
+    if (seekInPage(key)) return;
     page = List.of();
     position = -1;
     pageEntries = FIRST_PAGE_ENTRIES;
     KeyRange rest = rangeFrom(key);
     nextPage = rest == null ? null : fetchPage(rest);
+  }
+
+  /** Returns false if the key is not between the current entry and the last one of the page. */
+  private boolean seekInPage(byte[] key) {
+    if (position < 0 || position >= page.size() || !isBefore(page.get(position), key)
+        || isBefore(page.getLast(), key)) {
+      return false;
+    }
+    while (isBefore(page.get(position + 1), key)) position++;
+    sought = true;
+    return true;
+  }
+
+  private boolean isBefore(Entry entry, byte[] key) {
+    int order = Arrays.compareUnsigned(entry.key(), key);
+    return direction == Direction.FORWARD ? order < 0 : order > 0;
+  }
+
+  @Override
+  public void narrow(int groups) {
+    scan.groups = groups;
   }
 
   private @Nullable KeyRange rangeFrom(byte[] key) {
@@ -87,7 +113,7 @@ final class PagedCursor implements Cursor {
 
   private Entry current() {
     check();
-    if (position < 0 || position >= page.size())
+    if (sought || position < 0 || position >= page.size())
       throw new IllegalStateException("the cursor has no current entry: next() has not returned true");
     return page.get(position);
   }

@@ -27,6 +27,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
+import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
@@ -47,6 +48,7 @@ import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
+import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.KeyHistory;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
@@ -61,7 +63,13 @@ import org.jspecify.annotations.Nullable;
  * committed state. Reads of several keys use a timestamp of the oracle. A write outside a transaction overwrites newer
  * versions: in one phase if its keys belong to one region, otherwise as a transaction that is repeated on a conflict.
  */
-public final class RaftStore extends AbstractAsyncReader implements KvStore, RegionLookup, BatchReader, KeyHistory {
+public final class RaftStore extends AbstractAsyncReader
+    implements
+      KvStore,
+      RegionLookup,
+      BatchReader,
+      KeyHistory,
+      KeyGroups.Sampler {
   private static final int BLIND_ATTEMPTS = 32;
   /** Regions in which a range is deleted at a time. */
   private static final int DELETED_REGIONS = 32;
@@ -194,6 +202,12 @@ public final class RaftStore extends AbstractAsyncReader implements KvStore, Reg
       start = RegionRange.end(answer.region().getEndKey());
     }
     return bytes;
+  }
+
+  @Override
+  public @Nullable List<KeyGroups.Sample> sampleKeys() {
+    check();
+    return Stages.await(storeChanges.sampleKeys(router.stores().ids(), Timestamp.endOf(now())));
   }
 
   @Override

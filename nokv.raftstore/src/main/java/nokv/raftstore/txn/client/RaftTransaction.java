@@ -56,6 +56,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
 
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
+    if (type == Footprint.class) return Optional.of(type.cast(footprint));
     if (type == WriteSet.class) return Optional.of(type.cast(writes));
     return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
   }

@@ -27,6 +27,8 @@ final class RangeScan {
   private final long version;
   private final AtomicInteger emptyPages = new AtomicInteger();
   private volatile @Nullable CompletionStage<UnchangedRegions> emptyRegions;
+  /** Not 0 = pages may leave out what is in none of these {@link nokv.spi.txn.KeyGroups}. */
+  volatile int groups;
 
   RangeScan(ClusterReader reader, int family, KeyRange range, Direction direction, long version) {
     this.reader = reader;
@@ -42,7 +44,7 @@ final class RangeScan {
     if (direction == Direction.FORWARD
         && emptyPages.get() >= (empty == null ? EMPTY_PAGES : UnchangedRegions.RENEW_AFTER_READS)) {
       emptyPages.set(0);
-      empty = reader.emptyRegions(family, range, version);
+      empty = reader.emptyRegions(family, groups, range, version);
       emptyRegions = empty;
     }
     if (empty == null) return read(rest, limit);
@@ -55,7 +57,7 @@ final class RangeScan {
   }
 
   private CompletionStage<Page<Entry>> read(KeyRange rest, int limit) {
-    return reader.page(family, rest, direction, limit, version).thenApply(page -> {
+    return reader.page(family, groups, rest, direction, limit, version).thenApply(page -> {
       emptyPages.updateAndGet(count -> page.entries().isEmpty() ? count + 1 : 0);
       return page;
     });

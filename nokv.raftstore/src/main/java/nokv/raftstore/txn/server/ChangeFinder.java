@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.server;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -15,9 +16,12 @@ import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.FindChanges;
 import nokv.raftstore.proto.FindChangesResult;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.SampleKeys;
+import nokv.raftstore.proto.SampleKeysResult;
 import nokv.raftstore.store.RecentWrites;
 import nokv.raftstore.store.RegionAccess;
 import nokv.spi.EngineCursor;
+import nokv.spi.txn.KeyGroups;
 
 /*
  * How a store confirms that regions have no changes, without waking them
@@ -37,7 +41,7 @@ import nokv.spi.EngineCursor;
  * No clock is involved, and nothing is promised beyond the timestamp of one request.
  */
 
-/** Answers {@link FindChanges} for all regions of a store. Thread-safe; never blocks the caller. */
+/** Answers {@link FindChanges} and {@link SampleKeys} for all regions of a store. Thread-safe; never blocks. */
 final class ChangeFinder {
   /** A leader without locks, and the part of the range in its region. */
   private record Unlocked(RegionAccess.PeerState peer, KeyRange part, FindChangesResult.PeerState.Builder answer) {}
@@ -68,6 +72,23 @@ final class ChangeFinder {
       }
     }
     return regions.peerStates().thenApplyAsync(peers -> describe(request, range, calm, peers), io);
+  }
+
+  CompletionStage<SampleKeysResult> sample(SampleKeys request) {
+    return regions.peerStates().thenApplyAsync(peers -> {
+      var result = SampleKeysResult.newBuilder();
+      List<KeyGroups.Sample> samples = reader.records().engine.sampleKeys(request.getVersion());
+      if (samples == null) return result.build();
+      for (RegionAccess.PeerState peer : peers) {
+        result.addReplicasBuilder().setStartKey(peer.region().getStartKey()).setEndKey(peer.region().getEndKey())
+            .setEpochVersion(peer.region().getEpoch().getVersion()).setApplied(peer.applied());
+      }
+      for (KeyGroups.Sample sample : samples) {
+        result.addSamplesBuilder().setKey(ByteString.copyFrom(sample.key())).setExpiryMillis(sample.expiryMillis())
+            .setWeight(sample.weight());
+      }
+      return result.build();
+    }, io);
   }
 
   private FindChangesResult describe(FindChanges request, KeyRange range, Map<Long, Long> calm,
@@ -122,7 +143,8 @@ final class ChangeFinder {
     if (request.getFamily() == RecentWrites.EVERY_FAMILY) return List.of();
     candidates.sort(Comparator.comparing(each -> each.part.start(), Arrays::compareUnsigned));
     var empty = new ArrayList<Unlocked>();
-    try (EngineCursor cursor = reader.records().engine.versions(request.getFamily(), range, null)) {
+    try (EngineCursor all = reader.records().engine.versions(request.getFamily(), range, null)) {
+      EngineCursor cursor = request.getGroups() == 0 ? all : all.narrow(request.getGroups());
       byte[] next = cursor.next() ? cursor.key() : null;
       for (Unlocked each : candidates) {
         if (next != null && Arrays.compareUnsigned(next, each.part.start()) < 0) {

@@ -260,7 +260,8 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   private boolean addPage(Scan scan, KeyRange range, Direction direction, long region, ScanResult.Builder result) {
     if (scan.getSince() != 0) return addChanges(scan, range, region, result);
     long bytes = 0;
-    try (EngineCursor cursor = records.engine.scan(scan.getFamily(), range, direction, scan.getVersion(), null)) {
+    try (EngineCursor all = records.engine.scan(scan.getFamily(), range, direction, scan.getVersion(), null)) {
+      EngineCursor cursor = scan.getGroups() == 0 ? all : all.narrow(scan.getGroups());
       while (result.getEntriesCount() < scan.getLimit() && bytes < Math.max(1, scan.getMaxBytes())) {
         if (!cursor.next()) return false;
         byte[] key = cursor.key();

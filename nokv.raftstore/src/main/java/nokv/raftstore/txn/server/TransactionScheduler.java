@@ -154,6 +154,8 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
           .setScan(mvccReader.scan(request.getScan(), lead.region())).build());
       case FIND_CHANGES -> changeFinder.find(request.getFindChanges())
           .thenApply(found -> Response.newBuilder().setFindChanges(found).build());
+      case SAMPLE_KEYS -> changeFinder.sample(request.getSampleKeys())
+          .thenApply(found -> Response.newBuilder().setSampleKeys(found).build());
       case AWAIT_WRITE -> awaitWrite(request.getAwaitWrite());
       case REFRESH ->
         read(request, (lead, now) -> Response.newBuilder()
