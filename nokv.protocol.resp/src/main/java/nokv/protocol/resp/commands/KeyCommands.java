@@ -12,9 +12,12 @@ import nokv.protocol.resp.commands.data.DatabaseOperations;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
+import nokv.protocol.resp.commands.data.Preparation;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.protocol.resp.commands.data.StagedCopy;
 import nokv.protocol.resp.commands.data.StringSplitter;
+import nokv.protocol.resp.commands.data.SwapCheck;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
@@ -150,11 +153,15 @@ public final class KeyCommands {
 
   static void rename(Call call) {
     rename(call, true);
-    call.reply().ok();
+    if (!call.isBlocked()) call.reply().ok();
   }
 
   static void renamenx(Call call) {
-    call.reply().integer(rename(call, false) ? 1 : 0);
+    replyDone(call, rename(call, false));
+  }
+
+  private static void replyDone(Call call, boolean done) {
+    if (!call.isBlocked()) call.reply().integer(done ? 1 : 0);
   }
 
   private static boolean rename(Call call, boolean replace) {
@@ -162,7 +169,7 @@ public final class KeyCommands {
     if (source == null) throw RedisError.NO_SUCH_KEY;
     boolean same = java.util.Arrays.equals(call.arg(1), call.arg(2));
     if (same || !replace && call.keys.exists(call.arg(2))) return false;
-    copyValue(call, source, call.keys.database(), call.arg(2));
+    if (!copyValue(call, source, call.keys.database(), call.arg(2))) return false;
     call.keys.remove(call.arg(1));
     call.addEvent(call.arg(1), "rename_from");
     call.addEvent(call.arg(2), "rename_to");
@@ -184,7 +191,7 @@ public final class KeyCommands {
     Entry source = call.entry(1);
     boolean copied = source != null && copyIfAbsent(call, source, to, call.arg(2), replace);
     if (copied) call.changes.events.add(to, call.arg(2), "copy_to");
-    call.reply().integer(copied ? 1 : 0);
+    replyDone(call, copied);
   }
 
   static void move(Call call) {
@@ -198,7 +205,7 @@ public final class KeyCommands {
       call.addEvent(call.arg(1), "move_from");
       call.changes.events.add(to, call.arg(1), "move_to");
     }
-    call.reply().integer(moved ? 1 : 0);
+    replyDone(call, moved);
   }
 
   private static boolean copyIfAbsent(Call call, Entry source, int to, byte[] target, boolean replace) {
@@ -206,25 +213,38 @@ public final class KeyCommands {
     call.keys.database(to);
     boolean free = replace || !call.keys.exists(target);
     call.keys.database(from);
-    if (free) copyValue(call, source, to, target);
-    return free;
+    return free && copyValue(call, source, to, target);
   }
 
-  /** Copies the value of argument 1 to another key, with its expiry. */
-  private static void copyValue(Call call, Entry source, int to, byte[] target) {
+  /** Copies the value of argument 1 to another key, with its expiry. Returns false if that has to be prepared first. */
+  private static boolean copyValue(Call call, Entry source, int to, byte[] target) {
+    boolean single = !Metadata.hasElements(source.value());
+    if (!single && call.mayBlock()) {
+      boolean moves = !call.name().equals("copy");
+      if (call.prepared() instanceof StagedCopy staged && staged.publish(call.keys, source, moves)) return true;
+      Preparation next = StagedCopy.of(RedisCollection.of(call.keys, call.arg(1), source), to, target,
+          call.context.random(), call.prepared());
+      if (next != null && call.prepare(next)) return false;
+    }
     int from = call.keys.database();
     call.keys.database(to);
     call.keys.remove(target);
-    boolean single = !Metadata.hasElements(source.value());
     if (single) call.keys.put(target, source.value(), source.expiryMillis());
     call.keys.database(from);
     if (!single) RedisCollection.of(call.keys, call.arg(1), source).copyTo(to, target);
+    return true;
   }
 
   public static void swapdb(Call call) {
     int first = database(call, 1, "first");
     int second = database(call, 2, "second");
-    if (first != second) DatabaseOperations.swap(call.keys, first, second);
+    if (first != second) {
+      int both = 1 << first | 1 << second;
+      if (call.prepared() instanceof SwapCheck checked) checked.throwIfRefused();
+      else if (call.prepare(new SwapCheck(call.keys, both))) return;
+      else SwapCheck.check(call.keys, both);
+      DatabaseOperations.swap(call.keys, first, second);
+    }
     call.reply().ok();
   }
 
@@ -328,14 +348,21 @@ public final class KeyCommands {
     return RedisNumbers.parseLong(text, 0, text.length);
   }
 
-  /** Selects a random key: the one next to a random position. */
+  /** Selects a random key: any of a few, or the one next to a random position. */
   static final class RandomKey {
+    private static final int FEW = 16;
+
     private RandomKey() {}
 
     static byte @Nullable [] pick(Keyspace keys, long random) {
-      byte[] first = endKey(keys, KeyRange.ALL, Direction.FORWARD);
-      byte[] last = first == null ? null : endKey(keys, KeyRange.ALL, Direction.REVERSE);
-      if (first == null || last == null) return null;
+      var lowest = new ArrayList<byte[]>();
+      try (KeyIterator iterator = keys.keyIterator(KeyRange.ALL)) {
+        while (lowest.size() <= FEW && iterator.next()) lowest.add(iterator.key());
+      }
+      if (lowest.size() <= FEW) return lowest.isEmpty() ? null : lowest.get(Math.floorMod(random, lowest.size()));
+      byte[] first = lowest.getFirst();
+      byte[] last = endKey(keys, KeyRange.ALL, Direction.REVERSE);
+      if (last == null) return null;
       byte[] start = RedisKey.prefix(randomPosition(first, last, random));
       Direction direction = (random & 1) == 0 ? Direction.FORWARD : Direction.REVERSE;
       byte[] drawn = endKey(keys,

@@ -206,11 +206,7 @@ final class ListCommands {
     if (list != null) {
       long from = Math.min(start < 0 ? Math.max(0, start + list.size) : start, list.size);
       long to = Math.min(end < 0 ? end + list.size : end, list.size - 1);
-      long keep = Math.max(0, to - from + 1);
-      call.keys.limit.count(list.size - keep);
-      for (long i = 0; i < list.size; i++) if (i < from || i >= from + keep) list.delete(ITEM, position(list.head + i));
-      list.head += from;
-      list.size = keep;
+      list.keep(from, Math.max(0, to - from + 1));
       list.save();
     }
     call.reply().ok();
@@ -224,21 +220,29 @@ final class ListCommands {
       call.reply().integer(0);
       return;
     }
-    List<byte[]> items = items(list, 0, -1);
-    int at = 0;
-    while (at < items.size() && !Arrays.equals(items.get(at), call.arg(3))) at++;
-    if (at == items.size()) {
+    // Reads up to the pivot, and moves the items on the shorter side.
+    var items = new ArrayList<byte[]>();
+    boolean found = false;
+    try (var iterator = list.iterator(ITEM, new KeyRange(position(list.head), position(list.head + list.size)),
+        Direction.FORWARD)) {
+      while (!found && iterator.next()) {
+        items.add(iterator.value());
+        found = Arrays.equals(items.getLast(), call.arg(3));
+      }
+    }
+    if (!found) {
       call.reply().integer(-1);
       return;
     }
-    if (after) at++;
-    items.add(at, call.arg(4));
-    if (at <= items.size() / 2) {
+    int at = after ? items.size() : items.size() - 1;
+    if (at <= (list.size + 1) / 2) {
       list.head--;
-      for (int i = 0; i <= at; i++) list.put(ITEM, position(list.head + i), items.get(i));
+      for (int i = 0; i < at; i++) list.put(ITEM, position(list.head + i), items.get(i));
     } else {
-      for (int i = at; i < items.size(); i++) list.put(ITEM, position(list.head + i), items.get(i));
+      List<byte[]> later = items(list, at, -1);
+      for (int i = 0; i < later.size(); i++) list.put(ITEM, position(list.head + at + 1 + i), later.get(i));
     }
+    list.put(ITEM, position(list.head + at), call.arg(4));
     list.size++;
     list.save();
     call.reply().integer(list.size);

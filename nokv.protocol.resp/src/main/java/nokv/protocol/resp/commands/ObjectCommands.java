@@ -156,22 +156,28 @@ public final class ObjectCommands {
   }
 
   public static void memoryUsage(Call call) {
+    long samples = RedisCollection.DEFAULT_SAMPLES;
     for (int i = 3; i < call.count(); i += 2) {
       if (!call.is(i, "SAMPLES") || i + 1 == call.count()) throw RedisError.SYNTAX;
-      if (call.integer(i + 1) < 0) throw RedisError.SYNTAX;
+      samples = call.integer(i + 1);
+      if (samples < 0) throw RedisError.SYNTAX;
     }
     Entry entry = entryOrNil(call, 2);
     if (entry == null) return;
-    long bytes = (long) KEY_OVERHEAD_BYTES + call.arg(2).length + entry.value().length;
-    if (Metadata.hasElements(entry.value())) bytes += RedisCollection.of(call.keys, call.arg(2), entry).byteSize();
-    call.reply().integer(bytes);
+    call.reply().integer(KEY_OVERHEAD_BYTES + call.arg(2).length + byteSize(call, entry, samples));
+  }
+
+  private static long byteSize(Call call, Entry entry, long samples) {
+    return entry.value().length
+        + (Metadata.hasElements(entry.value())
+            ? RedisCollection.of(call.keys, call.arg(2), entry).byteSize(samples)
+            : 0);
   }
 
   public static void debugObject(Call call) {
     Entry entry = call.entry(2);
     if (entry == null) throw RedisError.NO_SUCH_KEY;
-    long bytes = entry.value().length
-        + (Metadata.hasElements(entry.value()) ? RedisCollection.of(call.keys, call.arg(2), entry).byteSize() : 0);
+    long bytes = byteSize(call, entry, RedisCollection.DEFAULT_SAMPLES);
     call.reply().simple("Value at:0x" + Integer.toHexString(java.util.Arrays.hashCode(call.arg(2)))
         + " refcount:1 encoding:" + encoding(call, call.arg(2), entry) + " serializedlength:" + bytes
         + " lru:" + (Timestamp.physicalMillis(entry.version()) / 1000 & 0xffffff) + " lru_seconds_idle:"

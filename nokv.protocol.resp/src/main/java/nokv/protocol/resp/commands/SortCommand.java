@@ -5,13 +5,16 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import nokv.api.Direction;
 import nokv.api.Entry;
+import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.protocol.resp.commands.data.RedisList;
 import nokv.protocol.resp.commands.data.SortedSet;
 import nokv.protocol.resp.commands.data.SortedSetRange;
 import nokv.protocol.resp.commands.data.StringValue;
@@ -91,11 +94,13 @@ final class SortCommand {
     call.view.pinSnapshot();
     Entry entry = call.entry(1);
     Type type = entry == null ? Type.LIST : Metadata.type(entry.value());
-    List<byte[]> values = values(call, entry, type);
     boolean unsorted = options.by != null && indexOf(options.by, '*', 0) < 0;
     // Redis sorts a set by its members if the result is stored, which is the order of their records.
-    if (unsorted && options.descending && (type != Type.SET || options.store != null))
-      java.util.Collections.reverse(values);
+    boolean reverse = unsorted && options.descending && (type != Type.SET || options.store != null);
+    long needed = unsorted && options.limit >= 0
+        ? Math.clamp(options.offset, 0, Integer.MAX_VALUE) + (long) Math.clamp(options.limit, 0, Integer.MAX_VALUE)
+        : Long.MAX_VALUE;
+    List<byte[]> values = values(call, entry, type, reverse, needed);
     if (!unsorted) values = sorted(call, values, options);
     int from = (int) Math.min(Math.max(options.offset, 0), values.size());
     int to = options.limit < 0
@@ -104,18 +109,23 @@ final class SortCommand {
     reply(call, values.subList(from, to), options);
   }
 
-  private static List<byte[]> values(Call call, @Nullable Entry entry, Type type) {
+  private static List<byte[]> values(Call call, @Nullable Entry entry, Type type, boolean reverse, long limit) {
     var values = new ArrayList<byte[]>();
     if (entry == null) return values;
     if (type == Type.ZSET) {
       var set = SortedSet.find(call.keys, call.arg(1));
-      if (set != null) for (var member : set.range(SortedSetRange.ALL, false, 0, -1)) values.add(member.member());
+      if (set != null) for (var member : set.range(SortedSetRange.ALL, reverse, 0, limit)) values.add(member.member());
       return values;
     }
     if (type != Type.LIST && type != Type.SET) throw RedisError.WRONG_TYPE;
-    try (var iterator = RedisCollection.of(call.keys, call.arg(1), entry)
-        .iterator(type == Type.LIST ? RedisCollection.LIST_ITEM : RedisCollection.SET_MEMBER)) {
-      while (iterator.next()) values.add(type == Type.LIST ? iterator.value() : iterator.element());
+    RedisCollection collection = RedisCollection.of(call.keys, call.arg(1), entry);
+    KeyRange range = collection instanceof RedisList list
+        ? new KeyRange(RedisList.listElement(list.head), RedisList.listElement(list.head + list.size))
+        : KeyRange.ALL;
+    try (var iterator = collection.iterator(type == Type.LIST ? RedisCollection.LIST_ITEM : RedisCollection.SET_MEMBER,
+        range, reverse ? Direction.REVERSE : Direction.FORWARD)) {
+      while (values.size() < limit && iterator.next())
+        values.add(type == Type.LIST ? iterator.value() : iterator.element());
     }
     return values;
   }

@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.DoubleBinaryOperator;
+import java.util.function.Predicate;
+import nokv.api.Direction;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.data.Keyspace;
@@ -15,7 +17,6 @@ import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RankedCollection;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.SortedSet;
-import nokv.protocol.resp.commands.data.SortedSetRange;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.redis.SortedSetValue.ScoredMember;
@@ -71,16 +72,24 @@ final class SortedSetAlgebra {
 
     List<ScoredMember> members() {
       var members = new ArrayList<ScoredMember>();
+      forEach(members::add);
+      return members;
+    }
+
+    /** Passes the members to an action until it returns false. */
+    void forEach(Predicate<ScoredMember> action) {
       if (sorted != null) {
-        for (ScoredMember member : sorted.range(SortedSetRange.ALL, false, 0, -1)) {
-          members.add(new ScoredMember(member.member(), weighted(member.score())));
+        try (var iterator = sorted.iterator(Direction.FORWARD)) {
+          while (iterator.next()) {
+            ScoredMember member = SortedSet.memberAt(iterator);
+            if (!action.test(new ScoredMember(member.member(), weighted(member.score())))) return;
+          }
         }
       } else if (plain != null) {
         try (var iterator = plain.iterator(RedisCollection.SET_MEMBER)) {
-          while (iterator.next()) members.add(new ScoredMember(iterator.element(), weighted(1)));
+          while (iterator.next()) if (!action.test(new ScoredMember(iterator.element(), weighted(1)))) return;
         }
       }
-      return members;
     }
   }
 
@@ -179,15 +188,15 @@ final class SortedSetAlgebra {
   private static List<ScoredMember> intersection(List<Source> sources, DoubleBinaryOperator aggregate, long limit) {
     sources.sort(Comparator.comparingLong(Source::size));
     var found = new ArrayList<ScoredMember>();
-    for (ScoredMember member : sources.getFirst().members()) {
+    sources.getFirst().forEach(member -> {
       Double score = member.score();
       for (int i = 1; i < sources.size() && score != null; i++) {
         Double other = sources.get(i).scoreOf(member.member());
         score = other == null ? null : Double.valueOf(aggregate.applyAsDouble(score, other));
       }
       if (score != null) found.add(new ScoredMember(member.member(), score));
-      if (found.size() == limit) break;
-    }
+      return found.size() < limit;
+    });
     return found;
   }
 

@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import nokv.api.Entry;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Preparation;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.StoreView;
 import nokv.protocol.resp.wire.ByteString;
@@ -33,6 +34,8 @@ public final class Call {
   private boolean blockable;
   private @Nullable ByteString written;
   private @Nullable BlockingRequest blockingRequest;
+  private @Nullable Preparation wanted;
+  private @Nullable Preparation prepared;
 
   /**
    * A blocking command's request to wait for keys.
@@ -115,9 +118,9 @@ public final class Call {
     return blockable;
   }
 
-  /** Returns true if the current request has blocked. */
+  /** Returns true if the current request has blocked, or waits for a preparation. */
   public boolean isBlocked() {
-    return blockingRequest != null;
+    return blockingRequest != null || wanted != null;
   }
 
   /** Returns true if the request was blocked before and is executed again after a write to one of its keys. */
@@ -193,6 +196,32 @@ public final class Call {
     BlockingRequest taken = blockingRequest;
     blockingRequest = null;
     return taken;
+  }
+
+  /**
+   * Ends the current command, which must not have written or replied. It is executed again after a preparation.
+   *
+   * @return false if the command may not block here
+   */
+  public boolean prepare(Preparation preparation) {
+    if (blockable) wanted = preparation;
+    return blockable;
+  }
+
+  /** Returns the preparation that the last command waits for, and clears it; null = none. */
+  public @Nullable Preparation takePreparation() {
+    Preparation taken = wanted;
+    wanted = null;
+    return taken;
+  }
+
+  /** Sets the preparation that has run for the next request; null = none. */
+  public void setPrepared(@Nullable Preparation preparation) {
+    prepared = preparation;
+  }
+
+  public @Nullable Preparation prepared() {
+    return prepared;
   }
 
   public Request request() {

@@ -214,6 +214,17 @@ public final class ChangeSet {
     if (dataSize.isMeasured()) growthBytes -= Math.min(bytes, dataSize.bytes());
   }
 
+  /** Returns true if {@link #addDeletedBytes} needs the bytes. */
+  boolean countsBytes() {
+    return dataSize.isMeasured();
+  }
+
+  /** Records that a key has become a {@link StagedCopy}, whose elements this commit does not write. */
+  void addCopy(WrittenRecords.Copy copy, long addedBytes) {
+    if (records != null) records.addCopy(copy);
+    if (dataSize.isMeasured()) growthBytes += addedBytes;
+  }
+
   void addExpiredFields(int count) {
     expiredFields += count;
   }

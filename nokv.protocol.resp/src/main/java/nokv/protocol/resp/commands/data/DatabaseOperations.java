@@ -3,7 +3,6 @@ package nokv.protocol.resp.commands.data;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import nokv.api.Cursor;
@@ -11,6 +10,8 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.WriteBatch;
+import nokv.spi.txn.KeyGroups;
+import org.jspecify.annotations.Nullable;
 
 /** Operations on whole Redis databases: FLUSHDB, FLUSHALL and SWAPDB. */
 public final class DatabaseOperations {
@@ -21,6 +22,8 @@ public final class DatabaseOperations {
   private static final long FLUSH_BATCH_BYTES = 2 << 20;
   /** Approximate bytes that the deletion of a record takes besides its key. */
   private static final int RECORD_BYTES = 50;
+  /** After so many records of the database in a row, a range delete takes the rest of them. */
+  private static final int MIN_RUN = 1024;
 
   private DatabaseOperations() {}
 
@@ -28,35 +31,67 @@ public final class DatabaseOperations {
    * Deletes every key of one database, or of all databases.
    *
    * <p>In a write batch, this is a single range delete if all databases are flushed, or if no other database has keys
-   * and no other writer can add some. Otherwise the records are deleted one by one; outside a transaction, in several
-   * writes, so that a database of any size can be flushed.
+   * and no other writer can add some. Otherwise the records are deleted one by one, or without other writers in runs;
+   * outside a transaction, in several writes, so that a database of any size can be flushed.
    *
    * @param database -1 = all databases
    */
   public static void flush(Keyspace keys, int database) {
     keys.changes.addFlush(database);
     WriteBatch writes = keys.view.batch;
-    if (writes != null && (database < 0 || !keys.view.sharedStore && !hasOtherDatabases(keys, database))) {
+    boolean shared = writes != null && keys.view.sharedStore;
+    if (writes != null && (database < 0 || !shared && nextOfOthers(keys, database, KeyRange.ALL) == null)) {
       writes.deleteRange(Keyspace.REDIS, KeyRange.ALL);
       keys.changes.addDeletedBytes(Long.MAX_VALUE);
       return;
     }
-    try (Cursor cursor = keys.scan(KeyRange.ALL, Direction.FORWARD)) {
-      while (cursor.next()) {
-        byte[] encoded = cursor.key();
-        if (database >= 0 && RedisKey.db(encoded, RedisKey.terminator(encoded)) != database) continue;
-        keys.changes.addDeletedBytes(encoded.length + cursor.valueView().byteSize());
-        if (writes == null) {
-          keys.view.write(Keyspace.REDIS, encoded, null, 0);
-          continue;
+    try (Cursor cursor = records(keys, database)) {
+      if (writes != null) {
+        deleteInParts(keys, database, cursor, writes);
+      } else {
+        while (cursor.next()) {
+          if (!isOf(cursor.key(), database)) continue;
+          keys.changes.addDeletedBytes(cursor.key().length + cursor.valueView().byteSize());
+          keys.view.write(Keyspace.REDIS, cursor.key(), null, 0);
         }
-        writes.delete(Keyspace.REDIS, encoded);
-        long bytes = writes.byteSize() + (long) RECORD_BYTES * writes.size();
-        if (bytes >= FLUSH_BATCH_BYTES) writePart(keys, writes, database);
       }
     }
-    if (writes != null && keys.view.sharedStore) writePart(keys, writes, database);
-    if (database >= 0 && (writes == null || keys.view.sharedStore)) FlushRecord.putComplete(keys, database);
+    if (writes != null && shared) writePart(keys, writes, database);
+    if (database >= 0 && (writes == null || shared)) FlushRecord.putComplete(keys, database);
+  }
+
+  private static void deleteInParts(Keyspace keys, int database, Cursor cursor, WriteBatch writes) {
+    for (int run = 0; cursor.next(); run++) {
+      byte[] encoded = cursor.key();
+      if (!isOf(encoded, database)) {
+        run = 0;
+        continue;
+      }
+      if (keys.changes.countsBytes()) {
+        keys.changes.addDeletedBytes(encoded.length + cursor.valueView().byteSize());
+      } else if (run >= MIN_RUN && !keys.view.sharedStore) {
+        byte[] end = nextOfOthers(keys, database, KeyRange.from(encoded));
+        writes.deleteRange(Keyspace.REDIS, new KeyRange(encoded, end));
+        if (end == null) return;
+        cursor.seek(end);
+        run = 0;
+        continue;
+      }
+      writes.delete(Keyspace.REDIS, encoded);
+      long bytes = writes.byteSize() + (long) RECORD_BYTES * writes.size();
+      if (bytes >= FLUSH_BATCH_BYTES) writePart(keys, writes, database);
+    }
+  }
+
+  /** Opens a cursor over at least the records of a database; -1 = of all. */
+  private static Cursor records(Keyspace keys, int database) {
+    Cursor cursor = keys.scan(KeyRange.ALL, Direction.FORWARD);
+    if (database >= 0) KeyIterator.narrow(cursor, 1 << database);
+    return cursor;
+  }
+
+  private static boolean isOf(byte[] encoded, int database) {
+    return database < 0 || RedisKey.db(encoded, RedisKey.terminator(encoded)) == database;
   }
 
   /** Writes the record of the flush apart from the deletions, which may then need a single region of a cluster. */
@@ -75,10 +110,10 @@ public final class DatabaseOperations {
   public static void flushInParts(Keyspace view, int database, Consumer<Consumer<Keyspace>> transactions) {
     var part = new ArrayList<byte[]>();
     long bytes = 0;
-    try (Cursor cursor = view.scan(KeyRange.ALL, Direction.FORWARD)) {
+    try (Cursor cursor = records(view, database)) {
       while (cursor.next()) {
         byte[] encoded = cursor.key();
-        if (database >= 0 && RedisKey.db(encoded, RedisKey.terminator(encoded)) != database) continue;
+        if (!isOf(encoded, database)) continue;
         part.add(encoded);
         bytes += RECORD_BYTES + encoded.length;
         if (bytes < FLUSH_BATCH_BYTES) continue;
@@ -96,28 +131,29 @@ public final class DatabaseOperations {
     };
   }
 
-  private static boolean hasOtherDatabases(Keyspace keys, int database) {
-    try (var iterator = new KeyIterator(keys.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
-      while (iterator.next()) {
-        if (iterator.database() != database) return true;
-      }
+  /** Returns the first metadata record of another database in a range, by its key; null = there is none. */
+  private static byte @Nullable [] nextOfOthers(Keyspace keys, int database, KeyRange range) {
+    try (var others = new KeyIterator(keys.scan(range, Direction.FORWARD), -1).only(KeyGroups.ALL & ~(1 << database))) {
+      return others.next() ? others.encodedKey() : null;
     }
-    return false;
   }
 
   /** Swaps the contents of two databases, key by key, in the current transaction. */
   public static void swap(Keyspace keys, int first, int second) {
     int selected = keys.database();
     // The iterator does not see the writes. It returns a key of both databases twice in a row.
-    try (var iterator = new KeyIterator(keys.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
-      byte[] swapped = null;
-      while (iterator.next()) {
-        if (iterator.database() != first && iterator.database() != second) continue;
+    try (var iterator = keys.keyIterator(KeyRange.ALL).only(1 << first | 1 << second)) {
+      for (boolean more = iterator.next(); more;) {
         byte[] key = iterator.key();
-        if (Arrays.equals(key, swapped)) continue;
-        swapped = key;
-        IntConsumer ofFirst = detach(keys, first, key);
-        IntConsumer ofSecond = detach(keys, second, key);
+        Entry inFirst = null;
+        Entry inSecond = null;
+        for (; more && Arrays.equals(key, iterator.key()); more = iterator.next()) {
+          var entry = new Entry(key, iterator.record(), 0, iterator.expiryMillis());
+          if (iterator.database() == first) inFirst = entry;
+          else inSecond = entry;
+        }
+        IntConsumer ofFirst = detach(keys, first, inFirst);
+        IntConsumer ofSecond = detach(keys, second, inSecond);
         ofFirst.accept(second);
         ofSecond.accept(first);
       }
@@ -125,15 +161,19 @@ public final class DatabaseOperations {
     keys.database(selected);
   }
 
-  /** Removes a key. Returns the action that writes its value, if it has one, to a database. */
-  private static IntConsumer detach(Keyspace keys, int database, byte[] key) {
-    keys.database(database);
-    Entry entry = keys.entry(key);
+  /** Removes a key, if there is one. Returns the action that writes its value to a database. */
+  private static IntConsumer detach(Keyspace keys, int database, @Nullable Entry entry) {
     if (entry == null) return to -> {};
-    IntConsumer write = Metadata.hasElements(entry.value()) ? RedisCollection.of(keys, key, entry).detach() : to -> {
-      keys.database(to);
-      keys.put(key, entry.value(), entry.expiryMillis());
-    };
+    byte[] key = entry.key();
+    keys.database(database);
+    if (!Metadata.hasElements(entry.value())) {
+      keys.delete(key);
+      return to -> {
+        keys.database(to);
+        keys.put(key, entry.value(), entry.expiryMillis());
+      };
+    }
+    IntConsumer write = RedisCollection.of(keys, key, entry).detach();
     keys.remove(key);
     return write;
   }

@@ -1,6 +1,9 @@
 package nokv.protocol.resp.commands.data;
 
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -13,6 +16,7 @@ import nokv.api.KvStore;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
+import nokv.spi.txn.KeyGroups;
 
 /**
  * A pass over all keys with their sizes, a bounded part at a time, and the deletion of some of them. Used by one thread
@@ -22,6 +26,7 @@ public final class KeyScan {
   private static final int STEP_RECORDS = 1024;
   /** Up to this many elements are deleted one by one, which makes later reads cheaper than range deletes. */
   private static final int MAX_SINGLE_DELETES = 64;
+  private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.BIG_ENDIAN);
 
   /**
    * A key with the size of all its records.
@@ -69,19 +74,28 @@ public final class KeyScan {
     position = new byte[0];
   }
 
-  /** Returns the next keys. */
-  public List<ScannedKey> next() {
+  /**
+   * Returns the next keys.
+   *
+   * @param onlyExpiring true = keys without an expiry may be missing or incomplete
+   */
+  public List<ScannedKey> next(boolean onlyExpiring) {
     var found = new ArrayList<ScannedKey>();
     ScannedKey owner = null;
     long bytes = 0;
+    long live = 0;
     try (Cursor cursor = store.scan(ColumnFamily.REDIS, KeyRange.from(position), Direction.FORWARD)) {
+      if (onlyExpiring) KeyIterator.narrow(cursor, KeyGroups.EXPIRING);
       for (int records = 0; cursor.next(); records++) {
         byte[] encoded = cursor.key();
         int terminator = RedisKey.terminator(encoded);
-        long size = encoded.length + cursor.valueView().byteSize();
+        MemorySegment value = cursor.valueView();
+        long size = encoded.length + value.byteSize();
         if (RedisKey.kind(encoded, terminator) != RedisKey.KIND_METADATA) {
           // elements without a key belong to nothing; `OrphanCollector` deletes them
           if (owner == null || !Arrays.equals(owner.encoded, RedisKey.metadataKey(encoded, terminator))) continue;
+          long version = ByteBuffer.wrap(encoded).getLong(owner.encoded.length);
+          if (version != live && StagedCopy.isOne(version)) continue; // may become the value of this key
           bytes += size;
           owner.add(encoded);
           continue;
@@ -94,6 +108,7 @@ public final class KeyScan {
         owner = new ScannedKey(RedisKey.db(encoded, terminator), RedisKey.userKey(encoded, terminator), size,
             cursor.version(), cursor.expiryMillis(), encoded, new ArrayList<>(), new ArrayList<>());
         bytes = 0;
+        live = value.byteSize() < Metadata.COLLECTION_BYTES ? 0 : value.get(LONG, Metadata.ELEMENT_VERSION_OFFSET);
       }
     }
     if (owner != null) found.add(owner.larger(bytes));

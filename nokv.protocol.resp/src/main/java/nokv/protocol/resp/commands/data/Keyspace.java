@@ -1,6 +1,5 @@
 package nokv.protocol.resp.commands.data;
 
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -87,11 +86,12 @@ public final class Keyspace {
   /**
    * Like {@link #useTransaction(Transaction)}, but reads the elements of collections through a cache.
    *
-   * @param cache null = none
+   * @param cache null = none, because no other gateway writes to the store
    * @return commits the transaction; null if there is no cache
    */
   public @Nullable ElementReader useTransaction(Transaction transaction, @Nullable ElementCache cache) {
     begin();
+    view.sharedStore = cache != null;
     ElementReader reader = cache == null ? null : new ElementReader(transaction, cache);
     view.use(reader == null ? transaction : reader, transaction, null);
     return reader;
@@ -273,7 +273,7 @@ public final class Keyspace {
    */
   private void clearOverwrittenElements(byte[] key, byte[] encoded, byte[] record) {
     if (Metadata.hasElements(record)) {
-      if (ByteBuffer.wrap(record).getLong(Metadata.ELEMENT_VERSION_OFFSET) == view.elementVersion()) {
+      if (Metadata.elementVersion(record) == view.elementVersion()) {
         createdCollections.add(new ByteString(encoded));
       }
     } else if (!createdCollections.isEmpty() && createdCollections.remove(new ByteString(encoded))) {
@@ -313,7 +313,8 @@ public final class Keyspace {
     delete(key);
   }
 
-  private void delete(byte[] key) {
+  /** Deletes the metadata record of a key. */
+  void delete(byte[] key) {
     changes.addKey(view, db, key, null, 0);
     write(metadataKey(key), null, 0);
   }
@@ -347,10 +348,14 @@ public final class Keyspace {
    */
   byte[] checkLength(byte[] encoded) {
     heap.count(HeapGuard.RECORD_BYTES + encoded.length);
+    checkKeyLength(encoded);
+    return encoded;
+  }
+
+  static void checkKeyLength(byte[] encoded) {
     if (encoded.length > KvStore.MAX_KEY_BYTES) {
       throw new RedisError("ERR key is longer than the maximum of " + KvStore.MAX_KEY_BYTES
           + " bytes, which includes a field or member, and up to some dozen bytes of the server");
     }
-    return encoded;
   }
 }

@@ -110,6 +110,11 @@ public final class Metadata {
     return type(record) == Type.STRING ? record[VERSION_OFFSET] == PIECES_VERSION : !isInline(record);
   }
 
+  /** Returns the element version of a key that {@link #hasElements}. */
+  public static long elementVersion(byte[] record) {
+    return ByteBuffer.wrap(record).getLong(ELEMENT_VERSION_OFFSET);
+  }
+
   /** Returns true if the record contains the elements of a collection. */
   static boolean isInline(byte[] record) {
     return record[VERSION_OFFSET] == INLINE_VERSION || record[VERSION_OFFSET] == INLINE_EXPIRING_VERSION;

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * record with the old element version. So if the key has no record, the job first commits a deletion of it; such a
  * transaction then fails with a conflict, or the deletion does. Elements whose version is not below that of the
  * metadata record itself are kept: a metadata record that refers to them may follow, see `StringSplitter`. All others
- * were written before it. The elements of a `SteppedTransaction` are kept as long as its `StepsRecord` exists.
+ * were written before it. Staged elements are kept as long as their `StepsRecord` exists.
  *
  * The same pass removes what expired fields leave in hashes that are no longer written, see `FieldExpiries`. Each step
  * also releases the history of consumer groups that do not exist any longer, see `GroupHistory`.
@@ -184,7 +184,7 @@ public final class OrphanCollector implements CommitListener {
           byte[] record = cursor.value();
           metadataVersion = cursor.version();
           if (FieldExpiries.isDue(record, now)) expired.add(metadataKey);
-          live = !Metadata.hasElements(record) ? 0 : ByteBuffer.wrap(record).getLong(Metadata.ELEMENT_VERSION_OFFSET);
+          live = !Metadata.hasElements(record) ? 0 : Metadata.elementVersion(record);
           continue;
         }
         // all elements of one kind and version share this prefix: decide once, then skip them

@@ -54,6 +54,12 @@ public abstract class RedisCollection {
   private static final int MAX_SINGLE_DELETES = 256;
   /** A transaction copies its write set for each iterator that is open during a write, so fewer are read beforehand. */
   private static final int MAX_DETACHED_ELEMENTS = 16 << 10;
+  /** Beyond these, a copy is a {@link StagedCopy}. */
+  private static final int MAX_COPIED_ELEMENTS = 4096;
+  private static final int MAX_COPIED_BYTES = 1 << 20;
+  /** As in Redis: a few elements stand for all, unless there are only so many. */
+  public static final int DEFAULT_SAMPLES = 5;
+  private static final int MEASURED_ELEMENTS = 128;
 
   final byte[] key;
   final Keyspace keys;
@@ -520,14 +526,38 @@ public abstract class RedisCollection {
     return copy;
   }
 
-  /** Returns the size of all elements and values in bytes, without the store's overhead. */
-  public long byteSize() {
-    long bytes = 0;
+  /** Returns true if a copy of the elements would hold up other commands. */
+  boolean isLarge() {
+    return type != Type.STRING && size > MAX_COPIED_ELEMENTS || byteSize(DEFAULT_SAMPLES) > MAX_COPIED_BYTES;
+  }
+
+  /** Returns the number of records of a kind, or for a string at most; 0 = the metadata record does not tell. */
+  private long recordCount(byte kind) {
+    return switch (kind) {
+      case HASH_FIELD, SET_MEMBER, ZSET_MEMBER, ZSET_SCORE, LIST_ITEM, STREAM_ENTRY, MODULE_RECORD -> size;
+      case STRING_PIECE -> Math.ceilDiv(size, StringValue.PIECE_BYTES);
+      default -> 0;
+    };
+  }
+
+  /**
+   * Returns the size of all elements and values in bytes, without the store's overhead.
+   *
+   * @param samples the first so many records of each kind stand for all, unless the collection is small; 0 = all
+   */
+  public long byteSize(long samples) {
+    long limit = samples == 0
+        ? Long.MAX_VALUE
+        : size <= MEASURED_ELEMENTS ? Math.max(samples, MEASURED_ELEMENTS) : samples;
+    long total = 0;
     for (byte kind : recordKinds()) {
-      try (ElementIterator iterator = iterator(kind)) {
-        while (iterator.next()) bytes += iterator.element().length + iterator.valueLength();
+      long bytes = 0;
+      long read = 0;
+      try (ElementIterator iterator = iterator(kind, KeyRange.ALL, Direction.FORWARD)) {
+        for (; read < limit && iterator.next(); read++) bytes += iterator.element().length + iterator.valueLength();
       }
+      total += read < limit ? bytes : Math.round((double) bytes / read * Math.max(read, recordCount(kind)));
     }
-    return bytes;
+    return total;
   }
 }

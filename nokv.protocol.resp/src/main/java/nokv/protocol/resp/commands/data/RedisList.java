@@ -1,7 +1,10 @@
 package nokv.protocol.resp.commands.data;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import nokv.api.Direction;
 import nokv.api.Entry;
+import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import org.jspecify.annotations.Nullable;
 
@@ -10,6 +13,11 @@ import org.jspecify.annotations.Nullable;
  * item (8 bytes).
  */
 public final class RedisList extends RedisCollection {
+  /** If {@link #keep} removes so many items, and so many for each that stays, it rewrites these instead. */
+  private static final int MIN_ABANDONED = 1024;
+  private static final int ABANDONED_PER_KEPT = 4;
+  private static final int MAX_REWRITTEN_BYTES = 4 << 20;
+
   /** Position of the first item. */
   public long head;
 
@@ -53,6 +61,37 @@ public final class RedisList extends RedisCollection {
   /** Decodes {@link #listElement}. */
   public static long listPosition(byte[] element) {
     return ByteBuffer.wrap(element).getLong() ^ Long.MIN_VALUE;
+  }
+
+  /** Removes all items but some in a row, by their indexes. */
+  public void keep(long from, long count) {
+    long removed = size - count;
+    keys.limit.count(removed);
+    if (removed < MIN_ABANDONED || removed < ABANDONED_PER_KEPT * count || !rewrite(from, count)) {
+      for (long i = 0; i < from; i++) delete(LIST_ITEM, listElement(head + i));
+      for (long i = from + count; i < size; i++) delete(LIST_ITEM, listElement(head + i));
+    }
+    head += from;
+    size = count;
+  }
+
+  /** Writes some items under a new element version, which deletes all others at once. Returns false if it cannot. */
+  private boolean rewrite(long from, long count) {
+    if (version == keys.view.elementVersion()) return false;
+    var kept = new ArrayList<ElementRecord>();
+    long bytes = 0;
+    try (ElementIterator items = iterator(LIST_ITEM,
+        new KeyRange(listElement(head + from), listElement(head + from + count)), Direction.FORWARD)) {
+      while (items.next()) {
+        kept.add(ElementRecord.of(LIST_ITEM, items));
+        bytes += kept.getLast().value().length;
+        if (bytes > MAX_REWRITTEN_BYTES) return false;
+      }
+    }
+    deleteRecords();
+    version = keys.view.elementVersion();
+    for (ElementRecord item : kept) item.writeTo(this);
+    return true;
   }
 
   @Override

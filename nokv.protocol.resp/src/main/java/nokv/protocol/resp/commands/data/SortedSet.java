@@ -30,6 +30,8 @@ public final class SortedSet {
   private static final byte[] NOTHING = {};
   /** Up to this many elements, iteration is faster than a search in the rank index. */
   private static final int MIN_INDEXED_SKIP = 1000;
+  /** An offset in a range by score takes three searches. */
+  private static final int MAX_SKIPPED = 3 * MIN_INDEXED_SKIP;
 
   private final RankedCollection elements;
 
@@ -153,6 +155,13 @@ public final class SortedSet {
   public List<ScoredMember> range(SortedSetRange range, boolean reverse, long offset, long limit) {
     var found = new ArrayList<ScoredMember>();
     if (range.isEmpty() || offset < 0 || limit == 0) return found;
+    if (offset > MAX_SKIPPED && range.kind() == RedisCollection.ZSET_SCORE && elements.hasRankIndex()) {
+      long first = rank(range.elements().start());
+      long end = rank(range.elements().end());
+      long left = end - first - offset;
+      long count = limit < 0 ? left : Math.min(left, limit);
+      return left <= 0 ? found : readByRank(reverse ? end - offset - count : first + offset, count, reverse);
+    }
     try (var iterator = elements.iterator(range.kind(), range.elements(),
         reverse ? Direction.REVERSE : Direction.FORWARD)) {
       for (long seen = 0; (limit < 0 || found.size() < limit) && iterator.next(); seen++) {

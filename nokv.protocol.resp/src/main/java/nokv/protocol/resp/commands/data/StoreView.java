@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.data;
 
+import java.util.List;
 import java.util.Objects;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
@@ -9,6 +10,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.spi.Clock;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,14 +22,14 @@ public final class StoreView {
   private static final long IGNORED_CLOCK_OFFSET_MILLIS = 500;
 
   final KvStore store;
-  private final Clock clock;
+  final Clock clock;
   Reader reader;
   @Nullable
   Transaction transaction;
   /** Collects writes that reads do not see. */
   @Nullable
   WriteBatch batch;
-  /** True if other threads write to the store while a batch is collected. */
+  /** True if other threads write to the store while a batch is collected or a command's transaction runs. */
   boolean sharedStore;
   private @Nullable Snapshot snapshot;
   private boolean snapshotHeld;
@@ -61,6 +63,13 @@ public final class StoreView {
     } else {
       transaction.put(family, key, value, expiryMillis);
     }
+  }
+
+  /** Returns samples of the committed keys of all databases; null = the store cannot draw any. Blocks. */
+  public @Nullable List<KeyGroups.Sample> sampleKeys() {
+    return store.unwrap(KeyGroups.Sampler.class).orElse(null) instanceof KeyGroups.Sampler sampler
+        ? sampler.sampleKeys()
+        : null;
   }
 
   /** Returns true if reads and writes go to a transaction. */

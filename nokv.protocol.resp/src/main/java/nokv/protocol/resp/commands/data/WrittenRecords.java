@@ -41,6 +41,9 @@ public final class WrittenRecords {
     }
   }
 
+  /** A collection that is copied or moved before all other changes, by the keys of the two metadata records. */
+  public record Copy(byte[] from, byte[] to, boolean moves) {}
+
   /** By encoded key: the records of a Redis key follow each other, its metadata record first. */
   private final NavigableMap<byte[], Write> writes = new TreeMap<>(Arrays::compareUnsigned);
   /** By name; an empty record = deleted. */
@@ -49,6 +52,7 @@ public final class WrittenRecords {
   private final NavigableSet<byte[]> createdLibraries = new TreeSet<>(Arrays::compareUnsigned);
   private final BitSet flushedDatabases = new BitSet();
   private boolean flushedAll;
+  private @Nullable Copy copy;
 
   public void clear() {
     writes.clear();
@@ -56,14 +60,25 @@ public final class WrittenRecords {
     createdLibraries.clear();
     flushedDatabases.clear();
     flushedAll = false;
+    copy = null;
   }
 
   public boolean isEmpty() {
-    return writes.isEmpty() && libraries.isEmpty() && flushedDatabases.isEmpty() && !flushedAll;
+    return writes.isEmpty() && libraries.isEmpty() && flushedDatabases.isEmpty() && !flushedAll && copy == null;
   }
 
   public NavigableMap<byte[], Write> writes() {
     return writes;
+  }
+
+  public @Nullable Copy copy() {
+    return copy;
+  }
+
+  /** Records a copy in place of all writes so far, which must be those to its target. */
+  void addCopy(Copy made) {
+    writes.clear();
+    copy = made;
   }
 
   /** Returns the hash fields whose {@link RedisCollection#FIELD_EXPIRY} record was deleted. */

@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
  * `CommitEncoder` derives the commands, as if one commit had written all changes. Large differences are divided between
  * keys: a replica then shows a mixture of both states for a moment. If many keys were deleted and few remain, as after
  * FLUSHALL, the commands are a FLUSHALL and those that write the remaining keys. The same is done for a single
- * database, but only if there is a `FlushRecord` of a FLUSHDB, because finding its remaining keys reads all databases.
+ * database, but only if there is a `FlushRecord` of a FLUSHDB.
  *
  * A new replica receives the state of the snapshot that the stream has just reached, as a file.
  *
@@ -355,6 +355,7 @@ final class ChangeFeed {
     long bytes = 0;
     ChangedRecord key = null;
     try (Cursor cursor = to.scan(ColumnFamily.REDIS, KeyRange.ALL, Direction.FORWARD)) {
+      if (database >= 0) KeyIterator.narrow(cursor, 1 << database);
       while (cursor.next()) {
         byte[] encoded = cursor.key();
         int terminator = RedisKey.terminator(encoded);

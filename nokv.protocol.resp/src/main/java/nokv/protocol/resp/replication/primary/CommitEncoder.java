@@ -69,17 +69,13 @@ final class CommitEncoder {
       byte[] after = record.value;
       return before != null && after != null && Metadata.type(before.value()) == Metadata.type(after)
           && Metadata.hasElements(before.value()) && Metadata.hasElements(after)
-          && elementVersion(before.value()) == elementVersion(after) ? before : null;
+          && Metadata.elementVersion(before.value()) == Metadata.elementVersion(after) ? before : null;
     }
 
     /** Returns the written element records of a kind that belong to the key after the commit. */
     List<ElementChange> elements(byte kind) {
-      long version = elementVersion(Objects.requireNonNull(record.value));
+      long version = Metadata.elementVersion(Objects.requireNonNull(record.value));
       return elements.stream().filter(each -> each.kind == kind && each.version == version).toList();
-    }
-
-    private static long elementVersion(byte[] record) {
-      return ByteBuffer.wrap(record).getLong(Metadata.ELEMENT_VERSION_OFFSET);
     }
   }
 
@@ -100,6 +96,7 @@ final class CommitEncoder {
       out.command("FLUSHDB", 0);
     });
     libraries(records);
+    if (records.copy() instanceof WrittenRecords.Copy copy) copy(copy);
     int selected = keys.database();
     for (KeyChange change : changes(records)) {
       if (ChangesName.isOne(change.key)) continue; // refers to the history of this store
@@ -109,6 +106,20 @@ final class CommitEncoder {
     }
     keys.database(selected);
     out.end();
+  }
+
+  /** The commit lacks the elements of a large copy, so the replica makes it too. */
+  private void copy(WrittenRecords.Copy copy) {
+    byte[] source = RedisKey.userKey(copy.from());
+    byte[] target = RedisKey.userKey(copy.to());
+    int from = RedisKey.db(copy.from(), RedisKey.terminator(copy.from()));
+    int to = RedisKey.db(copy.to(), RedisKey.terminator(copy.to()));
+    out.select(to);
+    out.command("DEL", 1).add(target);
+    out.select(from);
+    if (!copy.moves()) out.command("COPY", 4).add(source).add(target).add("DB").add(to);
+    else if (from == to) out.command("RENAME", 2).add(source).add(target);
+    else out.command("MOVE", 2).add(source).add(to);
   }
 
   /** Deletes changed libraries before it loads any, because a function may have moved from one to another. */

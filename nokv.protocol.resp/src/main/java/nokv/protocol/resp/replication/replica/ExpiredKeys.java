@@ -9,6 +9,7 @@ import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.server.ReplicationContext;
+import nokv.spi.txn.KeyGroups;
 
 /**
  * The keys that have expired at a primary which sends no DEL for them. A key is deleted before the next command that
@@ -39,13 +40,13 @@ record ExpiredKeys(long millis) {
   }
 
   /**
-   * Deletes all, in several commits. Reads every key of the store.
+   * Deletes all, in several commits. Reads every key that has an expiry.
    *
    * @param isStopped returns true to end at once
    */
   void deleteAll(ReplicationContext context, ChangeApplier applier, BooleanSupplier isStopped) {
     Keyspace view = context.keyspaces().get();
-    try (var iterator = new KeyIterator(view.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
+    try (var iterator = new KeyIterator(view.scan(KeyRange.ALL, Direction.FORWARD), -1).only(KeyGroups.EXPIRING)) {
       while (iterator.next() && !isStopped.getAsBoolean()) {
         if (!includes(view, iterator.expiryMillis())) continue;
         int database = iterator.database();

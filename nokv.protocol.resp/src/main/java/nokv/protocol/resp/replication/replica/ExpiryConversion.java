@@ -7,6 +7,7 @@ import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.PrimaryExpiry;
 import nokv.protocol.resp.server.ReplicationContext;
+import nokv.spi.txn.KeyGroups;
 
 /**
  * Stores the true expiry of all keys after the end of a replication, see {@link PrimaryExpiry}.
@@ -22,10 +23,9 @@ record ExpiryConversion(ReplicationContext context, long term) {
   void run(BooleanSupplier isStopped) {
     var applier = new ChangeApplier(context, false, keys -> ReplicaState.requireTerm(keys, term));
     Keyspace view = context.keyspaces().get();
-    try (var iterator = new KeyIterator(view.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
+    try (var iterator = new KeyIterator(view.scan(KeyRange.ALL, Direction.FORWARD), -1).only(KeyGroups.EXPIRING)) {
       while (iterator.next()) {
         if (isStopped.getAsBoolean()) return;
-        if (iterator.expiryMillis() == 0) continue;
         int database = iterator.database();
         byte[] key = iterator.key();
         applier.add(key.length, keys -> {

@@ -48,15 +48,47 @@ final class CommandReference {
       nothing was written: …`. An element counts with its bytes, those of its key and about 80 more, in a sorted set
       twice: the limit is 700,000 members of a set, or 330,000 of a sorted set, with 16 bytes each.
 
-      A larger collection can grow, be read, expire and be deleted. But a single command cannot rename, copy, move,
-      restore, store or swap it, nor remove that many elements (LTRIM, LREM, ZREMRANGEBYRANK, ZPOPMIN, XTRIM and
-      similar): remove them in several steps.
+      A larger collection can grow, be read, expire and be deleted. A node can also rename, copy and move it, outside
+      transactions and scripts. But a single command cannot restore, store or swap it, nor remove that many elements
+      (LREM, ZREMRANGEBYRANK, ZPOPMIN, XTRIM and similar; LTRIM unless it keeps at most a fifth and 4 MiB): remove them
+      in several steps.
 
       A string larger than the limit can be set, but not with NX, XX, GET or KEEPTTL, nor while a client waits in a
-      blocking command; and it cannot be renamed or copied. Long runs of zeros do not count for that if the string has
-      been changed in part. If a command changes a part of a string (APPEND, SETRANGE, SETBIT) or its expiry, only the
-      changed part counts. The first such change of a string above 8 MiB takes as long as writing it anew, and aborts
-      transactions that watch it.
+      blocking command. Only a node can rename or copy it, and only if it has been changed in part. If a command changes
+      a part of a string (APPEND, SETRANGE, SETBIT) or its expiry, only the changed part counts. The first such change
+      of a string above 8 MiB takes as long as writing it anew, and aborts transactions that watch it.
+
+      ## Costs
+
+      Commands grow with the data as in Redis, with these exceptions. `./nokv-bench growth` measures them. On a node, a
+      command that writes holds up other writers while it runs, at some microseconds for each element that it changes.
+
+      | commands | cost | reason |
+      |---|---|---|
+      | RENAME, RENAMENX, MOVE | the elements of the key. Other writers go on, also during COPY, except in a transaction or script. On a cluster it is one commit, which delays the writers of its regions | the name is part of each record |
+      | SWAPDB | the data of both databases; other writers wait. Beyond the [limit](#limits), it is refused without that | so is the database |
+      | FLUSHDB on a cluster, or with `maxmemory` beside other databases | the records of the database, also with ASYNC; other writers of the node or gateway wait | the keys of all databases alternate |
+      | SCAN, KEYS, RANDOMKEY, FLUSHDB | also the keys of other databases in between, if hundreds of keys are scattered among them in each table of the store | tables only record ranges |
+      | ranks and random elements | see [Ranks](#ranks) | |
+      | EXISTS, TYPE, TTL, STRLEN, GETRANGE and others on a string that SET has written | its length | it is one record |
+      | LINSERT, LREM | also the items from the change to the nearer end | positions have no gaps |
+      | ZRANGEBYLEX, ZREVRANGEBYLEX with LIMIT | also the offset | only the order by score has ranks |
+      | XREADGROUP with CLAIM | the pending entries of the group | they are ordered by ID |
+      | CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT, SLOT-STATS | the keys of the database | keys are not ordered by slot |
+
+      ## Numbers of keys
+
+      DBSIZE is exact for a database of up to 100,000 keys, unless they are scattered among more than a million others.
+      INFO is exact for the smallest databases up to that number together. It shows a count again until ten times its
+      duration has passed.
+
+      Larger databases are estimated at once, also after a restart: the store knows how many records it holds, and
+      checks for up to 2,048 of them whether they are overwritten, deleted or expired. If none is, the result is exact;
+      on a cluster, while the replicas are up to date and each store has all regions. Otherwise the error is mostly
+      below 2 %, and at most about 10 %, of the records that compaction has not dropped yet. Only an empty database has
+      the count 0.
+
+      `DBSIZE EXACT` counts by a scan at any size, while other commands go on. Use it to compare with another server.
 
       ## Ranks
 
@@ -69,8 +101,10 @@ final class CommandReference {
 
       `maxmemory` limits the bytes of all keys, elements and values, in memory or on disk. INFO shows their size as
       `used_memory_dataset`, estimated within a few percent. Beyond the limit, keys are deleted as `maxmemory-policy`
-      says, shortly after the writes that exceed it; faster writers wait. A task passes all keys in turn and evicts the
-      best 1 / `maxmemory-samples` of them. If the policy allows none, commands that add data fail with `OOM`.
+      says, shortly after the writes that exceed it; faster writers wait. A task passes the keys that the policy allows
+      and evicts the best 1 / `maxmemory-samples` of them. If there are none, commands that add data fail with `OOM`. To
+      measure the size, it passes all keys in the background: after a start, and while it evicts, with a `volatile-*`
+      policy for at most a tenth of the time.
 
       In a cluster, the limit holds for the data of all gateways together, and each of them shows their size and the
       number of evicted keys. One gateway runs the task; if it stops, another one takes over. CONFIG SET of `maxmemory`,
@@ -86,7 +120,8 @@ final class CommandReference {
       Names, number and order of the events are those of Redis. `keymiss` covers the keys among a command's arguments,
       not those that SORT finds by a pattern. `expired` covers the keys that had an expiry when these events were
       switched on, and those that received one since; a key that was deleted in time causes none. `hexpired` covers the
-      hashes that were written since.
+      hashes that were written since. To find such keys, the server reads only those with an expiry; again whenever it
+      has reported as many as it holds in memory, up to 600,000.
 
       A RESP3 client receives the messages and events that its own commands cause in their place among the replies.
       Those of a transaction follow the reply to EXEC, which Redis 7.0 interrupts for them.

@@ -132,7 +132,7 @@ final class ServerCommands {
     reply.bulk("lua.caches");
     reply.integer(server.scripts().cachedScriptCount());
     reply.bulk("keys.count");
-    dbsize(call);
+    reply.integer(server.keyCounts().size(call.keys));
   }
 
   void flushall(Call call) {
@@ -146,7 +146,9 @@ final class ServerCommands {
   }
 
   void dbsize(Call call) {
-    call.reply().integer(server.keyCounts().size(call.keys));
+    boolean exact = call.count() == 2 && call.is(1, "EXACT");
+    if (call.count() > 1 && !exact) throw RedisError.arity("dbsize");
+    call.reply().integer(exact ? server.keyCounts().exactSize(call.keys) : server.keyCounts().size(call.keys));
   }
 
   /** Ends the process like SIGTERM: running requests are answered, then the store is closed. */

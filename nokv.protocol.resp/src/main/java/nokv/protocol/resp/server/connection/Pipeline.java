@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.data.Preparation;
 import nokv.protocol.resp.wire.ReplyWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +42,8 @@ public final class Pipeline {
   public int prefetchCount = MAX_PREFETCH;
   /** Index of the next request to execute. */
   public int next;
+  /** Has run for the next request; null = nothing has. */
+  public @Nullable Preparation prepared;
   /** The replies exceed the output limit: execution stops and the connection is closed. */
   public boolean outputOverflowed;
   /**

@@ -28,6 +28,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -154,10 +155,8 @@ public final class ExpiryNotifier implements ChangeListener {
   private void scan() {
     try {
       Keyspace keys = keyspaces.get();
-      try (var walk = new KeyIterator(keys.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
-        while (walk.next()) {
-          if (walk.expiryMillis() != 0) addScanned(keys, walk.database(), walk.key(), walk.expiryMillis());
-        }
+      try (var walk = new KeyIterator(keys.scan(KeyRange.ALL, Direction.FORWARD), -1).only(KeyGroups.EXPIRING)) {
+        while (walk.next()) addScanned(keys, walk.database(), walk.key(), walk.expiryMillis());
       }
     } catch (ClosedException e) {
       LOG.debug("server stopped during the scan for keys with an expiry");

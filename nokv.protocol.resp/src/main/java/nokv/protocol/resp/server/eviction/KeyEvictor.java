@@ -38,7 +38,9 @@ import org.slf4j.LoggerFactory;
  * task keeps the scores of a thousand keys, spread over the last round, and evicts keys whose score is in the best
  * 1 / `maxmemory-samples` of these. So the choice does not depend on which keys are neighbours.
  *
- * A round also measures the data: its sum corrects the estimate of `DataSize`, which expired keys make too high.
+ * A round also measures the data: its sum corrects the estimate of `DataSize`, which expired keys make too high. If the
+ * policy evicts only keys that expire, the rounds skip all others, and those that measure take a tenth of the time
+ * at most.
  *
  * Commands that add data are refused if the policy evicts no key, and if a whole round has found none to evict. Writers
  * that are faster than the task wait for it.
@@ -80,6 +82,8 @@ public final class KeyEvictor implements CommitListener {
   // Used by the running task only
   private final KeyScan scan;
   private final CandidateScores scores;
+  /** False if this round passes only the keys that expire. */
+  private boolean measures;
   private long roundBytes;
   private long bytesAtStart;
   private long evictedBytesInRound;
@@ -241,10 +245,11 @@ public final class KeyEvictor implements CommitListener {
   /** Passes the next keys, and evicts some of them. */
   private void step() {
     long start = environment.clock().nanos();
-    if (scan.isAtStart()) beginRound();
     EvictionPolicy policy = settings.evictionPolicy();
+    if (!measures && !(policy.onlyExpiring() && limit.isKnown())) scan.restart();
+    if (scan.isAtStart()) beginRound(policy);
     var candidates = new ArrayList<ScannedKey>();
-    for (ScannedKey key : scan.next()) {
+    for (ScannedKey key : scan.next(!measures)) {
       roundBytes += key.bytes();
       // Without its groups, a reader of changes would miss some.
       if (policy.order() != EvictionPolicy.Order.NONE && (!policy.onlyExpiring() || key.expiryMillis() != 0)
@@ -275,8 +280,9 @@ public final class KeyEvictor implements CommitListener {
     evictedBytesInRound += bytes;
   }
 
-  private void beginRound() {
-    unreported = !links.isGrowthComplete();
+  private void beginRound(EvictionPolicy policy) {
+    measures = !policy.onlyExpiring() || !limit.isKnown() || environment.clock().nanos() - outdatedFromNanos >= 0;
+    if (measures) unreported = !links.isGrowthComplete();
     roundNanos = 0;
     scores.beginRound();
     roundBytes = 0;
@@ -285,23 +291,27 @@ public final class KeyEvictor implements CommitListener {
   }
 
   private void endRound() {
-    // The sum contains what was written since the start to keys that were passed later, so the estimate may differ by
-    // that much. It replaces the estimate only beyond that.
-    long written = size.bytes() + evictedBytesInRound - bytesAtStart;
-    long least = roundBytes + Math.min(0, written);
-    long most = roundBytes + Math.max(0, written);
-    limit.correct(Math.clamp(size.bytes(), least, most) - size.bytes());
     boolean wasKnown = limit.isKnown();
-    limit.setKnown(true);
     long now = environment.clock().nanos();
     long pauseNanos = PAUSE * roundNanos;
-    outdated = false;
-    outdatedFromNanos = now + pauseNanos;
+    if (measures) correctSize(now + pauseNanos);
     if (!wasKnown) return;
     limit.setFull(scores.keysInRound() == 0 && limit.excessBytes() > 0);
     if (scores.keysInRound() > 0) return;
     pausedUntilNanos = now + pauseNanos;
     // keys may expire, or get an expiry, without a write that adds data
     if (limit.isFull()) environment.timer().schedule(Duration.ofNanos(pauseNanos), this::wake);
+  }
+
+  private void correctSize(long validUntilNanos) {
+    // The sum contains what was written since the start to keys that were passed later, so the estimate may differ by
+    // that much. It replaces the estimate only beyond that.
+    long written = size.bytes() + evictedBytesInRound - bytesAtStart;
+    long least = roundBytes + Math.min(0, written);
+    long most = roundBytes + Math.max(0, written);
+    limit.correct(Math.clamp(size.bytes(), least, most) - size.bytes());
+    limit.setKnown(true);
+    outdated = false;
+    outdatedFromNanos = validUntilNanos;
   }
 }

@@ -18,6 +18,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.data.Preparation;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.BlockedRequest;
 import nokv.protocol.resp.server.connection.Connection;
@@ -236,6 +237,18 @@ public final class BlockedClients {
     else if (waiter.work != null) waiter.work.get().thenAccept(reply -> end(waiter, reply));
     if (gateways.isActive()) gateways.confirmed().thenRun(() -> lookAgain(waiter));
     if (needsPolls()) polls.wake();
+  }
+
+  /** Runs the preparation of a pipeline's next request on another thread, and then resumes the pipeline. */
+  void prepare(Pipeline pipeline, Preparation preparation) {
+    environment.io().execute(() -> {
+      try {
+        preparation.run();
+      } finally {
+        pipeline.prepared = preparation;
+        resume.accept(pipeline);
+      }
+    });
   }
 
   /** Executes the request again after a while, if time alone can give it something to reply. */

@@ -26,6 +26,7 @@ import nokv.protocol.resp.commands.data.ElementCache;
 import nokv.protocol.resp.commands.data.ElementLimit;
 import nokv.protocol.resp.commands.data.ElementReader;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Preparation;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.SlowReadException;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
@@ -101,6 +102,9 @@ public final class CommandBatch {
     int to;
     /** Set if request {@code to} is blocked. */
     BlockedClients.@Nullable Waiter waiter;
+    /** Set if request {@code to} waits for this work. */
+    @Nullable
+    Preparation preparation;
 
     PipelineSlice(Pipeline pipeline, int from, int end, long sinceNanos) {
       this.sinceNanos = sinceNanos;
@@ -240,7 +244,8 @@ public final class CommandBatch {
       execute(List.of(each), onConflict);
       slice.to = each.to;
       slice.waiter = each.waiter;
-      if (each.waiter != null) return;
+      slice.preparation = each.preparation;
+      if (each.waiter != null || each.preparation != null) return;
     }
   }
 
@@ -251,6 +256,7 @@ public final class CommandBatch {
       slice.pipeline.outputOverflowed = false;
       slice.pipeline.missingReplyBytes = 0;
       slice.to = slice.end;
+      slice.preparation = null;
       slice.waiter = null;
     }
   }
@@ -389,9 +395,11 @@ public final class CommandBatch {
           slice.to = i;
           break;
         }
+        call.setPrepared(slice.pipeline.prepared);
         runner.execute(call, slice.pipeline, i);
         values.endRequest();
-        if (slice.pipeline.missingReplyBytes > 0) {
+        slice.preparation = call.takePreparation();
+        if (slice.pipeline.missingReplyBytes > 0 || slice.preparation != null) {
           slice.to = i;
           break;
         }

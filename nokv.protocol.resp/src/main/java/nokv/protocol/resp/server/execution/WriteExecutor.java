@@ -251,10 +251,14 @@ public final class WriteExecutor {
         continue;
       }
       slice.pipeline.next = slice.to;
+      if (slice.pipeline.prepared != null) slice.pipeline.prepared.close();
+      slice.pipeline.prepared = null;
       if (slice.waiter != null) {
         blocked.startWait(slice.waiter);
       } else if (slice.pipeline.isStopped()) {
         answered.add(slice.pipeline);
+      } else if (slice.preparation != null) {
+        blocked.prepare(slice.pipeline, slice.preparation);
       } else {
         WriteJob rest = nextJob(slice.pipeline);
         rest.shortenedDeadline = shortened;

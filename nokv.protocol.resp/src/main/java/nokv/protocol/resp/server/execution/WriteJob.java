@@ -54,7 +54,7 @@ final class WriteJob {
     this.pipeline = pipeline;
     this.task = null;
     Access first = pipeline.nextAccess();
-    boolean alone = first.compareTo(Access.ALONE) >= 0;
+    boolean alone = first.compareTo(Access.ALONE) >= 0 || pipeline.prepared != null;
     Access kind = first == Access.SCRIPT ? Access.SCRIPT : Access.SERIAL;
     // The requests after a script are part of its job, so that a pipeline of scripts is one commit.
     end = alone ? pipeline.next + 1 : pipeline.endBefore(first == Access.SCRIPT ? Access.ALONE : Access.SCRIPT);

@@ -2,6 +2,7 @@ package nokv.protocol.resp.server.statistics;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -9,13 +10,18 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import nokv.api.ClosedException;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.PrimaryExpiry;
+import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.spi.Environment;
+import nokv.spi.txn.KeyGroups;
+import nokv.spi.txn.KeyGroups.Sample;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,7 +30,9 @@ import org.slf4j.LoggerFactory;
  * How keys are counted
  *
  * The store does not know how many keys it has: a SET does not read, so it cannot tell a new key from an old one. A
- * count is a scan, and this class avoids scans:
+ * count begins as a scan. After a few keys it has the store estimate the databases from samples, and goes on with the
+ * small ones only. So its cost has a bound at any size, and small databases are exact. A database is estimated
+ * only once a key of it is known, so it is never taken for empty.
  *
  * - A count is valid until something is written. The store's newest version tells that. Other gateways write without
  *   notice, so a count of a shared store is never known to be valid.
@@ -32,19 +40,26 @@ import org.slf4j.LoggerFactory;
  *   have expired since. If there are more, it is valid until the first key expires that is not remembered.
  * - INFO shows the last count until ten times its duration has passed. So clients that poll INFO cause at most a tenth
  *   of one processor of work.
- * - DBSIZE is exact for stores of up to EXACT_KEYS keys: it waits for a count that began after the call. The limit is a
- *   number of keys, not a duration, so that the result does not depend on the load of the machine.
- * - For larger stores only the first caller waits. Later ones get the last count, and a background task renews it.
- *   After FLUSHALL and FLUSHDB, the next caller is a first one again.
+ * - DBSIZE waits for a count that began after the call. The limits are numbers of keys, not durations, so that the
+ *   result does not depend on the load of the machine.
+ * - Other engines, and the tables and stores of earlier releases, give no samples. Beyond EXACT_KEYS, only the first
+ *   caller then waits for the scan. Later ones get the last count, and a background task renews it. After FLUSHALL and
+ *   FLUSHDB, the next caller is a first one again.
  */
 
 /** The number of keys in each database, for INFO and DBSIZE. Thread-safe; concurrent callers share one count. */
 public final class KeyCountCache {
   private static final Logger LOG = LoggerFactory.getLogger(KeyCountCache.class);
   static final int EXACT_KEYS = 100_000;
+  /** Estimated keys that are scanned: {@link #EXACT_KEYS}, and a margin for the error of the estimate. */
+  private static final int SCANNED_KEYS = 150_000;
+  /** So many keys are scanned in less time than an estimate takes. */
+  private static final int UNSAMPLED_KEYS = 2000;
+  /** Ends the scan of small databases whose keys are scattered among those of a large one. */
+  private static final int MAX_PASSED_RECORDS = 1_000_000;
   /** A scan is followed by a pause of so many times its duration. */
   private static final int PAUSE = 9;
-  private static final int DATABASES = 256;
+  private static final int DATABASES = KeyGroups.COUNT;
   /** Maximum number of expiry times that a count remembers. */
   private static final int MAX_EXPIRIES = 1 << 16;
   /** Keys after which a scan lets other tasks of its thread run. */
@@ -91,31 +106,37 @@ public final class KeyCountCache {
   }
 
   /**
-   * Returns the number of keys in the database of {@code keys}, including uncommitted changes of its transaction. It is
-   * exact unless the store has more than {@link #EXACT_KEYS} keys.
+   * Returns the number of keys in the database of {@code keys}. If that has at most {@link #EXACT_KEYS} keys, it is
+   * exact and includes the uncommitted changes of the transaction.
    */
   public long size(Keyspace keys) {
+    int database = keys.database();
     Scan known = last;
-    boolean first = known == null;
     if (known == null) known = exact();
-    if (known.size <= EXACT_KEYS && keys.changes.isOpen()) return walk(keys);
-    if (!first) known = known.size > EXACT_KEYS ? renewed(known) : exact();
-    for (DatabaseKeyCount count : known.counts(now())) if (count.database == keys.database()) return count.keys;
+    else if (known.isSlow) known = renewed(known);
+    else if (!keys.changes.isOpen()) known = exact();
+    boolean crowdedOut = (known.estimated & 1 << database) != 0 && known.keys[database] <= SCANNED_KEYS;
+    if (!known.isSlow && (keys.changes.isOpen() || crowdedOut)) known = new Scan(0, keys, counted, 1 << database);
+    for (DatabaseKeyCount count : known.counts(now())) if (count.database == database) return count.keys;
     return 0;
+  }
+
+  /** Counts the keys in the database of {@code keys} by a scan, however long that takes. */
+  public long exactSize(Keyspace keys) {
+    long size = 0;
+    try (KeyIterator walk = keys.keyIterator(KeyRange.ALL)) {
+      for (long passed = 1; walk.next(); passed++) {
+        if (passed % YIELD_KEYS == 0) Thread.yield();
+        if (counted.test(walk.key())) size++;
+      }
+    }
+    return size;
   }
 
   /** Drops the last count, because a large part of the keys is gone: the next caller waits for a new one. */
   public void forget() {
     forgotten.incrementAndGet();
     last = null;
-  }
-
-  private long walk(Keyspace keys) {
-    long size = 0;
-    try (KeyIterator walk = keys.keyIterator(KeyRange.ALL)) {
-      while (walk.next()) if (counted.test(walk.key())) size++;
-    }
-    return size;
   }
 
   private long now() {
@@ -139,7 +160,7 @@ public final class KeyCountCache {
   /** Returns the last result, or a new one if that is due and takes little time. */
   private Scan renewed(Scan known) {
     if (environment.clock().nanos() - pausedUntilNanos < 0 || known.isValid(version.getAsLong(), now())) return known;
-    if (known.size > EXACT_KEYS) {
+    if (known.isSlow) {
       if (renewing.compareAndSet(false, true)) environment.io().execute(this::renew);
       return known;
     }
@@ -169,7 +190,7 @@ public final class KeyCountCache {
     long start = environment.clock().nanos();
     int before = forgotten.get();
     try {
-      var scan = new Scan(version.getAsLong(), keyspaces.get(), counted);
+      var scan = new Scan(version.getAsLong(), keyspaces.get(), counted, KeyGroups.ALL);
       last = scan;
       if (forgotten.get() != before) last = null;
       return scan;
@@ -179,7 +200,7 @@ public final class KeyCountCache {
     }
   }
 
-  /** The result of one scan. Immutable. */
+  /** The result of one scan. Not changed after its construction. */
   private static final class Scan {
     private final long version;
     private final long startMillis;
@@ -187,40 +208,100 @@ public final class KeyCountCache {
     private final long[] expiring = new long[DATABASES];
     private final long[] ttlMillis = new long[DATABASES];
     /** Sorted expiry times, in milliseconds since the start, each shifted left by 8 bits, with the database below. */
-    private final long[] expiries;
+    private long[] expiries = new long[64];
+    private int expiryCount;
     /** When the first key expires whose expiry is not remembered. */
-    private final long validUntilMillis;
-    final long size;
+    private long validUntilMillis = Long.MAX_VALUE;
+    /** A bit for each database that was not scanned to its end. */
+    final int estimated;
+    /** True if many keys were scanned, mostly because the store gave no samples. */
+    final boolean isSlow;
 
-    Scan(long version, Keyspace state, Predicate<byte[]> counted) {
+    /** @param databases a bit for each that is counted */
+    Scan(long version, Keyspace state, Predicate<byte[]> counted, int databases) {
       this.version = version;
       this.startMillis = state.view.now();
-      var remembered = new long[64];
-      int count = 0;
+      List<Sample> samples = null;
+      int large = 0;
       long total = 0;
-      long forgotten = Long.MAX_VALUE;
-      try (var walk = new KeyIterator(state.scan(KeyRange.ALL, Direction.FORWARD), -1)) {
-        for (; walk.next(); total++) {
+      boolean slow = false;
+      try (var walk = new KeyIterator(state.scan(KeyRange.ALL, Direction.FORWARD), -1).only(databases)) {
+        for (; large != databases && walk.next(); total++) {
           if (total % YIELD_KEYS == YIELD_KEYS - 1) Thread.yield();
-          if (!counted.test(walk.key())) continue;
-          int database = walk.database();
-          keys[database]++;
-          if (walk.expiryMillis() == 0) continue;
-          long ttl = Math.max(1, walk.expiryMillis() - startMillis);
-          expiring[database]++;
-          ttlMillis[database] += ttl;
-          if (count == MAX_EXPIRIES || ttl >= Long.MAX_VALUE >> 8) {
-            forgotten = Math.min(forgotten, walk.expiryMillis());
-            continue;
+          if (counted.test(walk.key())) add(walk.database(), walk.expiryMillis());
+          if (total == UNSAMPLED_KEYS && (samples = state.view.sampleKeys()) != null) {
+            large = tooLarge(samples, databases, counted);
+            walk.only(databases & ~large);
+          } else if (samples != null && walk.passed() > MAX_PASSED_RECORDS && keys[walk.database()] > 0) {
+            large |= 1 << walk.database();
+            walk.only(databases & ~large);
           }
-          if (count == remembered.length) remembered = Arrays.copyOf(remembered, 2 * count);
-          remembered[count++] = ttl << 8 | database;
+          slow = samples == null ? total >= EXACT_KEYS : walk.passed() > 2 * MAX_PASSED_RECORDS;
         }
       }
-      this.size = total;
-      this.validUntilMillis = forgotten;
-      this.expiries = Arrays.copyOf(remembered, count);
-      Arrays.sort(expiries);
+      estimated = large;
+      isSlow = slow;
+      if (samples != null) estimate(samples, counted);
+      Arrays.sort(expiries, 0, expiryCount);
+    }
+
+    private void add(int database, long expiryMillis) {
+      keys[database]++;
+      if (expiryMillis == 0) return;
+      long ttl = Math.max(1, expiryMillis - startMillis);
+      expiring[database]++;
+      ttlMillis[database] += ttl;
+      if (expiryCount == MAX_EXPIRIES || ttl >= Long.MAX_VALUE >> 8) {
+        validUntilMillis = Math.min(validUntilMillis, expiryMillis);
+        return;
+      }
+      if (expiryCount == expiries.length) expiries = Arrays.copyOf(expiries, 2 * expiryCount);
+      expiries[expiryCount++] = ttl << 8 | database;
+    }
+
+    /** Returns the databases that remain when the smallest ones have used up {@link #SCANNED_KEYS}. */
+    private static int tooLarge(List<Sample> samples, int databases, Predicate<byte[]> counted) {
+      var sizes = new double[DATABASES];
+      int withKeys = 0;
+      for (Sample sample : samples) {
+        sizes[database(sample)] += sample.weight();
+        if (counted.test(RedisKey.userKey(sample.key()))) withKeys |= 1 << database(sample);
+      }
+      int large = 0;
+      double sum = 0;
+      for (int each : IntStream.range(0, DATABASES).filter(each -> (databases & 1 << each) != 0).boxed()
+          .sorted(Comparator.comparingDouble(each -> sizes[each])).toList()) {
+        sum += sizes[each];
+        if (sum > SCANNED_KEYS) large |= 1 << each;
+      }
+      return large & withKeys;
+    }
+
+    private static int database(Sample sample) {
+      return RedisKey.db(sample.key(), RedisKey.terminator(sample.key()));
+    }
+
+    /** Replaces the counts of the {@link #estimated} databases. */
+    private void estimate(List<Sample> samples, Predicate<byte[]> counted) {
+      var all = new double[DATABASES];
+      var withExpiry = new double[DATABASES];
+      var ttls = new double[DATABASES];
+      for (Sample sample : samples) {
+        int database = database(sample);
+        if ((estimated & 1 << database) == 0 || !counted.test(RedisKey.userKey(sample.key()))) continue;
+        all[database] += sample.weight();
+        if (sample.expiryMillis() == 0) continue;
+        long expiry = PrimaryExpiry.of(sample.expiryMillis());
+        withExpiry[database] += sample.weight();
+        ttls[database] += sample.weight() * Math.max(1, expiry - startMillis);
+        if (expiry > startMillis) validUntilMillis = Math.min(validUntilMillis, expiry);
+      }
+      for (int i = 0; i < DATABASES; i++) {
+        if ((estimated & 1 << i) == 0) continue;
+        keys[i] = Math.max(Math.max(1, keys[i]), Math.round(all[i]));
+        expiring[i] = Math.round(withExpiry[i]);
+        ttlMillis[i] = (long) ttls[i];
+      }
     }
 
     /** Returns true if a new scan would have the same result, up to keys that have expired since. */
@@ -232,8 +313,9 @@ public final class KeyCountCache {
       long elapsed = Math.max(0, nowMillis - startMillis);
       long[] expired = new long[DATABASES];
       long[] expiredMillis = new long[DATABASES];
-      for (int i = 0; i < expiries.length && expiries[i] >> 8 <= elapsed; i++) {
+      for (int i = 0; i < expiryCount && expiries[i] >> 8 <= elapsed; i++) {
         int database = (int) expiries[i] & 0xff;
+        if ((estimated & 1 << database) != 0) continue;
         expired[database]++;
         expiredMillis[database] += expiries[i] >> 8;
       }

@@ -97,6 +97,13 @@ final class ClusterReplicationTest {
   }
 
   @Test
+  void largeCollectionsThatAreCopiedFollow() throws IOException {
+    try (var client = other.client()) {
+      ReplicationTest.assertLargeCopiesFollow(gateway, client);
+    }
+  }
+
+  @Test
   void zerosThatReplaceAPartOfALongStringFollow() throws IOException {
     try (var replica = new TestReplica(gateway);
         var copy = TestServer.inMemory();

@@ -16,6 +16,7 @@ import nokv.api.ColumnFamily;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.testkit.Await;
+import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -96,6 +97,39 @@ final class ReplicationTest {
   @AfterEach
   void stop() {
     primary.close();
+  }
+
+  @Test
+  void largeCollectionsThatAreCopiedFollow() throws IOException {
+    try (var client = primary.client()) {
+      assertLargeCopiesFollow(primary, client);
+    }
+  }
+
+  /** The commit of such a copy has no elements, and the replica must not need a new file for it. */
+  static void assertLargeCopiesFollow(TestServer server, RawClient client) throws IOException {
+    try (var replica = new TestReplica(server); var copy = TestServer.inMemory(); var executor = copy.client()) {
+      replica.synchronize();
+      String large = "v".repeat(600_000);
+      int number = 0;
+      for (String write : List.of("RPUSH l " + large + " " + large, "SET m old", "RENAME l m", "COPY m n DB 2",
+          "MOVE m 1", "XADD x 1-1 f " + large, "XADD x 2-1 f " + large, "XGROUP CREATE x g 0",
+          "XREADGROUP GROUP g c COUNT 1 STREAMS x >", "RENAME x y")) {
+        assertFalse(client.call(write).startsWith("-"));
+        String end = "SET zend " + number++;
+        client.call(end);
+        for (boolean ended = false, open = false; !ended || open;) {
+          List<byte[]> command = replica.command();
+          executor.command(command);
+          String reply = executor.reply();
+          assertFalse(reply.startsWith("-") || reply.contains("\n-"), reply);
+          String text = TestReplica.text(command);
+          open = text.equals("MULTI") || open && !text.equals("EXEC");
+          ended |= text.equals(end);
+        }
+        assertEquals(client.call("DEBUG DIGEST"), executor.call("DEBUG DIGEST"), end);
+      }
+    }
   }
 
   /** Returns a random command that writes. */

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
@@ -45,6 +46,7 @@ final class KeyCountCacheTest {
     final Queue<Runnable> background = new ArrayDeque<>();
     final KeyCountCache counts;
     final Keyspace keys;
+    boolean samples = true;
 
     CountedStore(boolean shared) throws IOException {
       client = served.client();
@@ -71,6 +73,11 @@ final class KeyCountCacheTest {
 
     private KvStore scanned() {
       return new ForwardingKvStore(served.store()) {
+        @Override
+        public <T> Optional<T> unwrap(Class<T> type) {
+          return samples ? super.unwrap(type) : Optional.empty();
+        }
+
         @Override
         public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
           scans.incrementAndGet();
@@ -186,8 +193,22 @@ final class KeyCountCacheTest {
   }
 
   @Test
-  void inALargeStoreOnlyTheFirstCallerWaitsAndATaskRenewsTheCount() throws IOException {
+  void aLargeDatabaseIsExactAgainAfterAFlush() throws IOException {
     try (var it = new CountedStore(false)) {
+      it.client.call("DEBUG POPULATE 160000");
+      it.client.call("MOVE key:7 1");
+      assertEquals(159_999, (double) it.size(), 1600);
+      it.client.call("FLUSHDB");
+      assertEquals(0, it.size());
+      it.client.call("SET a 1");
+      assertEquals(1, it.size());
+    }
+  }
+
+  @Test
+  void withoutSamplesOnlyTheFirstCallerWaitsAndATaskRenewsTheCount() throws IOException {
+    try (var it = new CountedStore(false)) {
+      it.samples = false;
       it.fill();
       assertEquals(LARGE, it.size());
       it.client.call("SET one-more 1");

@@ -1,0 +1,256 @@
+package nokv.protocol.resp.commands.data;
+
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Objects;
+import java.util.function.Consumer;
+import nokv.api.ConflictException;
+import nokv.api.Cursor;
+import nokv.api.Direction;
+import nokv.api.Entry;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.Snapshot;
+import nokv.api.WriteBatch;
+import nokv.protocol.resp.wire.RedisError;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How a large collection is renamed, moved or copied
+ *
+ * The name of a key is part of all its records, so each is copied. One transaction for all of them would stop other
+ * writers and exceed its limit. So they are staged: written in small batches beside other commands, under an element
+ * version that no metadata record refers to. The source may change meanwhile; its changes are copied in further rounds.
+ * The command's transaction copies the last of them and writes the metadata record, so it takes effect at once.
+ *
+ * - The element version is a random number below all timestamps. A timestamp could also be that of a transaction which
+ *   creates a collection at the target meanwhile.
+ * - A `StepsRecord` keeps `OrphanCollector` away from the staged elements. After a crash it expires.
+ * - A flush may delete them. So a guard record is written first and sorts before them. The transaction finds it and
+ *   deletes it, or the copy begins again. No flush runs beside that transaction, because a node has one writer.
+ *
+ * A cluster stages nothing. There, a gateway of an earlier release may find the elements without a key and delete them
+ * after the commit, and such a gateway cannot always be detected. The transaction makes the copy, and shares its commit
+ * with no other command; those on other keys go on.
+ */
+
+/** Copies the elements of a collection to another key, ahead of the command's transaction. */
+public final class StagedCopy implements Preparation {
+  /** After so many copies in vain, the transaction makes one itself. */
+  private static final int MAX_ATTEMPTS = 3;
+  private static final long VERSION_LIMIT = 1L << 48;
+  /** Other writers may wait for one batch. */
+  private static final int BATCH_BYTES = 256 << 10;
+  private static final int BATCH_RECORDS = 2048;
+  /** Rounds of changes end after one with less than a batch, or if writers stay ahead. */
+  private static final int MAX_ROUNDS = 8;
+  private static final long RENEWAL_MILLIS = Duration.ofMinutes(10).toMillis();
+
+  private final KvStore store;
+  /** The keys of the two metadata records. */
+  private final byte[] from;
+  private final byte[] to;
+  private final long version;
+  private final int attempt;
+  private final WriteBatch batch = new WriteBatch();
+  private final BitSet stagedKinds = new BitSet();
+  /** The state that the staged elements are a copy of, and the metadata record of the source in it. */
+  private @Nullable Snapshot base;
+  private @Nullable Entry copied;
+  private @Nullable RuntimeException failure;
+  private long renewedMillis;
+  private long stagedBytes;
+  /** True if a transaction has referred to the elements. It may have been committed. */
+  private boolean referred;
+
+  private StagedCopy(KvStore store, byte[] from, byte[] to, long random, int attempt) {
+    this.store = store;
+    this.from = from;
+    this.to = to;
+    this.version = 2 + Math.floorMod(random, VERSION_LIMIT - 2);
+    this.attempt = attempt;
+  }
+
+  /**
+   * Returns what to prepare, or null if the current transaction should make the copy.
+   *
+   * @param last the last preparation for this command; null = there was none
+   */
+  public static @Nullable Preparation of(RedisCollection source, int database, byte[] target, long random,
+      @Nullable Preparation last) {
+    Keyspace keys = source.keys;
+    if (keys.view.sharedStore) return last == null && source.isLarge() ? Preparation.NONE : null;
+    int attempt = last instanceof StagedCopy failed ? failed.attempt + 1 : 1;
+    if (attempt > MAX_ATTEMPTS || !source.isLarge()) return null;
+    return new StagedCopy(keys.view.store, keys.metadataKey(source.key),
+        keys.checkLength(RedisKey.metadata(target, database)), random, attempt);
+  }
+
+  /** Returns true if an element version is that of a staged copy. */
+  static boolean isOne(long elementVersion) {
+    return elementVersion < VERSION_LIMIT;
+  }
+
+  @Override
+  public void run() {
+    try {
+      Snapshot first = store.snapshot();
+      base = first;
+      Entry source = first.getEntry(Keyspace.REDIS, from);
+      if (source == null || !Metadata.hasElements(source.value())) return;
+      Keyspace.checkKeyLength(guard());
+      stage(new WriteBatch.Put(Keyspace.REDIS, guard(), new byte[0], 0));
+      flush();
+      try (Cursor cursor = first.scan(Keyspace.REDIS, sourceElements(), Direction.FORWARD)) {
+        while (cursor.next()) {
+          if (translate(cursor.key(), source) instanceof byte[] key) {
+            stage(new WriteBatch.Put(Keyspace.REDIS, key, cursor.value(), cursor.expiryMillis()));
+          }
+        }
+      }
+      flush();
+      copied = source;
+      for (int round = 0; round < MAX_ROUNDS && catchUp() >= BATCH_RECORDS;) round++;
+    } catch (RuntimeException e) {
+      failure = e;
+    }
+  }
+
+  /** Stages the changes of the source up to now, and returns their number. */
+  private long catchUp() {
+    Snapshot now = store.snapshot();
+    try (Snapshot before = Objects.requireNonNull(base)) {
+      base = now;
+      Entry source = now.getEntry(Keyspace.REDIS, from);
+      if (source == null || !isCopied(source)) {
+        copied = null;
+        return 0;
+      }
+      long changes = copyChanges(before, now, source, this::stage);
+      flush();
+      copied = source;
+      return changes;
+    }
+  }
+
+  /** Returns true if a metadata record describes the collection that was copied, perhaps in a later state. */
+  private boolean isCopied(Entry source) {
+    return copied != null && Metadata.hasElements(source.value())
+        && Metadata.elementVersion(source.value()) == Metadata.elementVersion(copied.value());
+  }
+
+  private long copyChanges(Snapshot before, Snapshot now, Entry source, Consumer<WriteBatch.Write> target) {
+    long changes = 0;
+    if (source.version() == Objects.requireNonNull(copied).version()) return 0;
+    for (WriteBatch.Write write : now.changesSince(before, Keyspace.REDIS, sourceElements())) {
+      changes++;
+      if (write instanceof WriteBatch.Put put && translate(put.key(), source) instanceof byte[] key) {
+        target.accept(new WriteBatch.Put(Keyspace.REDIS, key, put.value(), put.expiryMillis()));
+      } else if (write instanceof WriteBatch.Delete delete && translate(delete.key(), source) instanceof byte[] key) {
+        target.accept(new WriteBatch.Delete(Keyspace.REDIS, key));
+      }
+    }
+    return changes;
+  }
+
+  private KeyRange sourceElements() {
+    return KeyRange.prefix(Arrays.copyOf(from, from.length - 1)).after(from);
+  }
+
+  /** Returns the key of an element's copy; null = it belongs to an earlier collection. */
+  private byte @Nullable [] translate(byte[] element, Entry source) {
+    if (ByteBuffer.wrap(element).getLong(from.length) != Metadata.elementVersion(source.value())) return null;
+    int start = from.length + Long.BYTES;
+    byte[] key = ByteBuffer.allocate(element.length - from.length + to.length)
+        .put(prefix(element[from.length - 1], version))
+        .put(element, start, element.length - start).array();
+    Keyspace.checkKeyLength(key);
+    return key;
+  }
+
+  private byte[] prefix(byte kind, long elementVersion) {
+    return ByteBuffer.allocate(to.length + Long.BYTES).put(to).putLong(elementVersion).put(to.length - 1, kind).array();
+  }
+
+  private byte[] guard() {
+    return prefix(RedisCollection.HASH_FIELD, version - 1);
+  }
+
+  private void stage(WriteBatch.Write write) {
+    if (write instanceof WriteBatch.Put put) {
+      if (batch.byteSize() + put.value().length > BATCH_BYTES) flush();
+      batch.put(Keyspace.REDIS, put.key(), put.value(), put.expiryMillis());
+      stagedKinds.set(put.key()[to.length - 1]);
+      stagedBytes += put.key().length + put.value().length;
+    } else if (write instanceof WriteBatch.Delete delete) {
+      batch.delete(Keyspace.REDIS, delete.key());
+    }
+    if (batch.size() >= BATCH_RECORDS || batch.byteSize() >= BATCH_BYTES) flush();
+  }
+
+  private void flush() {
+    if (batch.isEmpty()) return;
+    long now = store.now();
+    if (renewedMillis == 0 || now - renewedMillis > RENEWAL_MILLIS) {
+      var records = new WriteBatch();
+      for (long each = version - 1; each <= version; each++) {
+        WriteBatch.Put record = StepsRecord.of(each, false, now);
+        records.put(record.family(), record.key(), record.value(), record.expiryMillis());
+      }
+      store.write(records);
+      renewedMillis = now;
+    }
+    store.write(batch);
+    batch.clear();
+  }
+
+  /**
+   * Makes the copy the value of the target, in the current transaction.
+   *
+   * @param source the metadata record as the transaction reads it
+   * @param moves true if the caller deletes the source
+   * @return false if nothing was written, because the copy is incomplete or of another collection
+   */
+  public boolean publish(Keyspace keys, Entry source, boolean moves) {
+    if (failure != null && (attempt == MAX_ATTEMPTS || failure instanceof RedisError)) throw failure;
+    if (failure != null || !isCopied(source) || keys.view.reader.get(Keyspace.REDIS, guard()) == null) return false;
+    referred = true;
+    int selected = keys.database();
+    byte[] target = RedisKey.userKey(to);
+    keys.database(RedisKey.db(to, RedisKey.terminator(to)));
+    keys.remove(target);
+    try (Snapshot now = store.snapshot()) {
+      if (!(now.getEntry(Keyspace.REDIS, from) instanceof Entry newest) || newest.version() != source.version()) {
+        throw new ConflictException("the key has changed while it was copied; execute the command again");
+      }
+      copyChanges(Objects.requireNonNull(base), now, source, write -> {
+        if (write instanceof WriteBatch.Put put) keys.write(put.key(), put.value(), put.expiryMillis());
+        else keys.write(((WriteBatch.Delete) write).key(), null, 0);
+      });
+    }
+    keys.write(guard(), null, 0);
+    keys.put(target, ByteBuffer.wrap(source.value().clone()).putLong(Metadata.ELEMENT_VERSION_OFFSET, version).array(),
+        source.expiryMillis());
+    keys.database(selected);
+    WriteBatch.Put published = StepsRecord.of(version, true, keys.view.now());
+    keys.view.write(published.family(), published.key(), published.value(), published.expiryMillis());
+    for (long each = version - 1; each <= version; each++) {
+      keys.view.write(published.family(), StepsRecord.of(each, false, 0).key(), null, 0);
+    }
+    keys.changes.addCopy(new WrittenRecords.Copy(from, to, moves), moves ? 0 : stagedBytes);
+    return true;
+  }
+
+  @Override
+  public void close() {
+    if (base != null) base.close();
+    if (referred || stagedKinds.isEmpty()) return;
+    var deletions = new WriteBatch().deleteRange(Keyspace.REDIS, KeyRange.prefix(guard()));
+    stagedKinds.stream()
+        .forEach(kind -> deletions.deleteRange(Keyspace.REDIS, KeyRange.prefix(prefix((byte) kind, version))));
+    // After a failure, `OrphanCollector` deletes them.
+    store.writeAsync(deletions);
+  }
+}

@@ -1,0 +1,222 @@
+package nokv.protocol.resp.server;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import nokv.api.ColumnFamily;
+import nokv.api.Cursor;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.api.Snapshot;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
+import nokv.api.WriteBatch;
+import nokv.protocol.resp.TestServer;
+import nokv.protocol.resp.commands.data.KeyScan;
+import nokv.protocol.resp.commands.data.Metadata;
+import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.txn.KeyGroups;
+import nokv.testkit.RawClient;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Goal: no command reads or writes many more records than its answer needs. Method: a store that counts the records of
+ * the commands, with a large database 0 in tables and memtables, and large collections in database 5.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+final class CostTest {
+  private static final int KEYS = 160_000;
+  private static final int ELEMENTS = 9000;
+
+  private final AtomicLong records = new AtomicLong();
+  private KvStore store;
+  private TestServer server;
+  private RawClient client;
+
+  @BeforeAll
+  void start() throws IOException {
+    store = NoKV.options().vfs("mem").set("engine.sync", "none").set("engine.memtable_size", "4MiB")
+        .set("txn.max_transaction_size", "1MiB").open();
+    load(0, "k", KEYS);
+    server = TestServer.on(new ForwardingKvStore(store) {
+      @Override
+      public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
+        return counted(inner.scan(family, range, direction), Cursor.class, KeyGroups.Narrowable.class);
+      }
+
+      @Override
+      public Snapshot snapshot() {
+        return counted(inner.snapshot(), Snapshot.class);
+      }
+
+      @Override
+      public Transaction begin(TransactionOptions options) {
+        return counted(inner.begin(options), Transaction.class);
+      }
+
+      @Override
+      public CompletionStage<Long> writeAsync(WriteBatch batch) {
+        records.addAndGet(batch.size());
+        return inner.writeAsync(batch);
+      }
+    });
+    ((RespFrontend) server.frontend()).reclaim().close();
+    client = server.client();
+    client.call("SELECT 5");
+    for (int from = 0; from < ELEMENTS; from += 1000) {
+      List<Integer> numbers = IntStream.range(from, from + 1000).boxed().toList();
+      client.call("ZADD z " + numbers.stream().map(i -> i + " e" + i).collect(Collectors.joining(" ")));
+      for (String list : List.of("l", "trimmed")) {
+        client.call("RPUSH " + list + numbers.stream().map(i -> " %05d".formatted(i)).collect(Collectors.joining()));
+      }
+    }
+  }
+
+  private void load(int database, String prefix, int count) {
+    var batch = new WriteBatch();
+    for (int i = 0; i < count; i++) {
+      batch.put(ColumnFamily.REDIS, RedisKey.metadata((prefix + i).getBytes(StandardCharsets.UTF_8), database),
+          Metadata.string(1));
+      if (batch.size() < 1000 && i < count - 1) continue;
+      store.write(batch);
+      batch.clear();
+    }
+  }
+
+  @SuppressWarnings("unchecked")
+  private <T> T counted(T target, Class<?>... types) {
+    return (T) Proxy.newProxyInstance(getClass().getClassLoader(), types, (proxy, method, arguments) -> {
+      if (List.of("next", "put", "delete").contains(method.getName())) records.incrementAndGet();
+      try {
+        Object result = method.invoke(target, arguments);
+        return result instanceof Cursor cursor ? counted(cursor, Cursor.class, KeyGroups.Narrowable.class) : result;
+      } catch (InvocationTargetException e) {
+        throw e.getCause();
+      }
+    });
+  }
+
+  @AfterAll
+  void stop() throws IOException {
+    client.close();
+    server.close();
+  }
+
+  /** Returns the words of the reply, without their lengths. */
+  private String call(int database, String command, long maxRecords) throws IOException {
+    client.call("SELECT " + database);
+    records.set(0);
+    String reply = client.call(command);
+    assertTrue(records.get() <= maxRecords, command + " has used " + records + " records");
+    return reply.lines().filter(line -> !line.startsWith("$") && !line.startsWith("*"))
+        .collect(Collectors.joining(" "));
+  }
+
+  @Test
+  void aSmallDatabaseDoesNotPayForALargeOne() throws IOException {
+    call(1, "MSET a 1 k777x 2 z 3", 3);
+    assertEquals("0 a k777x z", call(1, "SCAN 0", 50));
+    assertEquals("a k777x z", call(1, "KEYS *", 50));
+    assertTrue(List.of("a", "k777x", "z").contains(call(1, "RANDOMKEY", 50)));
+    assertEquals(":3", call(1, "DBSIZE", 2500));
+    assertEquals("+OK", call(1, "SWAPDB 1 2", 100));
+    assertEquals("a k777x z", call(2, "KEYS *", 50));
+    assertEquals("+OK", call(2, "FLUSHDB", 50));
+    assertEquals("", call(2, "KEYS *", 50));
+  }
+
+  @Test
+  void aLargeDatabaseIsCountedWithoutAScanAndWithoutDelay() throws IOException {
+    assertEquals(":" + KEYS, call(0, "DBSIZE", 2500));
+    call(0, "SET one-more 1", 1);
+    assertEquals(":" + (KEYS + 1), call(0, "DBSIZE", 2500));
+    assertTrue(call(0, "INFO keyspace", 2500).contains("db0:keys=" + (KEYS + 1) + ",expires=0"));
+    // in a transaction too; the deleted key need not be among the samples
+    call(0, "DEL one-more", 1);
+    String size = call(0, "EVAL \"redis.call('DEL', 'absent') return redis.call('DBSIZE')\" 0", 5000);
+    assertEquals(KEYS, Double.parseDouble(size.substring(1)), KEYS / 100.0);
+    assertEquals(":" + KEYS, call(0, "DBSIZE EXACT", 2 * KEYS));
+    assertTrue(call(0, "DBSIZE 1", 0).startsWith("-ERR wrong number"));
+  }
+
+  @Test
+  void aFlushBesideOtherKeysDeletesRangesAndSparesThoseKeys() throws IOException {
+    load(3, "m", 20_000);
+    call(4, "MSET m15000 1 m7x 2", 2);
+    call(4, "SADD m17000 a b", 10);
+    assertEquals("+OK", call(3, "FLUSHDB", 12_000));
+    assertEquals("", call(3, "KEYS *", 100));
+    assertEquals("m15000 m17000 m7x", call(4, "KEYS *", 100));
+    assertEquals("a b", call(4, "SMEMBERS m17000", 100));
+  }
+
+  @Test
+  void aSwapThatCannotFitIsRefusedWithoutACopy() throws IOException {
+    assertTrue(call(0, "SWAPDB 0 9", 8000).startsWith("-ERR Too many writes"));
+    assertTrue(call(0, "SWAPDB 5 9", 50).startsWith("-ERR Too many writes"));
+  }
+
+  @Test
+  void expiredEventsReadOnlyKeysThatExpire() throws Exception {
+    try (var subscriber = server.client()) {
+      subscriber.call("SUBSCRIBE __keyevent@6__:expired");
+      call(6, "SET k600 1 PX 1000", 1);
+      call(6, "CONFIG SET notify-keyspace-events Ex", 1000);
+      while (!subscriber.reply().contains("k600")) {}
+      assertTrue(records.get() < 1000, records + " records");
+    } finally {
+      client.call("CONFIG SET notify-keyspace-events \"\"");
+    }
+  }
+
+  @Test
+  void volatileEvictionPassesOnlyKeysThatExpireAndSeesThemWhole() throws IOException {
+    call(7, "SADD k4242 a b c", 10);
+    call(7, "EXPIRE k4242 9999", 10);
+    records.set(0);
+    var found = new KeyScan(server.store()).next(true).stream().filter(key -> key.database() == 7).toList();
+    assertEquals(3, found.getFirst().elements().size());
+    assertTrue(records.get() < 50, records + " records");
+  }
+
+  @ParameterizedTest
+  @CsvSource(delimiter = '|', textBlock = """
+      MEMORY USAGE l                              | 10   | :117075
+      MEMORY USAGE l SAMPLES 0                    | 9010 | :117075
+      SORT l BY nosort LIMIT 1 2                  | 10   | 00001 00002
+      SORT l BY nosort DESC LIMIT 1 2             | 10   | 08998 08997
+      SORT z BY nosort DESC LIMIT 1 2             | 10   | e8998 e8997
+      ZINTERCARD 2 z z LIMIT 3                    | 10   | :3
+      ZRANGEBYSCORE z 10 +inf LIMIT 8000 2        | 3000 | e8010 e8011
+      ZREVRANGEBYSCORE z (8990 5 LIMIT 8983 9     | 3000 | e6 e5
+      ZRANGEBYSCORE z 10 20 LIMIT 8000 2          | 100  | ''
+      """)
+  void aPartOfACollectionCostsThatPart(String command, long maxRecords, String reply) throws IOException {
+    assertEquals(reply, call(5, command, maxRecords));
+  }
+
+  @Test
+  void aListIsChangedAtTheCostOfTheShorterSide() throws IOException {
+    assertEquals(":" + (ELEMENTS + 1), call(5, "LINSERT trimmed AFTER 00002 new", 20));
+    assertEquals("+OK", call(5, "LTRIM trimmed 2 4", 30));
+    call(5, "RPUSH trimmed last", 10);
+    assertEquals("00002 new 00003 last", call(5, "LRANGE trimmed 0 -1", 10));
+  }
+}
