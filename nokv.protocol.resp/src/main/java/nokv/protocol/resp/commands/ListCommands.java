@@ -360,13 +360,18 @@ final class ListCommands {
       }
     }
     call.view.pinSnapshot();
-    List<byte[]> items = items(list(call, 1), 0, -1);
+    var list = list(call, 1);
     var found = new ArrayList<Long>();
     long skip = rank == Long.MIN_VALUE ? 0 : Math.abs(rank) - 1; // Redis negates the lowest rank in vain
     long wanted = count < 0 ? 1 : count == 0 ? Long.MAX_VALUE : count;
-    for (int seen = 0; seen < items.size() && (longest == 0 || seen < longest) && found.size() < wanted; seen++) {
-      int at = rank > 0 ? seen : items.size() - 1 - seen;
-      if (Arrays.equals(items.get(at), call.arg(2)) && skip-- <= 0) found.add((long) at);
+    if (list != null) {
+      try (var iterator = list.iterator(ITEM, new KeyRange(position(list.head), position(list.head + list.size)),
+          rank > 0 ? Direction.FORWARD : Direction.REVERSE)) {
+        for (long seen = 0; (longest == 0 || seen < longest) && found.size() < wanted && iterator.next(); seen++) {
+          if (!Arrays.equals(iterator.value(), call.arg(2))) continue;
+          if (skip-- <= 0) found.add(rank > 0 ? seen : list.size - 1 - seen);
+        }
+      }
     }
     if (count >= 0) {
       call.reply().array(found.size());

@@ -203,6 +203,9 @@ final class CostTest {
       SORT l BY nosort LIMIT 1 2                  | 10   | 00001 00002
       SORT l BY nosort DESC LIMIT 1 2             | 10   | 08998 08997
       SORT z BY nosort DESC LIMIT 1 2             | 10   | e8998 e8997
+      LPOS l 00005                                | 10   | :5
+      LPOS l 08997 RANK -1                        | 10   | :8997
+      LPOS l absent COUNT 0 MAXLEN 7              | 10   | ''
       ZINTERCARD 2 z z LIMIT 3                    | 10   | :3
       ZRANGEBYSCORE z 10 +inf LIMIT 8000 2        | 3000 | e8010 e8011
       ZREVRANGEBYSCORE z (8990 5 LIMIT 8983 9     | 3000 | e6 e5
