@@ -18,7 +18,7 @@ import picocli.CommandLine;
  */
 @Command(name = "nokv-bench", mixinStandardHelpOptions = true, sortOptions = false,
     subcommands = {ClusterBench.class, RedisBench.class, FirstSecondsBench.class, ChurnBench.class, OpenBench.class,
-        FeedBench.class, JmhCommand.class},
+        FeedBench.class, CommandGrowthBench.class, BeyondMemoryBench.class, JmhCommand.class},
     description = "Compares NoKV with other engines. A miss or a wrong value fails the run.")
 public final class Bench implements Callable<Integer> {
   @Option(

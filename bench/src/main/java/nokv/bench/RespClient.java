@@ -9,6 +9,8 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Connection to a Redis server on this machine. Sends requests together, then reads all replies. Not thread-safe. */
 final class RespClient implements AutoCloseable {
@@ -55,7 +57,23 @@ final class RespClient implements AutoCloseable {
    */
   void await() throws IOException {
     out.flush();
-    for (; unanswered > 0; unanswered--) skipReply();
+    while (unanswered > 0) {
+      unanswered--;
+      skipReply();
+    }
+  }
+
+  /** Executes a request whose reply is an array of texts without line ends. No other reply may be outstanding. */
+  List<String> strings(Object... words) throws IOException {
+    send(words);
+    out.flush();
+    unanswered--;
+    var texts = new ArrayList<String>();
+    for (int left = Integer.parseInt(line().substring(1)); left > 0; left--) {
+      line();
+      texts.add(line());
+    }
+    return texts;
   }
 
   private void skipReply() throws IOException {

@@ -1,0 +1,144 @@
+package nokv.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Fills one server after the other with several times its caches, then reads and overwrites random keys. */
+@Command(name = "beyond-memory", mixinStandardHelpOptions = true, sortOptions = false,
+    description = "Compares a node with Kvrocks on more data than their caches hold. Each has 512 MiB and no syncs.")
+final class BeyondMemoryBench implements Callable<Integer> {
+  private static final List<String> ROWS = List.of("load", "get", "get-pipelined", "set", "set-pipelined");
+  private static final int CLIENTS = 50;
+  private static final int PIPELINE = 16;
+  private static final int TOGETHER = 1000;
+  private static final int MAX_SETTLE_SECONDS = 60;
+  /** Visits the keys in a scattered order, each once, unless their number is a multiple of this prime. */
+  private static final long STRIDE = 7_368_787;
+
+  @Mixin
+  private final ServerBenchOptions options = new ServerBenchOptions();
+
+  @Option(names = "--kvrocks", defaultValue = "kvrocks", description = "its program (default: ${DEFAULT-VALUE})")
+  private String kvrocks = "";
+
+  @Option(names = "--engines", split = ",", defaultValue = "nokv,kvrocks", description = "default: ${DEFAULT-VALUE}")
+  private List<String> engines = List.of();
+
+  @Option(names = "--keys", defaultValue = "10000000", description = "keys (default: ${DEFAULT-VALUE})")
+  private int keys;
+
+  @Option(names = "--value-bytes", defaultValue = "200", description = "length of a value (default: ${DEFAULT-VALUE})")
+  private int valueBytes;
+
+  @Option(
+      names = "--requests", defaultValue = "200000",
+      description = "requests of a row, four times as many with pipelines (default: ${DEFAULT-VALUE})")
+  private int requests;
+
+  @Option(names = "--rounds", defaultValue = "1", description = "rounds (default: ${DEFAULT-VALUE})")
+  private int rounds;
+
+  @Option(names = "--port", defaultValue = "21420", description = "a free port (default: ${DEFAULT-VALUE})")
+  private int port;
+
+  @Override
+  public Integer call() throws Exception {
+    return options.run(engines, (work, report) -> {
+      for (int round = 0; round < rounds; round++) {
+        for (String engine : engines) {
+          try (var server = new ServerProcesses(work)) {
+            start(server, engine, work.resolve("data"));
+            measure(server, engine, work.resolve("data"), report);
+          }
+          Bench.delete(work.resolve("data"));
+        }
+      }
+      for (String row : ROWS) System.out.println(report.text(row));
+    });
+  }
+
+  private void start(ServerProcesses server, String engine, Path data) throws IOException, InterruptedException {
+    boolean own = engine.equals("nokv");
+    var command = own
+        ? new ProcessBuilder(options.home.resolve("bin/nokv-launcher").toAbsolutePath().toString(), "serve",
+            "--workdir", data.toString(), "-Dengine.sync=none", "-Dengine.memory_budget=512MiB",
+            "-Dresp.listen_addr=127.0.0.1:" + port, "-Dmetrics.listen_addr=127.0.0.1:0")
+        // Its two memtables take the other 128 MiB.
+        : new ProcessBuilder(kvrocks, "--bind", "127.0.0.1", "--port", "" + port, "--dir", data.toString(), "--workers",
+            "2", "--rocksdb.block_cache_size", "384", "--log-dir", "stdout", "--pidfile", data + ".pid");
+    command.environment().put("NOKV_OPTS", "-Xmx768m");
+    try {
+      server.start(engine, command);
+    } catch (IOException e) {
+      throw new IllegalStateException(e.getMessage() + "; name the program with " + (own ? "--home" : "--kvrocks"), e);
+    }
+    server.await(engine, own ? "ready in" : "Ready to accept connections");
+  }
+
+  private void measure(ServerProcesses server, String engine, Path data, Report report) throws Exception {
+    long began = System.nanoTime();
+    double cpu = server.cpuSeconds();
+    double[] micros = load();
+    double rate = keys / Figures.secondsSince(began);
+    double cpuMicros = (server.cpuSeconds() - cpu) * 1e6 / keys;
+    // Compactions catch up.
+    for (int second = 0; second < MAX_SETTLE_SECONDS && server.cpuSeconds() - cpu > 0.1; second++) {
+      cpu = server.cpuSeconds();
+      TimeUnit.SECONDS.sleep(1);
+    }
+    try (var files = Files.walk(data)) {
+      double disk = files.filter(Files::isRegularFile).mapToLong(file -> file.toFile().length()).sum();
+      report.add("load", engine, Map.of(Report.RATE, rate, "p50Micros", micros[micros.length / 2], "p99Micros",
+          micros[micros.length * 99 / 100], "cpuMicrosPerOp", cpuMicros, "diskPerLiveByte",
+          disk / keys / (valueBytes + 16)));
+    }
+    run("get-pipelined", 2L * requests);
+    for (String row : ROWS.subList(1, ROWS.size())) {
+      long count = row.endsWith("pipelined") ? 4L * requests : requests;
+      cpu = server.cpuSeconds();
+      RedisBenchmark result = run(row, count);
+      report.add(row, engine, Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros",
+          result.p99Micros(), "cpuMicrosPerOp", (server.cpuSeconds() - cpu) * 1e6 / count));
+    }
+  }
+
+  /** Writes the keys that {@code redis-benchmark} uses. Returns the sorted microseconds of the pipelines. */
+  private double[] load() throws IOException {
+    var micros = new double[Math.ceilDiv(keys, TOGETHER)];
+    var random = new SplittableRandom(1);
+    var bytes = new byte[(valueBytes + 1) / 2];
+    try (var client = new RespClient(port)) {
+      long began = System.nanoTime();
+      for (long i = 1; i <= keys; i++) {
+        random.nextBytes(bytes);
+        String number = Long.toString(i * STRIDE % keys);
+        client.send("SET", "key:" + "0".repeat(12 - number.length()) + number,
+            HexFormat.of().formatHex(bytes).substring(0, valueBytes));
+        if (i % TOGETHER != 0 && i != keys) continue;
+        client.await();
+        micros[(int) ((i - 1) / TOGETHER)] = Figures.secondsSince(began) * 1e6;
+        began = System.nanoTime();
+      }
+    }
+    Arrays.sort(micros);
+    return micros;
+  }
+
+  private RedisBenchmark run(String row, long count) throws IOException, InterruptedException {
+    var arguments = new ArrayList<>(List.of("-r", "" + keys, "-d", "" + valueBytes, "-t", row.substring(0, 3)));
+    if (row.endsWith("pipelined")) arguments.addAll(List.of("-P", "" + PIPELINE));
+    return RedisBenchmark.run(port, CLIENTS, count, arguments);
+  }
+}
