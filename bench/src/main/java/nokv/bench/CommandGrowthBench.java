@@ -115,7 +115,7 @@ final class CommandGrowthBench implements Callable<Integer> {
   }
 
   private static void fill(RespClient client, int keys, int elements) throws IOException {
-    add(client, "MSET", keys, i -> "key:%012d %d".formatted(i * 7_368_787L % keys, i));
+    add(client, "MSET", keys, i -> String.format(Locale.ROOT, "key:%012d %d", i * 7_368_787L % keys, i));
     add(client, "HSET h", elements, i -> "e" + i + " " + i);
     add(client, "RPUSH l", elements, i -> "e" + i);
     add(client, "SADD s", elements, i -> "e" + i);
