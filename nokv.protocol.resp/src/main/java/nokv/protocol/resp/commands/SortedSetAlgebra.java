@@ -24,6 +24,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Union, intersection and difference of sorted sets. Members of a plain set count with score 1. */
 final class SortedSetAlgebra {
+  /** The sum turns -0, which a weight can make, into the equal score 0. */
+  private static final Comparator<ScoredMember> ORDER = Comparator
+      .comparingDouble((ScoredMember member) -> member.score() + 0.0)
+      .thenComparing(ScoredMember::member, Arrays::compareUnsigned);
+
   private SortedSetAlgebra() {}
 
   private static double sum(double a, double b) {
@@ -168,8 +173,7 @@ final class SortedSetAlgebra {
     } else if (stores) {
       SortedSetRangeCommands.store(call, found);
     } else {
-      found.sort(
-          Comparator.comparingDouble(ScoredMember::score).thenComparing(ScoredMember::member, Arrays::compareUnsigned));
+      found.sort(ORDER);
       SortedSetRangeCommands.reply(call, found, scores, call.reply().resp3());
     }
   }
