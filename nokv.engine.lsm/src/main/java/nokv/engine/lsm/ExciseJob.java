@@ -17,7 +17,8 @@ import nokv.engine.lsm.table.ValueHeader;
 
 /**
  * Physically removes a key range from the tables in one manifest edit. Tables inside the range are dropped unread.
- * Tables that reach beyond it are rewritten without the range, and split at the gap.
+ * Tables that reach beyond it are rewritten without the range. Below level 0 they are split at the gap; at level 0 each
+ * piece would need a compaction of its own.
  */
 record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables, Span span) {
   /** @param job its inputs are all tables that overlap the range, and are claimed */
@@ -45,7 +46,7 @@ record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables,
   private List<TableFile> rewriteOutside(int level, TableFile table, TableEditor.Edit edit) {
     TableMeta meta = table.meta;
     var target = new CompactionRunner.OutputOptions(Long.MAX_VALUE, meta.order(), meta.outOfOrder(),
-        options.compression(level), List.of(span.start()));
+        options.compression(level), level == 0 ? List.of() : List.of(span.start()));
     var runner = edit.runner(ObsoleteVersionFilter.forCopy(), table.rangeTombstones.all(), target,
         CompactionRunner.ValueMoves.NONE, bytes -> {});
     var header = new ValueHeader();

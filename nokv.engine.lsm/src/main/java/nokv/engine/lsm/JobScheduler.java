@@ -56,6 +56,8 @@ final class JobScheduler implements AutoCloseable {
   /** Tasks that are executing. Tasks still queued in the executor check the store's state when they start. */
   private int activeTasks;
   private boolean pausing;
+  /** True if a job that is due goes before the next request. Otherwise a stream of requests would stop compactions. */
+  private boolean requestEnded;
   private Supplier<@Nullable Runnable> flushSource = () -> null;
   private Supplier<@Nullable Runnable> jobSource = () -> null;
   private volatile Runnable garbageScan = () -> {};
@@ -100,15 +102,24 @@ final class JobScheduler implements AutoCloseable {
       flushing = true;
       environment.background().execute(() -> runFlush(flush));
     }
+    if (requestEnded) startJob();
+    requestEnded = false;
     startRequests();
-    // A request waits until running jobs release their claims. Until it has its own, no new job may take any. On a full
-    // disk a flush runs alone: it needs less space than a compaction, and frees log segments.
-    while (requests.isEmpty() && runningJobs < parallelJobs && !(flushing && space.isShort())) {
-      Runnable job = jobSource.get();
-      if (job == null) break;
-      runningJobs++;
-      environment.background().execute(() -> runJob(job, null));
+    // A request waits until running jobs release their claims. Until it has its own, no new job may take any.
+    while (requests.isEmpty() && startJob()) {
+      // Each call starts one job.
     }
+  }
+
+  /** Returns false if no job is due, or none may start. */
+  private boolean startJob() {
+    // On a full disk a flush runs alone: it needs less space than a compaction, and frees log segments.
+    if (runningJobs >= parallelJobs || (flushing && space.isShort())) return false;
+    Runnable job = jobSource.get();
+    if (job == null) return false;
+    runningJobs++;
+    environment.background().execute(() -> runJob(job, null));
+    return true;
   }
 
   private void takeFlushWaiters(List<CompletableFuture<Void>> taken) {
@@ -139,7 +150,7 @@ final class JobScheduler implements AutoCloseable {
   }
 
   /**
-   * Runs a job before all others that are still to start.
+   * Runs a job before others that are still to start; one of those goes between two requests.
    *
    * @param work returns the job once no running job blocks it, or null
    */
@@ -214,6 +225,7 @@ final class JobScheduler implements AutoCloseable {
     Throwable error = runGuarded(job);
     synchronized (this) {
       runningJobs--;
+      requestEnded |= done != null;
     }
     wake();
     if (done != null) completeWaiter(done, error);

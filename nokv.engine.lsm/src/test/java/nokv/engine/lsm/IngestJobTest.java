@@ -6,10 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.IntSummaryStatistics;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
@@ -101,6 +103,32 @@ class IngestJobTest {
 
   private static void write(SingleThreadedNode node, List<EngineBatch.Entry> versions) {
     for (EngineBatch.Entry entry : versions) node.write(new EngineBatch().setOutOfOrder().add(entry));
+  }
+
+  /** A store that gives its regions away under load erases one range after the other, several at a time. */
+  @ParameterizedTest
+  @Seeds({1, 2, 3})
+  void level0StaysSmallDuringAStreamOfErases(long seed) {
+    random = new SplittableRandom(seed);
+    try (SingleThreadedNode node = open(MemVfs.strict(seed), "db", seed)) {
+      var tables = new IntSummaryStatistics();
+      var streams = new ArrayList<CompletableFuture<Void>>();
+      for (int stream = 0; stream < 4; stream++) {
+        CompletableFuture<Void> erased = CompletableFuture.completedFuture(null);
+        for (int range = stream; range < 200; range += 4) {
+          KeyRange next = KeyRange.prefix("m%03d".formatted(range).getBytes());
+          erased = erased.thenCompose(before -> {
+            tables.accept((Integer) node.environment.metrics().getGauges().get("lsm.level0_tables").getValue());
+            var batch = new EngineBatch().put(0, "a".getBytes(), ++version, 0, 0, new byte[1]);
+            return node.engine.writeAsync(batch.put(0, "z".getBytes(), version, 0, 0, new byte[1]));
+          }).thenCompose(written -> node.engine.erase(0, next));
+        }
+        streams.add(erased);
+      }
+      streams.forEach(node::await);
+      assertEquals(200, tables.getCount());
+      assertTrue(tables.getMax() <= 8, tables.getMax() + " tables at level 0, seed " + seed);
+    }
   }
 
   @ParameterizedTest
