@@ -51,6 +51,7 @@ final class ClusterCommand implements Callable<Integer> {
     if (config.storeId() != null) {
       throw new ConfigException("--store-id does not apply to cluster, which starts all stores; remove it");
     }
+    checkAdminAddresses(config);
     String home = System.getProperty("nokv.home");
     Path program = home == null ? null : Path.of(home, "bin", "nokv-launcher");
     if (program == null || !Files.isExecutable(program)) {
@@ -68,6 +69,21 @@ final class ClusterCommand implements Callable<Integer> {
       service.close();
       throw e.getCause() instanceof NoKVException known ? known : new NoKVException("starting the cluster", e);
     }
+  }
+
+  /** Refuses a frontend's address that a child gets for its admin endpoint: they would compete for it. */
+  private static void checkAdminAddresses(NodeConfig config) {
+    String admin = MetricsOptions.of(config).text("listen_addr");
+    int first = config.topology().tso() == null ? 2 : 1;
+    int last = config.topology().stores().size() + 1;
+    config.blocks().forEach((block, values) -> {
+      if (admin.endsWith(":0") || !config.plugins().frontends().contains(block)) return;
+      for (int offset = first; offset <= last; offset++) {
+        if (!shiftPort(admin, offset).equals(values.get("listen_addr"))) continue;
+        throw new ConfigException(block + ".listen_addr is " + shiftPort(admin, offset) + ", but cluster gives its "
+            + "children the " + last + " ports after metrics.listen_addr; expected another port");
+      }
+    });
   }
 
   private void start(ProcessSupervisor children, NodeConfig config) {

@@ -97,6 +97,11 @@ final class CliTest {
         + example + "\n", "serve", "--config", example);
     assertUsageError("nokv: --store-id does not apply to cluster, which starts all stores; remove it\n", "cluster",
         "--config", example, "--store-id", "1");
+    for (String address : new String[] {"127.0.0.1:9101", "127.0.0.1:9104"}) {
+      assertUsageError("nokv: resp.listen_addr is " + address + ", but cluster gives its children the 4 ports after "
+          + "metrics.listen_addr; expected another port\n", "cluster", "--config", example,
+          "-Dresp.listen_addr=" + address);
+    }
     assertUsageError(
         "nokv: options: lists no stores; pass a file with stores, such as --config raft_config.example.json\n",
         "cluster");
