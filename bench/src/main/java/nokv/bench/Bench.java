@@ -55,6 +55,9 @@ public final class Bench implements Callable<Integer> {
   private @Nullable Path html;
 
   public static void main(String[] arguments) {
+    // A signal would leave the servers of a measurement running.
+    Runtime.getRuntime().addShutdownHook(
+        new Thread(() -> ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly)));
     System.exit(new CommandLine(new Bench()).execute(arguments));
   }
 

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.StringJoiner;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -138,6 +139,12 @@ final class CommandGrowthBench implements Callable<Integer> {
     run(client, "JSON.SET j $ [0]");
     for (int left = elements - 1; left > 0; left -= TOGETHER) {
       run(client, "JSON.ARRAPPEND j $" + " 0".repeat(Math.min(left, TOGETHER)));
+    }
+    run(client, "JSON.SET o $ {}");
+    for (int from = 0; from < elements; from += TOGETHER) {
+      var members = new StringJoiner(",", "{", "}");
+      for (int i = from; i < Math.min(elements, from + TOGETHER); i++) members.add("\"e" + i + "\":1");
+      run(client, "JSON.MERGE o $ " + members);
     }
   }
 

@@ -118,9 +118,12 @@ final class ManyRegionsBench {
   private void measureIdle(NoKvCluster cluster, String metric, String when) throws InterruptedException {
     TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
     double before = cluster.servers().cpuSeconds();
+    double compiledBefore = cluster.servers().compilerSeconds();
     TimeUnit.SECONDS.sleep(idleSeconds);
     figures.add(ROW, metric, (cluster.servers().cpuSeconds() - before) * 100 / idleSeconds,
         "% of one processor when idle" + when + " (limit 10)");
+    figures.add(ROW, metric + "Compiling", (cluster.servers().compilerSeconds() - compiledBefore) * 100 / idleSeconds,
+        "% of one processor of that for the JVM's compilers");
   }
 
   private void compareBusyRegion(Cluster many, Cluster one, double warmUpSeconds, int rounds) throws Exception {

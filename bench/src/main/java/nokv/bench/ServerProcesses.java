@@ -94,7 +94,8 @@ final class ServerProcesses implements AutoCloseable {
     }
   }
 
-  private double compilerSeconds() {
+  /** Returns the part of {@link #cpuSeconds} that the JIT compilers have taken. */
+  double compilerSeconds() {
     double ticks = 0;
     for (Process process : processes.values()) {
       try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(process.pid()), "task"))) {
