@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -151,6 +152,42 @@ class ExpirySimulationTest {
         if (value != null && late > 0) wrong = "a key existed " + late / 1_000_000 + " ms too long";
       });
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+  void theManyLocksOfADeadClientAreResolvedInFewRequests(boolean committed, boolean forward) {
+    int keys = 3000;
+    var script = new ScriptedCluster(1, 3, "m");
+    var life = script.cluster.world.start();
+    long dying = 97;
+    var topology = script.cluster.topology;
+    var router = new Router(life.environment(), script.cluster.network.of(dying), topology,
+        Router.Settings.of(topology));
+    var client = new RaftStore(life.environment(), router, script.cluster.oracle, 1 << 20, Duration.ofHours(1));
+    int[] resolves = {0};
+    boolean[] stopped = {false};
+    script.cluster.network.filter = (from, to, said) -> {
+      if (!(said instanceof Request request)) return false;
+      if (request.hasResolveLock()) resolves[0]++;
+      boolean lost = from == dying && request.hasCommit()
+          && (!committed || request.getCommit().getKeys(0).getKey().byteAt(0) == 'z');
+      stopped[0] |= lost;
+      return lost;
+    };
+    var transaction = script.get(client.beginAsync(TransactionOptions.READ_WRITE));
+    transaction.put(FAMILY, new byte[] {'a'}, new byte[1]);
+    for (int i = 0; i < keys; i++) transaction.put(FAMILY, new byte[] {'z', (byte) (i >> 8), (byte) i}, new byte[1]);
+    transaction.commitAsync();
+    script.runUntil("the commit", () -> stopped[0]);
+    life.kill();
+    script.pass(Duration.ofSeconds(10));
+    for (int read = 0; read < keys; read += 7) {
+      int i = forward ? read : keys - 1 - read;
+      byte[] value = script.get(script.client.getAsync(FAMILY, new byte[] {'z', (byte) (i >> 8), (byte) i}));
+      assertEquals(committed, value != null, "key " + i);
+    }
+    assertTrue(resolves[0] > 0 && resolves[0] < 40, resolves[0] + " requests");
   }
 
   /** The transaction cannot be finished without its last lock until that has expired. */

@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -13,6 +14,7 @@ import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.LockInfo;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.ResolveLock;
+import nokv.raftstore.proto.ScanLocks;
 import nokv.raftstore.proto.SecondaryLocks;
 import nokv.raftstore.proto.TxnStatus;
 
@@ -38,6 +40,7 @@ import nokv.raftstore.proto.TxnStatus;
  */
 record LockResolver(Router router, Supplier<CompletionStage<Long>> timestamps) {
   private static final long UNDECIDED = -1;
+  private static final int NEIGHBOURS = 1024;
 
   /**
    * Completes with true if the lock is gone.
@@ -49,8 +52,8 @@ record LockResolver(Router router, Supplier<CompletionStage<Long>> timestamps) {
         .thenCompose(
             now -> checkStatus(lock.getPrimary(), lock.getStartVersion(), readVersion, now, isExpired(lock, now))
                 .thenCompose(status -> switch (status.getState()) {
-                  case COMMITTED -> resolveKey(lock, status.getCommitVersion());
-                  case ROLLED_BACK -> resolveKey(lock, 0);
+                  case COMMITTED -> finish(lock, status.getCommitVersion(), now);
+                  case ROLLED_BACK -> finish(lock, 0, now);
                   case LOCKED -> status.getLock().getAsyncCommit()
                       ? resolveAsyncCommit(lock, status.getLock(), isExpired(status.getLock(), now))
                       : CompletableFuture.completedFuture(false);
@@ -61,6 +64,46 @@ record LockResolver(Router router, Supplier<CompletionStage<Long>> timestamps) {
 
   private static boolean isExpired(LockInfo lock, long now) {
     return Timestamp.physicalMillis(lock.getStartVersion()) + lock.getTtlMillis() < Timestamp.physicalMillis(now);
+  }
+
+  /**
+   * Resolves a lock whose outcome is final. An expired one was probably abandoned with many others, each of which would
+   * cost a reader three round trips, so its neighbours are resolved with it.
+   */
+  private CompletionStage<Boolean> finish(LockInfo lock, long commitVersion, long now) {
+    CompletionStage<Boolean> resolved = resolveKey(lock, commitVersion);
+    if (!isExpired(lock, now)) return resolved;
+    return resolved.thenCompose(done -> neighbours(lock)
+        .thenCompose(keys -> keys.isEmpty()
+            ? CompletableFuture.completedFuture(true)
+            : router.sendEach(keys, key -> key.getKey().toByteArray(), (region, group) -> Request.newBuilder()
+                .setResolveLock(ResolveLock.newBuilder().setStartVersion(lock.getStartVersion())
+                    .setCommitVersion(commitVersion).addAllKeys(group)))
+                .thenApply(answers -> true))
+        // A request that needs a remaining lock meets it.
+        .exceptionally(failure -> true));
+  }
+
+  /** Prefers the keys that a forward scan meets next. A reverse scan leaves few of those. */
+  private CompletionStage<List<Key>> neighbours(LockInfo lock) {
+    return lockedKeys(lock, true).thenCompose(after -> after.size() == NEIGHBOURS
+        ? CompletableFuture.completedFuture(after)
+        : lockedKeys(lock, false).thenApply(first -> first.size() > after.size() ? first : after));
+  }
+
+  /**
+   * Completes with keys in a lock's region that its transaction has locked.
+   *
+   * @param after true = those that follow it; false = the first ones
+   */
+  private CompletionStage<List<Key>> lockedKeys(LockInfo lock, boolean after) {
+    return router.sendEach(List.of(lock.getKey().getKey()), ByteString::toByteArray,
+        (region, key) -> Request.newBuilder().setScanLocks(ScanLocks.newBuilder().setLimit(NEIGHBOURS)
+            .setStartKey(after ? key.getFirst() : region.getStartKey()).setMaxVersion(lock.getStartVersion())))
+        .thenApply(answers -> answers.getFirst().response().getScanLocks().getLocksList().stream()
+            .filter(each -> each.getStartVersion() == lock.getStartVersion()
+                && each.getPrimary().equals(lock.getPrimary()))
+            .map(LockInfo::getKey).toList());
   }
 
   private CompletionStage<Boolean> resolveAsyncCommit(LockInfo met, LockInfo primary, boolean isOver) {
