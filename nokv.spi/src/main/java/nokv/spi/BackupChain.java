@@ -110,6 +110,9 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    */
   public BackupChain until(long version) {
     long at = atEnd(version);
+    if ((at == 0 || at >= backups.getLast().to()) && previousChainEndsLater()) {
+      return part(0, backups.size() - 1).until(version);
+    }
     int begin = 0;
     for (int i = 1; i < backups.size(); i++) {
       if (backups.get(i).from() > 0) continue;
@@ -144,6 +147,17 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
           + describe(partial.to() - 1) + ", because it is of an earlier release");
     }
     return part(begin, end);
+  }
+
+  /** Right after a full backup, a series continues its previous chain beyond it, so that no moment is lost. */
+  private boolean previousChainEndsLater() {
+    Backup full = backups.getLast();
+    int i = backups.size() - 2;
+    if (!series || i < 1 || full.from() > 0) return false;
+    Backup previous = backups.get(i);
+    if (previous.from() == 0 || previous.from() > full.to() || previous.to() <= full.to()) return false;
+    while (i > 0 && backups.get(i).from() > 0 && backups.get(i).from() == backups.get(i - 1).to()) i--;
+    return backups.get(i).from() == 0;
   }
 
   private BackupChain part(int begin, int end) {

@@ -102,6 +102,24 @@ final class RetentionTest {
   }
 
   @Test
+  void whatWasWrittenDuringTheLastFullBackupIsRestored() {
+    try (BackupSeries series = start(FLAKY)) {
+      backUpDays(series, 2);
+      passDay();
+      machine.onChange = change -> {
+        if (change.matches("after .*4/BACKUP")) passDay();
+      };
+      series.addBackup();
+    }
+    assertRestores(2);
+    assertRestores(3);
+    assertEquals(List.of(0, 1, 2, 3), machine.restoredKeys(TestMachine.config("restored"), 0, "/series"));
+    // The full backup still serves when the chain before it is broken.
+    machine.disk.delete("/series/000002/BACKUP");
+    assertEquals(List.of(0, 1, 2), machine.restoredKeys(TestMachine.config("restored"), 0, "/series"));
+  }
+
+  @Test
   void aNightlyJobKeepsOneChainForLongerThanAFeedMayLag() {
     for (int day = 0; day < 5; day++) {
       try (BackupSeries series = start("/series")) {
