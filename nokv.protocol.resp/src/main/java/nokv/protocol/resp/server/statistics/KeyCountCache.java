@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
  *
  * The store does not know how many keys it has: a SET does not read, so it cannot tell a new key from an old one. A
  * count begins as a scan. After a few keys it has the store estimate the databases from samples, and goes on with the
- * small ones only. So its cost has a bound at any size, and small databases are exact. A database is estimated
- * only once a key of it is known, so it is never taken for empty.
+ * small ones only; for DBSIZE, with the one that is asked for. So its cost has a bound at any size, and small databases
+ * are exact. A database is estimated only once a key of it is known, so it is never taken for empty.
  *
  * - A count is valid until something is written. The store's newest version tells that. Other gateways write without
  *   notice, so a count of a shared store is never known to be valid.
@@ -79,6 +79,8 @@ public final class KeyCountCache {
   private final ReentrantLock counting = new ReentrantLock();
   private final AtomicBoolean renewing = new AtomicBoolean();
   private volatile @Nullable Scan last;
+  /** The last scan that was finished for one database only. */
+  private volatile @Nullable Scan lastOfOne;
   private volatile long pausedUntilNanos;
   /** Number of calls of {@link #forget}. */
   private final AtomicInteger forgotten = new AtomicInteger();
@@ -101,7 +103,7 @@ public final class KeyCountCache {
   /** Returns the counts of all non-empty databases, in order. They may be slightly old. */
   public List<DatabaseKeyCount> recent() {
     Scan known = last;
-    if (known == null) return exact().counts(now());
+    if (known == null) return exact(KeyGroups.ALL).counts(now());
     return renewed(known).counts(now());
   }
 
@@ -112,11 +114,13 @@ public final class KeyCountCache {
   public long size(Keyspace keys) {
     int database = keys.database();
     Scan known = last;
-    if (known == null) known = exact();
-    else if (known.isSlow) known = renewed(known);
-    else if (!keys.changes.isOpen()) known = exact();
-    boolean crowdedOut = (known.estimated & 1 << database) != 0 && known.keys[database] <= SCANNED_KEYS;
-    if (!known.isSlow && (keys.changes.isOpen() || crowdedOut)) known = new Scan(0, keys, counted, 1 << database);
+    if (known != null && known.isSlow) known = renewed(known);
+    else if (known == null || !keys.changes.isOpen()) known = exact(1 << database);
+    boolean crowdedOut = known.finished == KeyGroups.ALL && (known.estimated & 1 << database) != 0
+        && known.keys[database] <= SCANNED_KEYS;
+    if (!known.isSlow && (keys.changes.isOpen() || crowdedOut)) {
+      known = new Scan(0, keys, counted, 1 << database, 1 << database);
+    }
     for (DatabaseKeyCount count : known.counts(now())) if (count.database == database) return count.keys;
     return 0;
   }
@@ -143,18 +147,25 @@ public final class KeyCountCache {
     return keyspaces.get().view.now();
   }
 
-  /** Returns the result of a scan that began after this call, or that is still valid. */
-  private Scan exact() {
+  /**
+   * Returns the result of a scan that began after this call, or that is still valid.
+   *
+   * @param needed a bit for each database that it must have
+   */
+  private Scan exact(int needed) {
     long asked = version.getAsLong();
-    Scan known = last;
-    if (known != null && known.isValid(asked, now())) return known;
+    if (findValid(asked, needed) instanceof Scan known) return known;
     counting.lock();
     try {
-      known = last;
-      return known != null && known.isValid(asked, now()) ? known : scan();
+      return findValid(asked, needed) instanceof Scan known ? known : scan(needed);
     } finally {
       counting.unlock();
     }
+  }
+
+  private @Nullable Scan findValid(long asked, int needed) {
+    if (lastOfOne instanceof Scan known && known.finished == needed && known.isValid(asked, now())) return known;
+    return last instanceof Scan known && known.isValid(asked, now()) ? known : null;
   }
 
   /** Returns the last result, or a new one if that is due and takes little time. */
@@ -166,7 +177,7 @@ public final class KeyCountCache {
     }
     if (!counting.tryLock()) return known;
     try {
-      return scan();
+      return scan(KeyGroups.ALL);
     } finally {
       counting.unlock();
     }
@@ -175,7 +186,7 @@ public final class KeyCountCache {
   private void renew() {
     counting.lock();
     try {
-      scan();
+      scan(KeyGroups.ALL);
     } catch (ClosedException e) {
       LOG.debug("server stopped while keys were counted");
     } catch (NoKVException e) {
@@ -186,17 +197,20 @@ public final class KeyCountCache {
     }
   }
 
-  private Scan scan() {
+  private Scan scan(int needed) {
     long start = environment.clock().nanos();
     int before = forgotten.get();
+    boolean pauses = true;
     try {
-      var scan = new Scan(version.getAsLong(), keyspaces.get(), counted, KeyGroups.ALL);
-      last = scan;
+      var scan = new Scan(version.getAsLong(), keyspaces.get(), counted, KeyGroups.ALL, needed);
+      pauses = scan.finished == KeyGroups.ALL;
+      if (pauses) last = scan;
+      else lastOfOne = scan;
       if (forgotten.get() != before) last = null;
       return scan;
     } finally {
       long end = environment.clock().nanos();
-      pausedUntilNanos = end + PAUSE * (end - start);
+      if (pauses) pausedUntilNanos = end + PAUSE * (end - start);
     }
   }
 
@@ -212,13 +226,18 @@ public final class KeyCountCache {
     private int expiryCount;
     /** When the first key expires whose expiry is not remembered. */
     private long validUntilMillis = Long.MAX_VALUE;
-    /** A bit for each database that was not scanned to its end. */
+    /** A bit for each database that has a count. */
+    final int finished;
+    /** A bit for each of those that was not scanned to its end. */
     final int estimated;
     /** True if many keys were scanned, mostly because the store gave no samples. */
     final boolean isSlow;
 
-    /** @param databases a bit for each that is counted */
-    Scan(long version, Keyspace state, Predicate<byte[]> counted, int databases) {
+    /**
+     * @param databases a bit for each that is counted
+     * @param needed those of them that are still counted once the store has given samples
+     */
+    Scan(long version, Keyspace state, Predicate<byte[]> counted, int databases, int needed) {
       this.version = version;
       this.startMillis = state.view.now();
       List<Sample> samples = null;
@@ -230,6 +249,7 @@ public final class KeyCountCache {
           if (total % YIELD_KEYS == YIELD_KEYS - 1) Thread.yield();
           if (counted.test(walk.key())) add(walk.database(), walk.expiryMillis());
           if (total == UNSAMPLED_KEYS && (samples = state.view.sampleKeys()) != null) {
+            databases = needed;
             large = tooLarge(samples, databases, counted);
             walk.only(databases & ~large);
           } else if (samples != null && walk.passed() > MAX_PASSED_RECORDS && keys[walk.database()] > 0) {
@@ -239,6 +259,7 @@ public final class KeyCountCache {
           slow = samples == null ? total >= EXACT_KEYS : walk.passed() > 2 * MAX_PASSED_RECORDS;
         }
       }
+      finished = databases;
       estimated = large;
       isSlow = slow;
       if (samples != null) estimate(samples, counted);

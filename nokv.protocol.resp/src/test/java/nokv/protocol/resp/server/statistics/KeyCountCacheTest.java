@@ -42,6 +42,7 @@ final class KeyCountCacheTest {
     final TestServer served = TestServer.inMemory();
     final RawClient client;
     final AtomicInteger scans = new AtomicInteger();
+    final AtomicInteger seenKeys = new AtomicInteger();
     final AtomicLong nanos = new AtomicLong();
     final Queue<Runnable> background = new ArrayDeque<>();
     final KeyCountCache counts;
@@ -66,7 +67,7 @@ final class KeyCountCacheTest {
           real.memory(), real.metrics());
       KvStore store = scanned();
       var calls = new AtomicLong();
-      counts = new KeyCountCache(() -> new Keyspace(store, clock), key -> true,
+      counts = new KeyCountCache(() -> new Keyspace(store, clock), key -> seenKeys.incrementAndGet() > 0,
           shared ? calls::incrementAndGet : () -> store.write(new WriteBatch()), environment);
       keys = new Keyspace(store, clock);
     }
@@ -189,6 +190,21 @@ final class KeyCountCacheTest {
       }
       for (Future<Long> count : counts) assertEquals(1, count.get());
       assertEquals(1, it.scans.get());
+    }
+  }
+
+  @Test
+  void dbsizeDoesNotCountTheOtherDatabases() throws IOException {
+    try (var it = new CountedStore(false)) {
+      it.client.call("MSET a 1 z 2");
+      it.client.call("SELECT 1");
+      it.client.call("DEBUG POPULATE 50000");
+      assertEquals(2, it.size());
+      assertEquals(2, it.size());
+      assertEquals(1, it.scans.get());
+      assertEquals(0, it.seenKeys.get() / 10_000, it.seenKeys + " keys were seen");
+      assertEquals(50_002, it.recent());
+      assertEquals(":50000\r\n", it.client.call("DBSIZE"));
     }
   }
 
