@@ -266,9 +266,10 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
   public static Backup read(Vfs vfs, String directory) {
     String path = directory + "/" + DESCRIPTOR;
     if (!vfs.exists(path)) {
+      String remedy = directory.contains("://") ? "repeat it" : "delete the directory and back up again";
       throw new InvalidArgumentException(directory + " holds no complete backup: it has no " + DESCRIPTOR
           + ", which is written last. " + (vfs.exists(directory + "/" + Operation.BACKUP.fileName())
-              ? "Unless `backup` is still running, delete the directory and back up again"
+              ? "Unless `backup` is still running, " + remedy
               : "If it has several backups, name each one"));
     }
     byte[] bytes;

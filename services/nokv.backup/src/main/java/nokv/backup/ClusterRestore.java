@@ -74,7 +74,7 @@ final class ClusterRestore {
     try (Snapshot snapshot = store.snapshot()) {
       var found = new ArrayList<CompletionStage<List<Entry>>>();
       for (int id = 0; id < 256; id++) {
-        if (Limits.isInternal(id)) continue;
+        if (Limits.isInternal(id) || id == ColumnFamily.FEED.id()) continue;
         var family = new ColumnFamily(id, "");
         List<KeyRange> ranges = family.id() == ColumnFamily.REDIS_SYSTEM.id()
             ? List.of(new KeyRange(new byte[0], GATEWAYS.start()), KeyRange.from(AFTER_GATEWAYS))
@@ -84,6 +84,12 @@ final class ClusterRestore {
       for (var entries : found) {
         if (!Stages.await(entries).isEmpty())
           throw new InvalidArgumentException("the cluster has data already; restore into a new cluster");
+      }
+      // Its reader would take the half-restored cluster for a state.
+      if (!Stages.await(snapshot.scanAsync(ColumnFamily.FEED, KeyRange.ALL, Direction.FORWARD, 1)).isEmpty()) {
+        throw new InvalidArgumentException("the cluster has a feed already. Stop its reader, such as a gateway with "
+            + "backup_series.directory or with a service, remove it with `feed list` and `feed drop`, and restore "
+            + "again");
       }
     }
   }

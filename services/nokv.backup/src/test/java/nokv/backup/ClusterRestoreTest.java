@@ -125,6 +125,14 @@ class ClusterRestoreTest {
   }
 
   @Test
+  void aFeedInAnEmptyClusterIsNamedAsTheObstacle() {
+    target.feed("series", OWN, KeyRange.ALL).close();
+    assertTrue(assertThrows(InvalidArgumentException.class, restore::requireEmpty).getMessage().contains("feed drop"));
+    target.dropFeed("series");
+    restore.requireEmpty();
+  }
+
+  @Test
   void aClusterIsMarkedUntilTheLastBackupIsWritten() {
     // The source has been restored itself.
     source.store().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey());

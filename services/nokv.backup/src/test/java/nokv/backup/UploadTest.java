@@ -64,7 +64,8 @@ final class UploadTest {
     Node node = store("data", 1);
     interrupt(node, TARGET, change);
     if (!change.equals("after .*/BACKUP")) {
-      assertThrows(InvalidArgumentException.class, () -> machine.restoredKeys(PLAIN, 0, TARGET));
+      var refusal = assertThrows(InvalidArgumentException.class, () -> machine.restoredKeys(PLAIN, 0, TARGET));
+      assertTrue(refusal.getMessage().endsWith("repeat it"), refusal::getMessage);
       assertEquals(false, BackupCatalog.verify(node, List.of(TARGET), Steps.SILENT).get("ok"));
     }
     node.store().put(new byte[] {2}, new byte[0]);
@@ -85,6 +86,13 @@ final class UploadTest {
     assertEquals(90, machine.restoredKeys(PLAIN, 0, TARGET).size());
     assertEquals(true, BackupCatalog.verify(node, List.of("/bucket/full"), Steps.SILENT).get("ok"));
     assertNothingIsLeftOver();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"s3:/bucket/full", "s3:bucket/full", "S3:/bucket"})
+  void aMistypedBucketIsNotTakenForADirectory(String target) {
+    BackupWriter writer = machine.writer(store("data", 1));
+    assertThrows(ConfigException.class, () -> writer.write(target, null));
   }
 
   @Test
