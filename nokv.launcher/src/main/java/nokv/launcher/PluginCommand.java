@@ -18,6 +18,7 @@ import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
+import nokv.launcher.cli.StoreSource;
 import nokv.service.ServiceProvider;
 import nokv.spi.Command;
 import nokv.spi.Node;
@@ -27,6 +28,7 @@ import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.VfsProvider;
 import nokv.spi.standby.StandbyRecord;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -109,6 +111,9 @@ final class PluginCommand {
           throw new UnavailableException("the running node on " + node.address() + " does not offer " + name
               + "; stop it, and give its directory with --workdir DIR");
         });
+    if (isCluster && provider instanceof VfsProvider) {
+      used = new StoreAccess.Used<>(used.answer(), new StoreSource(StoreSource.Kind.DIRECTORY, config.directory()));
+    }
     boolean json = Boolean.TRUE.equals(spec.findOption("--json").getValue());
     return ResultPrinter.print(spec.commandLine(), used, json);
   }

@@ -133,6 +133,19 @@ final class EncryptionTest {
   }
 
   @Test
+  void statusSaysWhatItHasLookedAt() throws IOException {
+    createStore(KEY);
+    var ofStore = InProcessLauncher
+        .call(arguments(KEY, "encryption status --workdir @db --config ../raft_config.example.json"));
+    assertEquals(0, ofStore.code(), ofStore::toString);
+    assertFalse(ofStore.toString().contains("cluster"), ofStore::toString);
+    assertTrue(InProcessLauncher.fail(2, arguments(KEY, "encryption status --workdir s3://b/full")).contains("bucket"));
+    // An interrupted decryption leaves such a copy.
+    Files.writeString(folder.resolve("db/sst/000099.sst.converting"), LARGE);
+    assertEquals(1, InProcessLauncher.call(arguments(KEY, "encryption status --workdir @db")).code());
+  }
+
+  @Test
   void aRunningNodeAnswersCommandsWithoutTheKeyAndIsNotConverted() {
     var config = NodeConfig.embedded(folder.resolve("db").toString()).with("encrypted", "master_key", KEY)
         .withPlugins(new NodeConfig.Plugins("encrypted", "vlog", "lsm", "local", "local", List.of()));

@@ -18,7 +18,7 @@ import nokv.spi.VfsFile;
  * change. Each method returns the number of changed files. Used once.
  */
 final class Conversion {
-  private static final String PARTIAL = ".converting";
+  static final String PARTIAL = ".converting";
   private static final int PIECE_BYTES = 1 << 20;
 
   private final Vfs stored;

@@ -43,6 +43,10 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
   private Map<String, Object> run(Command.Context context, Function<Directory, Map<String, Object>> action) {
     String path = context.node().directory();
     try (Vfs stored = provider.openInner(context.environment(), context.node(), context.plugins())) {
+      if (path.startsWith("s3:/") && !stored.exists(path)) {
+        throw new ConfigException(path + " is no directory. Backups in a bucket stay as they were written; for "
+            + "another key, make new ones");
+      }
       if (!stored.exists(path)
           || stored.list(path).stream()
               .noneMatch(name -> StoreFiles.isOwn("/" + name) || UnfinishedMark.isMark(name))) {
@@ -78,7 +82,7 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
     for (String path : StoreFiles.all(directory.stored, directory.path)) {
       if (!(StoreFiles.headerIfExists(directory.stored, path) instanceof FileHeader header)) continue;
       if (header.hasKey()) filesByKey.merge(header.keyId(), 1, Integer::sum);
-      else if (header.isPlain()) (StoreFiles.isOwn(path) ? plain : foreign).add(path);
+      else if (header.isPlain()) (StoreFiles.isOwn(path.replace(Conversion.PARTIAL, "")) ? plain : foreign).add(path);
     }
     var keys = new ArrayList<Map<String, Object>>();
     filesByKey.forEach((id, files) -> {
