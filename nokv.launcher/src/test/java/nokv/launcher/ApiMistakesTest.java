@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
+import java.util.logging.Level;
 import java.util.logging.Logger;
 import nokv.api.BusyException;
 import nokv.api.Codec;
@@ -28,16 +29,24 @@ import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Goal: the mistakes of an application are refused before they do harm, and what resembles them works. */
+@Isolated("other tests log to the same loggers, and change their level")
 class ApiMistakesTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final byte[] KEY = {1};
   private static final byte[] OTHER = {2};
   private static final byte[] ONE = Codec.LONG.encode(1L);
   private final KvStore store = NoKV.options().vfs("mem").open();
+
+  @BeforeAll
+  static void logWarnings() {
+    Logger.getLogger("").setLevel(Level.WARNING);
+  }
 
   @AfterEach
   void close() {
