@@ -71,6 +71,7 @@ final class CommandReference {
       | SCAN, KEYS, RANDOMKEY, FLUSHDB | also the keys of other databases in between, if hundreds of keys are scattered among them in each table of the store | tables only record ranges |
       | ranks and random elements | see [Ranks](#ranks) | |
       | EXISTS, TYPE, TTL, STRLEN, GETRANGE and others on a string that SET has written | its length | it is one record |
+      | BITCOUNT | the bytes that it counts, as in Redis, but about 3 ms for each MB | they are read in pieces |
       | LINSERT, LREM | also the items from the change to the nearer end | positions have no gaps |
       | ZRANGEBYLEX, ZREVRANGEBYLEX with LIMIT | also the offset | only the order by score has ranks |
       | XREADGROUP with CLAIM | the pending entries of the group | they are ordered by ID |
