@@ -47,6 +47,9 @@ final class NodeServices {
   }
 
   private static ServiceHost host(ServiceLifecycle process, NodeConfig config, PluginRegistry plugins) {
+    if (CompilerPriority.isCrowded(config.topology(), Runtime.getRuntime().availableProcessors())) {
+      CompilerPriority.lower();
+    }
     var threads = process.register(ProcessEnvironment.ofServer(config, plugins, new MetricRegistry()));
     return process.register(new ServiceHost(Node.assemble(config, threads.environment(), plugins),
         ServiceHost.servicesOfServer(config, plugins)));
