@@ -29,7 +29,8 @@ public final class Main {
     var err = new PrintWriter(System.err, true, StandardCharsets.UTF_8);
     int code;
     try {
-      code = run(PluginLoader.load(PluginLoader.configuredFolders()), out, err, arguments);
+      var folders = PluginLoader.configuredFolders(System.getenv().getOrDefault("NOKV_PLUGINS", ""), err);
+      code = run(PluginLoader.load(folders), out, err, arguments);
     } catch (Throwable e) {
       // also reports an Error, such as a class missing from a plugin, as one line
       code = CommandErrors.fail(err, e);

@@ -2,6 +2,7 @@ package nokv.launcher;
 
 import java.io.File;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.lang.module.Configuration;
 import java.lang.module.FindException;
 import java.lang.module.ModuleDescriptor.Requires;
@@ -41,16 +42,17 @@ final class PluginLoader {
   private PluginLoader() {}
 
   /**
-   * Returns the {@code plugins} folder of the distribution and those listed in the environment variable
-   * {@code NOKV_PLUGINS}.
+   * Returns the {@code plugins} folder of the distribution and those in {@code listed}, the value of
+   * {@code NOKV_PLUGINS}. A missing one only gets a warning, because releases start without it.
    */
-  static List<Path> configuredFolders() {
+  static List<Path> configuredFolders(String listed, PrintWriter err) {
     var folders = new ArrayList<Path>();
     String home = System.getProperty("nokv.home");
     if (home != null) folders.add(Path.of(home, "plugins"));
-    String extraFolders = System.getenv("NOKV_PLUGINS");
-    if (extraFolders != null) {
-      for (String folder : extraFolders.split(File.pathSeparator)) if (!folder.isEmpty()) folders.add(Path.of(folder));
+    for (String name : listed.split(File.pathSeparator)) {
+      if (name.isEmpty()) continue;
+      if (Files.isDirectory(Path.of(name))) folders.add(Path.of(name));
+      else err.println("nokv: " + name + " is no folder, so no plugin is loaded from it; correct NOKV_PLUGINS");
     }
     return folders;
   }

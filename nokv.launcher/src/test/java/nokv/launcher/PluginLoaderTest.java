@@ -5,7 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
 
+import java.io.File;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.attribute.ModuleAttribute;
 import java.lang.constant.ModuleDesc;
@@ -57,6 +60,18 @@ final class PluginLoaderTest {
     List<ModuleLayer> layers = PluginLoader.layers(List.of(folder));
     assertTrue(module(layers, "search").canRead(module(layers, "json")));
     assertTrue(module(layers, "search").canRead(module(layers, "parser")));
+  }
+
+  @Test
+  void aListedFolderThatIsMissingIsNamedAndTheOthersAreUsed() throws IOException {
+    Path missing = folder.resolve("plugns");
+    Path file = Files.createFile(folder.resolve("plugin.jar"));
+    var err = new StringWriter();
+    String listed = String.join(File.pathSeparator, missing.toString(), "", folder.toString(), file.toString());
+    List<Path> folders = PluginLoader.configuredFolders(listed, new PrintWriter(err));
+    assertEquals(List.of(folder), folders.stream().filter(each -> each.startsWith(folder)).toList());
+    assertEquals(List.of("nokv: " + missing, "nokv: " + file),
+        err.toString().lines().map(line -> line.substring(0, line.indexOf(" is no folder"))).toList());
   }
 
   @Test
