@@ -1,43 +1,31 @@
 package nokv.launcher;
 
 import java.util.List;
-import java.util.concurrent.Callable;
 import nokv.api.ConfigException;
 import nokv.backup.BackupCatalog;
-import nokv.launcher.cli.NodeOptions;
-import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code backup list} and {@code backup verify}. They read only the backups, and need no store. */
 @Command
-final class BackupCatalogCommand implements Callable<Integer> {
+final class BackupCatalogCommand extends AbstractNodeCommand {
   private static final String VERIFY = "verify";
 
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
   @Option(names = "--json", description = "Prints JSON.")
   private boolean json;
   @Parameters(paramLabel = "BACKUP", arity = "1..*",
       description = "Directories or s3://BUCKET/PREFIX: backups, series, or what contains them.")
   private List<String> places;
-  @Spec
-  private CommandSpec spec;
 
   @SuppressWarnings("NullAway.Init")
   private BackupCatalogCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   /** Returns the command {@code backup} with both subcommands. */
@@ -62,12 +50,9 @@ final class BackupCatalogCommand implements Callable<Integer> {
     if (places.contains("")) throw new ConfigException("a BACKUP is empty, expected a directory or s3://BUCKET/PREFIX");
     // Without the node's directory, for which this user may lack the permission.
     NodeConfig config = options.read(plugins).withDirectory(places.getFirst()).withReadOnly(true);
-    try (var threads = ProcessEnvironment.ofCommand(config, plugins);
-        var files = Node.assemble(config, threads.environment(), plugins)) {
-      var result = spec.name().equals(VERIFY)
-          ? BackupCatalog.verify(files, places, ProgressPrinter.steps(spec.commandLine().getErr()))
-          : BackupCatalog.list(files, places);
-      return ResultPrinter.print(spec.commandLine().getOut(), result, json);
-    }
+    var result = withNode(config, files -> spec.name().equals(VERIFY)
+        ? BackupCatalog.verify(files, places, ProgressPrinter.steps(spec.commandLine().getErr()))
+        : BackupCatalog.list(files, places));
+    return ResultPrinter.print(spec.commandLine().getOut(), result, json);
   }
 }

@@ -2,7 +2,6 @@ package nokv.launcher;
 
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.function.Function;
 import nokv.admin.client.AdminClient;
 import nokv.admin.client.AdminStore;
@@ -14,7 +13,6 @@ import nokv.backup.BackupWriter;
 import nokv.backup.Steps;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.NodeOptions;
-import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
@@ -23,10 +21,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /**
  * Backs up an embedded node or a cluster. A running embedded node creates a checkpoint; this process opens and copies
@@ -35,10 +30,7 @@ import picocli.CommandLine.Spec;
 @Command(name = "backup",
     description = "Backs up an embedded node, running or stopped, or a running cluster to a directory or a bucket, "
         + "from which restore can recreate it.")
-final class BackupCommand implements Callable<Integer> {
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
+final class BackupCommand extends AbstractNodeCommand {
   @Option(names = "--to", paramLabel = "DIR",
       description = "Target directory or s3://BUCKET/PREFIX; must be empty or not exist. Required.")
   private String to;
@@ -58,12 +50,10 @@ final class BackupCommand implements Callable<Integer> {
       description = "Deletes the backups of the series that no moment of this last time needs, such as 14d. Without "
           + "--follow, adds one backup to the series and ends.")
   private @Nullable String keep;
-  @Spec
-  private CommandSpec spec;
 
   @SuppressWarnings("NullAway.Init")
   BackupCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   @Override
@@ -127,13 +117,6 @@ final class BackupCommand implements Callable<Integer> {
           opened.run();
           return copy.apply(node);
         })), running::reportBackup);
-  }
-
-  private <T> T withNode(NodeConfig config, Function<Node, T> action) {
-    try (var threads = ProcessEnvironment.ofCommand(config, plugins);
-        var node = Node.assemble(config, threads.environment(), plugins)) {
-      return action.apply(node);
-    }
   }
 
   /** Provides the file system without touching the node's directory, for which this user may lack the permission. */

@@ -2,39 +2,26 @@ package nokv.launcher;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import nokv.admin.Checkpoints;
 import nokv.launcher.cli.NodeOptions;
-import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 @Command(name = "checkpoint",
     description = "Makes a checkpoint of a node, running or stopped: a copy by hard links in checkpoints/NAME of its "
-        + "directory, "
-        + "which can be served, checked or moved.")
-final class CheckpointCommand implements Callable<Integer> {
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
+        + "directory, which can be served, checked or moved.")
+final class CheckpointCommand extends AbstractNodeCommand {
   @Option(names = "--name", paramLabel = "NAME",
       description = "Name of the checkpoint; the current time by default.")
   private @Nullable String name;
-  @Spec
-  private CommandSpec spec;
 
-  @SuppressWarnings("NullAway.Init")
   CheckpointCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   @Override
@@ -55,10 +42,9 @@ final class CheckpointCommand implements Callable<Integer> {
   }
 
   private String make(NodeConfig config, String chosen) {
-    try (var threads = ProcessEnvironment.ofCommand(config, plugins);
-        var node = Node.assemble(config, threads.environment(), plugins)) {
+    return withNode(config, node -> {
       NodeOptions.requireDirectory(node);
       return Checkpoints.make(node, chosen);
-    }
+    });
   }
 }

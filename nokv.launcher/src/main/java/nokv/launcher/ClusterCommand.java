@@ -4,11 +4,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
-import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessSupervisor;
 import nokv.launcher.cli.ProcessSupervisor.Kind;
 import nokv.metrics.MetricsOptions;
@@ -16,14 +14,12 @@ import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 
 /** Runs all processes of a cluster on this machine: the stores, the timestamp service and a gateway. */
 @Command(name = "cluster",
     description = "Starts every store, the timestamp service and a gateway of a cluster on this machine, and "
-        + "restarts any process "
-        + "that exits.")
-final class ClusterCommand implements Callable<Integer> {
+        + "restarts any process that exits.")
+final class ClusterCommand extends AbstractNodeCommand {
   /**
    * Default JVM options for each kind of process. JAVA_OPTS and NOKV_OPTS of this process are appended and take
    * precedence. The heap of a store contains its caches.
@@ -32,12 +28,8 @@ final class ClusterCommand implements Callable<Integer> {
   private static final String TSO_JVM = "-Xmx512m";
   private static final String GATEWAY_JVM = "-Xmx1g";
 
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
-
   ClusterCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   @Override

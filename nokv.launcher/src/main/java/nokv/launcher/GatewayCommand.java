@@ -1,12 +1,10 @@
 package nokv.launcher;
 
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.launcher.cli.Logging;
-import nokv.launcher.cli.NodeOptions;
 import nokv.metrics.MetricsOptions;
 import nokv.service.Failures;
 import nokv.service.host.ClusterProbe;
@@ -18,19 +16,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Runs a gateway: frontends on top of a cluster client, without data of its own. */
 @Command(name = "gateway",
     description = "Serves the frontends of a cluster. A gateway is a client of the stores and has no data of its own.")
-final class GatewayCommand implements Callable<Integer> {
+final class GatewayCommand extends AbstractNodeCommand {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
   private static final int PAUSE_MILLIS = 100;
-
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
 
   @Option(names = "--addr", paramLabel = "ADDR",
       description = "Listen address of the first frontend; overrides its listen_addr.")
@@ -45,7 +38,7 @@ final class GatewayCommand implements Callable<Integer> {
   private @Nullable String metricsAddress;
 
   GatewayCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   @Override

@@ -2,7 +2,6 @@ package nokv.launcher;
 
 import java.io.Console;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import nokv.admin.client.AdminClient;
@@ -12,41 +11,33 @@ import nokv.api.NoKVException;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ResultPrinter;
-import nokv.launcher.cli.StoreAccess.Used;
 import nokv.launcher.cli.StoreAccess;
+import nokv.launcher.cli.StoreAccess.Used;
 import nokv.spi.Command.Context;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
-import picocli.CommandLine;
 
 /** Runs the command of the service {@code standby}, whether the standby is running or stopped. */
 @Command(name = "promote", description = "Makes a standby a store of its own, which takes writes and never follows "
     + "again. First gets the last changes, if the source answers.")
-final class PromoteCommand implements Callable<Integer> {
+final class PromoteCommand extends AbstractNodeCommand {
   private static final String NAME = "standby promote";
   private static final String IF_CURRENT = "if-current";
 
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
   @Option(names = "--as-is", description = "Gets no further changes from the source.")
   private boolean asIs;
   @Option(names = "--json", description = "Prints JSON.")
   private boolean json;
-  @Spec
-  private CommandSpec spec;
 
-  @SuppressWarnings("NullAway.Init")
   private PromoteCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   /** Returns the group {@code standby} with this command. */

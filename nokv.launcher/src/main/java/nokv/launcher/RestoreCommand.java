@@ -1,35 +1,23 @@
 package nokv.launcher;
 
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.Callable;
 import nokv.api.ConfigException;
 import nokv.backup.Restore;
 import nokv.launcher.cli.Moment;
-import nokv.launcher.cli.NodeOptions;
-import nokv.launcher.cli.ProcessEnvironment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
-import nokv.spi.Backup;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 @Command(name = "restore",
     description = "Restores a full backup and its incremental backups: into a node's directory, which must be empty or "
         + "not exist, or into a new, running cluster if --config lists stores and --workdir is not given.")
-final class RestoreCommand implements Callable<Integer> {
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
+final class RestoreCommand extends AbstractNodeCommand {
   @Parameters(paramLabel = "BACKUP", arity = "1..*",
       description = "Directories or s3://BUCKET/PREFIX: a series, or the full backup and then the incremental ones.")
   private List<String> backups;
@@ -38,12 +26,10 @@ final class RestoreCommand implements Callable<Integer> {
           + "default in the time zone of this machine, or a version. It must be after the full backup and before the "
           + "end of the last one. Default: the end.")
   private @Nullable String at;
-  @Spec
-  private CommandSpec spec;
 
   @SuppressWarnings("NullAway.Init")
   RestoreCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   @Override
@@ -56,11 +42,8 @@ final class RestoreCommand implements Callable<Integer> {
       throw new ConfigException("restore writes to a directory, not to a running node; give it with --workdir DIR, and "
           + "remove -Dmetrics.listen_addr");
     }
-    Map<String, Object> result;
-    try (var threads = ProcessEnvironment.ofCommand(config, plugins);
-        var node = Node.assemble(config, threads.environment(), plugins)) {
-      result = Restore.run(node, cluster, backups, given, ProgressPrinter.steps(spec.commandLine().getErr()));
-    }
+    var result = withNode(config,
+        node -> Restore.run(node, cluster, backups, given, ProgressPrinter.steps(spec.commandLine().getErr())));
     return ResultPrinter.print(spec.commandLine().getOut(), result, false);
   }
 }

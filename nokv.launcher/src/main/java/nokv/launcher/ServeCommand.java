@@ -12,8 +12,7 @@ import picocli.CommandLine.Mixin;
 
 @Command(name = "serve",
     description = "Runs a node until the process is stopped: an embedded node with its frontends or, with "
-        + "--store-id, one store of "
-        + "a cluster.")
+        + "--store-id, one store of a cluster.")
 final class ServeCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin

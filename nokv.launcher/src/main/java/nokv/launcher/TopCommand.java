@@ -5,26 +5,22 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import nokv.admin.client.AdminClient;
 import nokv.admin.text.KeyValueText;
 import nokv.launcher.cli.ExitCode;
-import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;
 import nokv.launcher.cli.StoreSource;
 import nokv.spi.PluginRegistry;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 @Command(name = "top",
     description = "Shows what a running node does at the moment: operations, latencies, disk, clients and hot keys. "
         + "On a terminal it is repeated until Ctrl-C, otherwise printed once.")
-final class TopCommand implements Callable<Integer> {
+final class TopCommand extends AbstractNodeCommand {
   private static final String CLEAR_SCREEN = "\033[H\033[2J";
 
   /** How a figure is derived from the statistics. */
@@ -57,20 +53,14 @@ final class TopCommand implements Callable<Integer> {
       new Figure("clients", "received bytes/s", Kind.RATE, "resp", "bytes_in"),
       new Figure("clients", "sent bytes/s", Kind.RATE, "resp", "bytes_out"));
 
-  private final PluginRegistry plugins;
-  @Mixin
-  private final NodeOptions options = new NodeOptions();
   @Option(names = "--interval", paramLabel = "DURATION", defaultValue = "1s",
       description = "Time over which the rates are measured. Default: 1s.")
   private String interval = "1s";
   @Option(names = "--json", description = "Prints JSON, once.")
   private boolean json;
-  @Spec
-  private CommandSpec spec;
 
-  @SuppressWarnings("NullAway.Init")
   TopCommand(PluginRegistry plugins) {
-    this.plugins = plugins;
+    super(plugins);
   }
 
   @Override
@@ -118,12 +108,11 @@ final class TopCommand implements Callable<Integer> {
     return blocks;
   }
 
-  private static @org.jspecify.annotations.Nullable Object statistic(Map<String, Object> stats, Figure figure) {
+  private static @Nullable Object statistic(Map<String, Object> stats, Figure figure) {
     return stats.get(figure.group) instanceof Map<?, ?> group ? group.get(figure.statistic) : null;
   }
 
-  private static void addHotKeys(Map<String, Object> blocks, String name,
-      @org.jspecify.annotations.Nullable Object keys) {
+  private static void addHotKeys(Map<String, Object> blocks, String name, @Nullable Object keys) {
     if (!(keys instanceof List<?> list) || list.isEmpty()) return;
     var rows = new ArrayList<Map<String, Object>>();
     for (Object element : list) {

@@ -1,0 +1,34 @@
+package nokv.launcher;
+
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import nokv.launcher.cli.NodeOptions;
+import nokv.launcher.cli.ProcessEnvironment;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.PluginRegistry;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+
+/** A command with the options that select a node or a cluster. */
+abstract class AbstractNodeCommand implements Callable<Integer> {
+  final PluginRegistry plugins;
+  @Mixin
+  final NodeOptions options = new NodeOptions();
+  @Spec
+  CommandSpec spec;
+
+  @SuppressWarnings("NullAway.Init")
+  AbstractNodeCommand(PluginRegistry plugins) {
+    this.plugins = plugins;
+  }
+
+  /** Assembles a node for one action, and closes it and its threads afterwards. */
+  final <T> T withNode(NodeConfig config, Function<Node, T> action) {
+    try (var threads = ProcessEnvironment.ofCommand(config, plugins);
+        var node = Node.assemble(config, threads.environment(), plugins)) {
+      return action.apply(node);
+    }
+  }
+}
