@@ -1,9 +1,9 @@
 package nokv.launcher;
 
 import java.util.List;
+import nokv.admin.text.Moment;
 import nokv.api.ConfigException;
 import nokv.backup.Restore;
-import nokv.launcher.cli.Moment;
 import nokv.launcher.cli.ProgressPrinter;
 import nokv.launcher.cli.ResultPrinter;
 import nokv.launcher.cli.StoreAccess;

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import nokv.admin.text.Moment;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Timestamp;
-import nokv.launcher.cli.Moment;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

@@ -1,9 +1,9 @@
 package nokv.launcher.data;
 
 import java.util.Map;
+import nokv.admin.text.Moment;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Transaction;
-import nokv.launcher.cli.Moment;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;

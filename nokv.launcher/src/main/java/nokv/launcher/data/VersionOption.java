@@ -1,6 +1,6 @@
 package nokv.launcher.data;
 
-import nokv.launcher.cli.Moment;
+import nokv.admin.text.Moment;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

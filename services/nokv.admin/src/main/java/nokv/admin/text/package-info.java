@@ -1,4 +1,4 @@
-/** The text forms of keys, values and changes, which the routes and the command line share. */
+/** The text forms of keys, values, moments and changes, for the routes and the command line. */
 @NullMarked
 package nokv.admin.text;
 

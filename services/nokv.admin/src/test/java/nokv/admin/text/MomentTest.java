@@ -1,4 +1,4 @@
-package nokv.launcher.cli;
+package nokv.admin.text;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;

@@ -1,4 +1,4 @@
-package nokv.launcher.cli;
+package nokv.admin.text;
 
 import java.time.DateTimeException;
 import java.time.Instant;
