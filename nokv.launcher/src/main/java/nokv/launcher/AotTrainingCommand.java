@@ -15,6 +15,7 @@ import java.util.concurrent.Callable;
 import nokv.launcher.cli.ExitCode;
 import nokv.spi.PluginRegistry;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
@@ -32,6 +33,8 @@ final class AotTrainingCommand implements Callable<Integer> {
   private Path directory = Path.of("");
   @Parameters(paramLabel = "ROUNDS", index = "1", arity = "0..1", description = "How often each command is sent.")
   private int rounds = 300;
+  @Option(names = "--node-only", description = "Runs no cluster.")
+  private boolean nodeOnly;
 
   AotTrainingCommand(PluginRegistry plugins) {
     this.plugins = plugins;
@@ -40,6 +43,21 @@ final class AotTrainingCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     Iterator<Integer> ports = freePorts().iterator();
+    int node = ports.next();
+    startNode(ports.next(), "serve", "--workdir", directory.resolve("embedded").toString(),
+        "-Dresp.listen_addr=127.0.0.1:" + node);
+    List<Integer> servers = nodeOnly ? List.of(node) : List.of(node, startCluster(ports));
+    for (int server : servers) new AotTrainingLoad(server, rounds).run();
+    for (int port : adminPorts) {
+      for (String page : new String[] {"/metrics", "/stats"}) {
+        URI.create("http://127.0.0.1:" + port + page).toURL().openStream().readAllBytes();
+      }
+    }
+    return ExitCode.OK;
+  }
+
+  /** Returns the port of the gateway. */
+  private int startCluster(Iterator<Integer> ports) throws IOException {
     var stores = new StringJoiner(",");
     var peers = new StringJoiner(",");
     for (int id = 1; id <= STORES; id++) {
@@ -51,24 +69,14 @@ final class AotTrainingCommand implements Callable<Integer> {
           "stores": [%2$s],
           "regions": [{ "id": 1, "epoch": { "version": 1, "conf_version": 1 }, "peers": [%3$s] }] }
         """.formatted(ports.next(), stores, peers)).toString();
-    int node = ports.next();
     int gateway = ports.next();
-    startNode(ports.next(), "serve", "--workdir", directory.resolve("embedded").toString(),
-        "-Dresp.listen_addr=127.0.0.1:" + node);
     for (int id = 1; id <= STORES; id++) {
       startNode(ports.next(), "serve", "--config", file, "--store-id", Integer.toString(id), "--workdir",
           directory.resolve("store-" + id).toString());
     }
     startNode(ports.next(), "tso", "--config", file);
     startNode(ports.next(), "gateway", "--config", file, "-Dresp.listen_addr=127.0.0.1:" + gateway);
-    new AotTrainingLoad(node, rounds).run();
-    new AotTrainingLoad(gateway, rounds).run();
-    for (int port : adminPorts) {
-      for (String page : new String[] {"/metrics", "/stats"}) {
-        URI.create("http://127.0.0.1:" + port + page).toURL().openStream().readAllBytes();
-      }
-    }
-    return ExitCode.OK;
+    return gateway;
   }
 
   /** Returns two ports for each process: the stores, a node, a gateway and the timestamp service. */

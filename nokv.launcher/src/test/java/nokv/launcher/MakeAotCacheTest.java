@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import nokv.testkit.Await;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -70,6 +71,35 @@ final class MakeAotCacheTest {
     Path home = distribution("nokv");
     make(home, home, "bin/make-aot-cache");
     assertTrue(Files.exists(home.resolve("nokv.aot")));
+  }
+
+  @Test
+  void aShortCacheIsUsedUntilTheFirstServerHasReplacedIt() throws Exception {
+    Path home = distribution("nokv").toRealPath();
+    Path key = home.resolve("nokv.aot.key");
+    String fitting = home + " " + home + " 1\n";
+    Program.run(new ProcessBuilder(home + "/bin/make-aot-cache", home + "/nokv.aot", fitting.strip(), "short"))
+        .successfulOutput();
+    assertEquals(fitting + "short\n", Files.readString(key));
+    Path script = Files.copy(Path.of("src/main/dist/bin/nokv-launcher"), home.resolve("bin/start"));
+    Files.writeString(home.resolve("built"), "1\n");
+    Files.writeString(home.resolve("bin/find-jdk.sh"), "JAVA_HOME=$home");
+    assertTrue(Files.writeString(home.resolve("bin/java"), "#!/bin/sh\necho \"$@\"").toFile().setExecutable(true));
+    var server = new ProcessBuilder("/bin/sh", script.toString(), "serve");
+    server.environment().keySet().retainAll(List.of("PATH"));
+    assertTrue(Program.run(server).successfulOutput().contains("-XX:AOTCache=" + home + "/nokv.aot"));
+    Await.until("the full cache",
+        () -> key.toFile().length() == fitting.length() && !Files.exists(home.resolve("nokv.aot.new")));
+    assertEquals(fitting, Files.readString(key));
+  }
+
+  @Test
+  void aRunWhoseDirectoryANewBuildHasTakenLeavesItAlone() throws Exception {
+    Path home = distribution("nokv");
+    Files.writeString(home.resolve("bin/nokv-launcher"), STAND_IN + "echo 1 >owner\n");
+    var builder = new ProcessBuilder(home + "/bin/make-aot-cache", home + "/nokv.aot", "the key");
+    assertEquals(1, Program.run(builder).code());
+    assertEquals(Set.of("bin", "nokv.aot.new"), names(home));
   }
 
   /** In a container the process ids of a killed run soon belong to others. */
