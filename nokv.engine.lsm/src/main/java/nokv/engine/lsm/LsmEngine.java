@@ -517,7 +517,12 @@ final class LsmEngine implements StorageEngine {
 
   @Override
   public CompletionStage<Void> ingest(Iterator<EngineBatch.Entry> entries) {
-    return runIngest(sequence -> ingestJob(sequence, true).run(new VersionListIterator(entries, sequence)));
+    LongConsumer job = sequence -> ingestJob(sequence, true).run(new VersionListIterator(entries, sequence));
+    Duration delay = memtableWriter.ingestDelay();
+    if (delay.isZero()) return runIngest(job);
+    var waited = new CompletableFuture<Void>();
+    environment.timer().schedule(delay, () -> waited.completeAsync(() -> null, environment.io()));
+    return waited.thenCompose(over -> runIngest(job));
   }
 
   private IngestJob ingestJob(long sequence, boolean keysAreNew) {

@@ -1,5 +1,6 @@
 package nokv.engine.lsm;
 
+import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
 import nokv.api.DiskFullException;
@@ -26,6 +27,8 @@ final class MemtableWriter implements CommitTarget {
    * Delay per written byte for each unit of backlog. At 4 ns one unit limits writes to 250 MB/s, ten units to 25 MB/s.
    */
   private static final double NANOS_PER_BYTE_AND_DEBT = 4;
+  private static final long INGEST_MILLIS_PER_RUN = 200;
+  private static final long MAX_INGEST_DELAY_MILLIS = 5000;
   private static final int DEBT_OF_A_MEMTABLE = 4;
 
   private final Environment environment;
@@ -125,11 +128,23 @@ final class MemtableWriter implements CommitTarget {
     return delayNanosPerByte() > 0;
   }
 
+  /**
+   * Returns how long an ingest waits while compactions lag. Each adds a flush, and its own bytes pass no throttle, so a
+   * stream of them would leave all the delay to the writers.
+   */
+  Duration ingestDelay() {
+    return Duration.ofMillis(Math.min(MAX_INGEST_DELAY_MILLIS, INGEST_MILLIS_PER_RUN * excessRuns(versions.current())));
+  }
+
+  private int excessRuns(SuperVersion superVersion) {
+    return Math.max(0, superVersion.levels.layout().level0Runs() - options.level0Slowdown());
+  }
+
   @Override
   public double delayNanosPerByte() {
     SuperVersion superVersion = versions.current();
     int memtables = Math.max(0, superVersion.sealed.size() + 1 - options.memtables());
-    int runs = Math.max(0, superVersion.levels.layout().level0Runs() - options.level0Slowdown());
+    int runs = excessRuns(superVersion);
     // A job that failed is retried after a pause. Until then, writers would wait for nothing.
     if (memtables + runs == 0 || !scheduler.isBusy()) return 0;
     double debtDelay = NANOS_PER_BYTE_AND_DEBT * (DEBT_OF_A_MEMTABLE * memtables + runs);

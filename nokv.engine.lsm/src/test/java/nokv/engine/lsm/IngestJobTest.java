@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.IntSummaryStatistics;
@@ -129,6 +130,31 @@ class IngestJobTest {
       assertEquals(200, tables.getCount());
       assertTrue(tables.getMax() <= 8, tables.getMax() + " tables at level 0, seed " + seed);
     }
+  }
+
+  /** A new store receives one region after the other, and each adds to level 0. */
+  @Test
+  void anIngestWaitsOnlyWhileCompactionsLagAndAtMostFiveSeconds() {
+    try (SingleThreadedNode node = open(MemVfs.strict(1), "db", 1)) {
+      node.write(new EngineBatch().put(0, "a".getBytes(), ++version, 0, 0, new byte[1])
+          .put(0, "z".getBytes(), version, 0, 0, new byte[1]));
+      node.await(node.engine.compact(KeyRange.ALL));
+      var many = new CompletableFuture<?>[60];
+      Arrays.setAll(many, i -> ingestKey(node, i));
+      // Begins before any compaction, which has the lower priority here.
+      var late = CompletableFuture.allOf(many).thenCompose(all -> ingestKey(node, 60));
+      node.runTasks();
+      assertEquals(60, held(node.engine, TAKEN).size());
+      node.advance(Duration.ofSeconds(5));
+      node.await(late);
+      node.await(ingestKey(node, 61));
+      assertEquals(62, held(node.engine, TAKEN).size());
+    }
+  }
+
+  private static CompletableFuture<Void> ingestKey(SingleThreadedNode node, int number) {
+    var entry = new EngineBatch.Entry(0, "m%03d".formatted(number).getBytes(), 5, Kind.PUT, 4, 0, new byte[1]);
+    return node.engine.ingest(List.of(entry).iterator()).toCompletableFuture();
   }
 
   @ParameterizedTest
