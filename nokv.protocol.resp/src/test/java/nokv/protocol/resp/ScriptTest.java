@@ -45,6 +45,17 @@ final class ScriptTest {
     }
   }
 
+  /** Lua has room for 8,000 values in a call, its arguments included. */
+  @Test
+  void unpackReturnsAsManyValuesAsInRedis() throws IOException {
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      String script = "EVAL \"local a = {} for i = 1, %s do a[i] = 1 end return redis.call('LPUSH', '%s', %s)\" 0";
+      assertEquals(":7999\r\n", client.call(script.formatted(7999, "a", "unpack(a)")));
+      assertEquals(":7998\r\n", client.call(script.formatted(7998, "b", "unpack(a, 1)")));
+      assertEquals(":7997\r\n", client.call(script.formatted(7997, "c", "unpack(a, 1, #a)")));
+    }
+  }
+
   /**
    * Goal: what Lua 5.1 counts in 32 bits has a limit, so that it cannot overflow. Method: go beyond each limit in every
    * form that Lua converts to a number; the next script must run as if nothing had happened.

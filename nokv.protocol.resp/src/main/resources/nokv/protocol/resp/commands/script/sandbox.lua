@@ -405,7 +405,10 @@ function globals.unpack(list, first, last)
     if count < 0 then return end
     if not (count < MAX_RESULTS) then error("too many results to unpack", 2) end
   end
-  return unpack(list, first, last)
+  -- Arguments count against the 8,000 values of a call, also if they are nil.
+  if last ~= nil then return unpack(list, first, last) end
+  if first ~= nil then return unpack(list, first) end
+  return unpack(list)
 end
 
 -- See LuaStack.load.
