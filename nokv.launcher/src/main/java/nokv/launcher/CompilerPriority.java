@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
  * their one machine. They all compile the same code for minutes, and a request would wait for a compiler at every hop.
  */
 final class CompilerPriority {
-  /** A tenth of a thread's share. With less, a busy cluster never gets its optimized code. */
+  /** A tenth of a thread's share. With almost none, a busy cluster stays slower for minutes. */
   private static final int NICE = 10;
   private static final int PRIO_PROCESS = 0;
 
