@@ -66,7 +66,12 @@ final class ManualTime implements AutoCloseable {
    * @param options names and values, such as {@code "max_connections", "2"}
    */
   TestServer serve(String... options) {
-    return serve(node.store(), environment, config, options);
+    return serve(node.store(), options);
+  }
+
+  /** @param store {@link #store}, or a wrapper of it */
+  TestServer serve(KvStore store, String... options) {
+    return serve(store, environment, config, options);
   }
 
   /** Like {@link #serve}, but the server behaves as if other gateways write to the store. */

@@ -1,14 +1,13 @@
 package nokv.protocol.resp.commands;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.PriorityQueue;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.changes.KeyChanges;
 import nokv.protocol.resp.commands.data.ChangesName;
+import nokv.protocol.resp.commands.data.ClaimScan;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisStream;
 import nokv.protocol.resp.commands.data.StreamGroup;
@@ -26,10 +25,9 @@ import org.jspecify.annotations.Nullable;
  * option SINCE when it is executed again: the version up to which it needs the changes.
  */
 final class StreamReadCommands {
-  private static final Comparator<StreamGroup.PendingEntry> LAST_DELIVERED_FIRST = Comparator
-      .comparingLong(StreamGroup.PendingEntry::deliveredMillis).thenComparing(StreamGroup.PendingEntry::id).reversed();
-
   private static final long MAX_LOAD_MILLIS = 30_000;
+  /** A blocked request with CLAIM is executed again at least this often. */
+  private static final long MAX_CLAIM_WAIT_MILLIS = 60_000;
 
   private final Call call;
   private final boolean grouped;
@@ -43,6 +41,8 @@ final class StreamReadCommands {
   private long minIdleMillis = -1;
   /** When the next pending entry can be claimed, as far as known. */
   private long claimableMillis = Long.MAX_VALUE;
+  /** The scan that has run for the large groups; null = they are read in the transaction. */
+  private @Nullable ClaimScan scan;
   private int firstKey;
   private int keys;
   /** Argument of SINCE: -1 = it is not given. */
@@ -123,6 +123,7 @@ final class StreamReadCommands {
       byte[] start = call.arg(firstKey + keys + i);
       after.add(readsChanges(i) ? ChangesReader.start(call, start) : startAfter(start, stream));
     }
+    if (minIdleMillis >= 0 && awaitsScan(streams, after)) return;
     var answers = new ArrayList<ReadEntries>();
     for (int i = 0; i < keys; i++) {
       RedisStream stream = streams.get(i);
@@ -151,6 +152,24 @@ final class StreamReadCommands {
     if (!answers.isEmpty() || timeoutMillis < 0 && !awaitsChanges || !block(after)) reply(answers);
   }
 
+  /** Returns true if the call is executed again after a scan of the large groups from which it claims. */
+  private boolean awaitsScan(List<@Nullable RedisStream> streams, List<@Nullable StreamId> after) {
+    if (!call.mayBlock()) return false;
+    var names = new ArrayList<byte[]>();
+    var large = new ArrayList<StreamGroup>();
+    for (int i = 0; i < keys; i++) {
+      if (streams.get(i) == null || after.get(i) != null) continue;
+      StreamGroup each = findGroup(streams.get(i), call.arg(firstKey + i));
+      if (!ClaimScan.isLarge(each)) continue;
+      names.add(call.arg(firstKey + i));
+      large.add(each);
+    }
+    if (large.isEmpty()) return false;
+    if (call.prepared() instanceof ClaimScan done) scan = done;
+    return (scan == null || !scan.begin(call.keys, large, count))
+        && call.prepare(new ClaimScan(call.keys, names, large.getFirst().name, minIdleMillis, count, scan));
+  }
+
   private boolean block(List<@Nullable StreamId> after) {
     int[] positions = java.util.stream.IntStream.range(firstKey, firstKey + keys).toArray();
     if (timeoutMillis < 0) {
@@ -159,7 +178,7 @@ final class StreamReadCommands {
           reply -> reply.error("TRYAGAIN the changes of keys are still being read; repeat the command"));
     }
     long retryMillis = awaitsChanges && grouped ? KeyChanges.SKIP_INTERVAL.toMillis() : 0;
-    if (minIdleMillis >= 0) retryMillis = Math.clamp(claimableMillis - call.view.now(), 1, minIdleMillis + 1);
+    if (minIdleMillis >= 0) retryMillis = Math.clamp(claimableMillis - call.view.now(), 1, MAX_CLAIM_WAIT_MILLIS);
     return call.block(positions, timeoutMillis, resumeArguments(after), retryMillis, ReplyWriter::nilArray);
   }
 
@@ -195,19 +214,12 @@ final class StreamReadCommands {
   private ReadEntries claimAndReadNew(RedisStream stream, byte[] key) {
     StreamGroup of = findGroup(stream, key);
     long now = call.view.now();
-    var oldest = new PriorityQueue<>(LAST_DELIVERED_FIRST);
-    of.forEachPending(StreamId.MIN, StreamId.MAX, false, pending -> {
-      if (now - pending.deliveredMillis() < minIdleMillis) {
-        claimableMillis = Math.min(claimableMillis, pending.deliveredMillis() + minIdleMillis);
-      } else if (oldest.size() != count || LAST_DELIVERED_FIRST.compare(pending, oldest.element()) > 0) {
-        if (!stream.contains(pending.id())) return true;
-        oldest.add(pending);
-        if (count > 0 && oldest.size() > count) oldest.remove();
-      }
-      return true;
-    });
+    ClaimScan.Idle idle = scan != null && ClaimScan.isLarge(of)
+        ? scan.confirm(of, count)
+        : ClaimScan.scan(of, minIdleMillis, count);
+    claimableMillis = Math.min(claimableMillis, idle.nextMillis());
     var entries = new ArrayList<RedisStream.StreamEntry>();
-    List<StreamGroup.PendingEntry> claimed = oldest.stream().sorted(LAST_DELIVERED_FIRST.reversed()).toList();
+    List<StreamGroup.PendingEntry> claimed = idle.entries();
     if (!claimed.isEmpty()) {
       StreamGroup.Consumer reader = of.findOrCreateConsumer(consumer, now);
       for (StreamGroup.PendingEntry each : claimed) {

@@ -43,7 +43,7 @@ public final class Call {
    * @param keys encoded
    * @param timeoutMillis 0 = no timeout
    * @param retryArguments arguments for the next execution, after a key was written; null = the same
-   * @param retryMillis interval at which the command is executed again even if no key was written; 0 = never
+   * @param retryMillis time after which the command is executed again even if no key was written; 0 = never
    * @param timeoutReply writes the reply after the timeout
    * @param work starts with the wait, and ends it with a reply; null = none
    */
@@ -152,7 +152,7 @@ public final class Call {
    * Like {@link #block(int[], long)}, with other arguments for the next execution: XREAD from $ has to remember its
    * start.
    *
-   * @param retryMillis interval at which the command is executed again even if no key was written; 0 = never
+   * @param retryMillis time after which the command is executed again even if no key was written; 0 = never
    * @param timeoutReply writes the reply after the timeout
    */
   public boolean block(int[] arguments, long timeoutMillis, byte @Nullable [][] changed, long retryMillis,

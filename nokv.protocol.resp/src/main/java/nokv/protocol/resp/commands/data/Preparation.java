@@ -11,6 +11,6 @@ public interface Preparation {
   /** Does the work, and keeps a failure for the next execution of the command. Blocks. */
   void run();
 
-  /** Called after that execution, whatever its outcome. Does not block. */
+  /** Called after that execution, whatever its outcome, unless the command had blocked before. Does not block. */
   default void close() {}
 }

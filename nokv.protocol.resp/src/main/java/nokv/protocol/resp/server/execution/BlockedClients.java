@@ -50,6 +50,8 @@ import org.jspecify.annotations.Nullable;
  * takes effect unless the holder serves it. A write to a key whose waiter is held by another thread is recorded too,
  * and the waiter is executed again when released. So no wake-up is lost, and no waiter is served twice.
  *
+ * A waiter that asks for a `Preparation` keeps its place while that runs, and is then executed again with it.
+ *
  * Other gateways report their writes to keys with waiters, see `GatewayLinks`. Since a write may come just before they
  * know the key, it is looked at once more when they have confirmed it. While one of them is not linked, its writes are
  * detected by polling the store versions of the keys every POLL_MILLIS, at most KEYS_PER_POLL of them.
@@ -64,6 +66,8 @@ public final class BlockedClients {
   private static final int KEYS_PER_POLL = 1000;
   /** Pause after the store was unavailable. */
   private static final long RETRY_MILLIS = 200;
+  /** The shortest interval of executions that a waiter has not asked for again. */
+  private static final long MIN_REPEAT_MILLIS = 1000;
 
   /** A blocked request. */
   public final class Waiter implements BlockedRequest {
@@ -76,7 +80,7 @@ public final class BlockedClients {
     private final long timeoutMillis;
     /** Time that the command had taken when it blocked, which is part of its timeout. */
     private final long elapsedMillis;
-    private final long retryMillis;
+    private long retryMillis;
     private final Consumer<ReplyWriter> timeoutReply;
     private final @Nullable Supplier<CompletionStage<Consumer<ReplyWriter>>> work;
     private final int index;
@@ -88,6 +92,11 @@ public final class BlockedClients {
     private boolean writtenWhileHeld;
     private @Nullable Consumer<ReplyWriter> pendingEnd;
     private Timer.@Nullable Cancellable timer;
+    private Timer.@Nullable Cancellable retryTimer;
+    private long retryDueNanos;
+    /** The last preparation for the executions after a write to each key. */
+    private final Map<ByteString, Preparation> prepared = new HashMap<>(0);
+    private final Set<ByteString> preparing = new HashSet<>(0);
 
     private Waiter(Pipeline pipeline, int index, Request request, Call.BlockingRequest wish, long elapsedMillis) {
       this.elapsedMillis = elapsedMillis;
@@ -123,6 +132,10 @@ public final class BlockedClients {
 
     boolean readsStreams() {
       return java.util.Objects.requireNonNull(request.command()).group().equals("stream");
+    }
+
+    synchronized @Nullable Preparation prepared(ByteString written) {
+      return prepared.get(written);
     }
 
     /** Takes the waiter for execution. Returns false if another thread holds it or it is over. */
@@ -231,7 +244,7 @@ public final class BlockedClients {
         waiter.timer = timer;
       }
     }
-    scheduleRetry(waiter);
+    scheduleRetry(waiter, waiter.retryMillis);
     release(waiter);
     if (closed || connection.hasHungUp()) end(waiter, reply -> {});
     else if (waiter.work != null) waiter.work.get().thenAccept(reply -> end(waiter, reply));
@@ -251,16 +264,49 @@ public final class BlockedClients {
     });
   }
 
-  /** Executes the request again after a while, if time alone can give it something to reply. */
-  private void scheduleRetry(Waiter waiter) {
-    if (waiter.retryMillis == 0) return;
-    environment.timer().schedule(Duration.ofMillis(waiter.retryMillis), () -> {
-      synchronized (waiter) {
-        if (waiter.state == Waiter.State.OVER) return;
+  /** Runs a waiter's preparation on another thread, unless one is running, and then executes the waiter again. */
+  void prepare(Waiter waiter, ByteString written, Preparation preparation) {
+    synchronized (waiter) {
+      if (!waiter.preparing.add(written)) return;
+    }
+    environment.io().execute(() -> {
+      try {
+        preparation.run();
+      } finally {
+        synchronized (waiter) {
+          waiter.preparing.remove(written);
+          waiter.prepared.put(written, preparation);
+        }
+        retryOnce(written);
       }
-      for (ByteString key : waiter.keys) retryOnce(key);
-      scheduleRetry(waiter);
     });
+  }
+
+  /**
+   * Executes a waiter again after a while at the latest, because time alone can give it something to reply.
+   *
+   * @param millis 0 = it cannot
+   */
+  void scheduleRetry(Waiter waiter, long millis) {
+    if (millis == 0) return;
+    long dueNanos = environment.clock().nanos() + millis * 1_000_000;
+    synchronized (waiter) {
+      waiter.retryMillis = millis;
+      boolean dueEarlier = waiter.retryTimer != null && waiter.retryDueNanos - dueNanos <= 0;
+      if (waiter.state == Waiter.State.OVER || dueEarlier) return;
+      if (waiter.retryTimer != null) waiter.retryTimer.cancel();
+      waiter.retryDueNanos = dueNanos;
+      waiter.retryTimer = environment.timer().schedule(Duration.ofMillis(millis), () -> onRetryDue(waiter));
+    }
+  }
+
+  private void onRetryDue(Waiter waiter) {
+    synchronized (waiter) {
+      if (waiter.state == Waiter.State.OVER) return;
+      waiter.retryTimer = null;
+      scheduleRetry(waiter, Math.max(MIN_REPEAT_MILLIS, waiter.retryMillis));
+    }
+    for (ByteString key : waiter.keys) retryOnce(key);
   }
 
   /** Triggers all waiters, after writes that recorded no keys. */
@@ -346,6 +392,7 @@ public final class BlockedClients {
   private void resumePipeline(Waiter waiter) {
     synchronized (waiter) {
       if (waiter.timer != null) waiter.timer.cancel();
+      if (waiter.retryTimer != null) waiter.retryTimer.cancel();
     }
     Pipeline pipeline = waiter.pipeline;
     pipeline.connection.blockedRequest = null;

@@ -466,7 +466,14 @@ public final class CommandBatch {
     ReplyWriter reply = waiter.pipeline.reply;
     waiter.mark = reply.mark();
     long before = keys.writtenBytes();
+    call.setPrepared(waiter.prepared(written));
     boolean answered = runner.retryBlocked(call, waiter.request, waiter.pipeline, written);
+    if (call.takeBlockingRequest() instanceof Call.BlockingRequest wish && wish.retryMillis() > 0) {
+      keys.changes.afterCommit(() -> blocked.scheduleRetry(waiter, wish.retryMillis()));
+    }
+    if (call.takePreparation() instanceof Preparation next) {
+      keys.changes.afterCommit(() -> blocked.prepare(waiter, written, next));
+    }
     if (answered) servedBytes += keys.writtenBytes() - before;
     else reply.rewind(waiter.mark);
     return answered;

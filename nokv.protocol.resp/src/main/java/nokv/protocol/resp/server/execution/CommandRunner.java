@@ -103,7 +103,7 @@ public final class CommandRunner {
 
   /**
    * Executes a blocked request again after one of its keys was written. Returns false if it remains blocked; the caller
-   * must then rewind the partial reply.
+   * must then rewind the partial reply, and take what the call waits for.
    *
    * @param written the key, encoded
    */
@@ -125,7 +125,7 @@ public final class CommandRunner {
       pipeline.endCommand();
       session.executing = null;
     }
-    return call.takeBlockingRequest() == null;
+    return !call.isBlocked();
   }
 
   /** Executes one call and replies the error it may throw. */
