@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Containers {
   static final int MAX_TEXT_BYTES = 4096;
+  private static final int FIRST_SEARCHED_ITEMS = 256;
+  private static final int SEARCH_GROWTH = 16;
 
   final Strings strings;
   final Budget budget;
@@ -61,8 +63,13 @@ final class Containers {
   @Nullable
   Item first(Json container, int from, int to, Predicate<Item> test) {
     var found = new Item[1];
-    boolean none = visit(container, from, to, item -> !test.test(found[0] = item));
-    return none ? null : found[0];
+    // A visit reads the pages of its range together, so the ranges start small.
+    long length = container.isReference() ? FIRST_SEARCHED_ITEMS : Integer.MAX_VALUE;
+    for (long start = from; start < to; start += length, length *= SEARCH_GROWTH) {
+      int end = (int) Math.min(to, start + length);
+      if (!visit(container, (int) start, end, item -> !test.test(found[0] = item))) return found[0];
+    }
+    return null;
   }
 
   @Nullable

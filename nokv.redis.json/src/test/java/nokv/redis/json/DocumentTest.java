@@ -92,6 +92,21 @@ final class DocumentTest {
   }
 
   @Test
+  void aSearchFindsAnyElementAndReadsLittleBeyondIt() {
+    create("[" + join(100_000, i -> "" + i) + "]");
+    assertCost(5, 0, "$", search(7));
+    for (int position : new int[] {0, 255, 256, 4351, 4352, 99_999}) change("$", search(position));
+  }
+
+  private static BiFunction<Containers, Json, Json> search(int position) {
+    return (containers, array) -> {
+      Item found = containers.first(array, 0, Integer.MAX_VALUE, item -> item.value().toString().equals("" + position));
+      assertEquals(position, found.position());
+      return array;
+    };
+  }
+
+  @Test
   void anObjectThatGrowsAndShrinksFindsEveryMemberAndLeavesNoRecord() {
     create("{}");
     int count = 700;
