@@ -71,10 +71,10 @@ final class CommandReference {
       | SCAN, KEYS, RANDOMKEY, FLUSHDB | also the keys of other databases in between, if hundreds of keys are scattered among them in each table of the store | tables only record ranges |
       | ranks and random elements | see [Ranks](#ranks) | |
       | EXISTS, TYPE, TTL, STRLEN, GETRANGE and others on a string that SET has written | its length | it is one record |
-      | BITCOUNT | the bytes that it counts, as in Redis, but about 3 ms for each MB | they are read in pieces |
+      | BITCOUNT, BITOP | their bytes, as in Redis, but about 3 ms for each MB, and 20 for BITOP | they are stored in pieces |
       | LINSERT, LREM | also the items from the change to the nearer end | positions have no gaps |
       | ZRANGEBYLEX, ZREVRANGEBYLEX with LIMIT | also the offset | only the order by score has ranks |
-      | XREADGROUP with CLAIM | the pending entries of the group | they are ordered by ID |
+      | XREADGROUP with CLAIM | the pending entries of the group. Other writers go on, except in a transaction or script | they are ordered by ID |
       | CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT, SLOT-STATS | the keys of the database | keys are not ordered by slot |
 
       ## Numbers of keys
