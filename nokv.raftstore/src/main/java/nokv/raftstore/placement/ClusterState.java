@@ -30,8 +30,10 @@ final class ClusterState {
   /** Missed reports after which a store is silent, and reports required before it receives peers and leaders. */
   private static final int SILENT_REPORTS = 3;
   private static final int STEADY_REPORTS = 5;
-  /** Regions of the patrol in one round, and also the maximum number of changed ones. */
+  /** Regions of the patrol in one report interval, and also the maximum number of changed ones in a round. */
   private static final int REGIONS_PER_ROUND = 1024;
+  /** Regions of the patrol in a round that follows the last one at once, as it does when an operator has finished. */
+  private static final int REGIONS_PER_EARLY_ROUND = 128;
 
   private record StoreLiveness(long sinceNanos, long lastNanos) {}
 
@@ -48,6 +50,7 @@ final class ClusterState {
   private ByteString patrolKey = ByteString.EMPTY;
   /** Number of regions that the patrol has to pass before it rests. */
   private int unvisited;
+  private long lastRoundNanos;
 
   /**
    * @param stores returns the stores of the cluster
@@ -59,6 +62,7 @@ final class ClusterState {
     reportNanos = report.toNanos();
     goneNanos = goneAfter.toNanos();
     startNanos = nowNanos;
+    lastRoundNanos = nowNanos - reportNanos;
   }
 
   void onReport(StoreReport report, long nowNanos) {
@@ -99,19 +103,21 @@ final class ClusterState {
     changed.clear();
     for (long id : loaded) choose(regions.find(id), chosen);
     for (Operator operator : underWay) choose(regions.find(operator.regionId()), chosen);
-    patrol(chosen);
+    long due = REGIONS_PER_ROUND * Math.min(nowNanos - lastRoundNanos, reportNanos) / reportNanos;
+    lastRoundNanos = nowNanos;
+    patrol(chosen, (int) Math.max(REGIONS_PER_EARLY_ROUND, due));
     return new ClusterView(views, regions.totals(), List.copyOf(chosen.values()), underWay);
   }
 
-  private void patrol(Map<Long, RegionStatus> chosen) {
+  private void patrol(Map<Long, RegionStatus> chosen, int count) {
     Iterator<RegionStatus> next = regions.from(patrolKey).iterator();
-    for (int left = Math.min(REGIONS_PER_ROUND, Math.min(unvisited, regions.size())); left > 0; left--) {
+    for (int left = Math.min(count, Math.min(unvisited, regions.size())); left > 0; left--) {
       if (!next.hasNext()) next = regions.from(ByteString.EMPTY).iterator();
       RegionStatus status = next.next();
       choose(status, chosen);
       patrolKey = status.getRegion().getEndKey();
     }
-    unvisited = Math.max(0, unvisited - REGIONS_PER_ROUND);
+    unvisited = Math.max(0, unvisited - count);
   }
 
   /** The decision about a small region depends on its neighbours. */

@@ -61,6 +61,14 @@ class ClusterStateTest {
   }
 
   @Test
+  void earlyRoundsDoNotMultiplyThePatrol() {
+    report(IntStream.range(0, KEYS).mapToObj(i -> region(i + 1, i, i + 1, 1)).toArray(RegionStatus[]::new));
+    round();
+    assertEquals(128, cluster.nextRound(List.of(), 1, SECOND / 20).regions().size());
+    assertEquals(1024, cluster.nextRound(List.of(), 1, 2 * SECOND).regions().size());
+  }
+
+  @Test
   void aRoundGetsAPartOfTheRegionsAndNoneOnceAllWereSeen() {
     report(IntStream.range(0, KEYS).mapToObj(i -> region(i + 1, i, i + 1, 1)).toArray(RegionStatus[]::new));
     var seen = new HashSet<RegionStatus>();
