@@ -7,7 +7,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Prints and records the results of rows that are measured once, each beside its goal. */
 record Figures(Report report, String engine) {
-  private static final int MAX_WAIT_MINUTES = 30;
+  private static final int MAX_WAIT_MINUTES = 60;
 
   /** @param text follows the value: its unit, meaning and goal */
   void add(String row, String metric, double value, String text) {
@@ -22,7 +22,7 @@ record Figures(Report report, String engine) {
   /**
    * Waits until a condition is true.
    *
-   * @throws IllegalStateException if that takes half an hour
+   * @throws IllegalStateException if that takes an hour
    */
   static void await(String what, Callable<Boolean> condition) throws Exception {
     long began = System.nanoTime();
@@ -30,7 +30,8 @@ record Figures(Report report, String engine) {
       if (secondsSince(began) > TimeUnit.MINUTES.toSeconds(MAX_WAIT_MINUTES)) {
         throw new IllegalStateException("waited " + MAX_WAIT_MINUTES + " minutes for " + what);
       }
-      TimeUnit.MILLISECONDS.sleep(500);
+      // A scrape costs the servers processor time, so a long wait asks less often.
+      TimeUnit.MILLISECONDS.sleep(Math.clamp((long) (secondsSince(began) * 20), 500, 5000));
     }
   }
 }

@@ -17,8 +17,15 @@ import java.util.concurrent.atomic.LongAdder;
  */
 final class GrowthBench {
   private static final String ROW = "grown";
-  /** Small memtables, because only tables count for the size of a region. */
-  private static final String SETTINGS = "raft.region_max_size = 1MiB\nengine.memtable_size = 16MiB\n";
+  /**
+   * Small memtables, because only tables count for the size of a region. Tables shrink as much as the regions: a store
+   * rewrites the tables at both ends of each region that it gives away.
+   */
+  private static final String SETTINGS = """
+      raft.region_max_size = 1MiB
+      engine.memtable_size = 16MiB
+      engine.table_size = 256KiB
+      """;
   private static final String REGIONS = "nokv_region_count";
   private static final int FIRST_REGIONS = 100;
   private static final int FEW_REGIONS = 5;
