@@ -86,8 +86,12 @@
     <protobuf.version>4.36.2</protobuf.version>
     <slf4j.version>2.0.20</slf4j.version>
     <!-- Set by a build that wants a longer or narrower test run; see docs/internals/testing.md. -->
-    <test.excludedGroups>long</test.excludedGroups>
+    <test.excludedGroups>slow,long</test.excludedGroups>
     <test.groups/>
+    <!-- False runs the integrations on the older versions of their frameworks too. -->
+    <test.skip_older>true</test.skip_older>
+    <!-- "short" leaves most of the AOT cache to the first server, which creates it in the background. -->
+    <aot.training>short</aot.training>
     <test.long_run>false</test.long_run>
     <!-- "concurrent" runs the classes of a module at the same time, as many as this. Classes that measure are isolated. -->
     <test.classes>same_thread</test.classes>
@@ -118,7 +122,7 @@
     <lint.test>-XDnoLint</lint.test>
     <skipTests>false</skipTests>
     <skipITs>${skipTests}</skipITs>
-    <test.argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC</test.argLine>
+    <test.argLine>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.argLine>
     <!--
       The JIT compilers of the tests and of the servers that they start. Most of these JVMs end before optimized code
       has saved the processor time that it took to compile. The engine's tests and the long ones run with both compilers.
@@ -357,7 +361,22 @@
       <properties>
         <test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism>
         <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.long_run>true</test.long_run>
+        <test.skip_older>false</test.skip_older><aot.training>full</aot.training>
       </properties>
+    </profile>
+    <!-- Adds the tests with the tag "slow", and those on older versions of frameworks; .ci/run asks for it. -->
+    <profile>
+      <id>slow</id>
+      <properties>
+        <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
+        <aot.training>full</aot.training>
+      </properties>
+    </profile>
+    <!-- A build without tests is for a package, an image or a benchmark. -->
+    <profile>
+      <id>no-tests</id>
+      <activation><property><name>skipTests</name></property></activation>
+      <properties><aot.training>full</aot.training></properties>
     </profile>
     <!-- Builds only what serving needs, for ./nokv-launcher: no tests and no warnings. -->
     <profile>

@@ -93,6 +93,7 @@
                 <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
                 <argument>${project.build.directory}/nokv</argument>
                 <argument>${project.version}</argument>
+                <argument>${aot.training}</argument>
               </arguments>
             </configuration>
           </execution>

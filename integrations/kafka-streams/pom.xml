@@ -54,6 +54,7 @@
           <execution>
             <id>kafka-3.9</id><goals><goal>test</goal></goals>
             <configuration>
+              <skip>${test.skip_older}</skip>
               <reportNameSuffix>kafka-3.9</reportNameSuffix>
               <test>${older.kafka.tests}</test>
               <classpathDependencyExcludes>${newest.kafka.libraries}</classpathDependencyExcludes>
@@ -67,6 +68,7 @@
           <execution>
             <id>kafka-4.1</id><goals><goal>test</goal></goals>
             <configuration>
+              <skip>${test.skip_older}</skip>
               <reportNameSuffix>kafka-4.1</reportNameSuffix>
               <test>${older.kafka.tests}</test>
               <classpathDependencyExcludes>${newest.kafka.libraries}</classpathDependencyExcludes>

@@ -103,6 +103,7 @@
           <execution>
             <id>boot-3</id><goals><goal>test</goal></goals>
             <configuration>
+              <skip>${test.skip_older}</skip>
               <reportNameSuffix>boot-3</reportNameSuffix>
               <excludes><exclude>**/ClusterTest.java</exclude><exclude>**/PendingWritesTest.java</exclude><exclude>**/*$*</exclude></excludes>
               <classpathDependencyExcludes>

@@ -1,8 +1,8 @@
 #!/bin/sh
-# assemble.sh LAUNCHER_JAR DISTRIBUTION VERSION: the last step of the build. Adds the launcher's jar, the scripts and
-# the plugins folder to the distribution, whose lib/ already has the other jars, and creates the AOT cache. Without the
-# cache the program only starts more slowly, so a failure to create it does not fail the build. With
-# NOKV_TRAINING=short, the cache covers only the start of a node; the first server replaces it in the background.
+# assemble.sh LAUNCHER_JAR DISTRIBUTION VERSION short|full: the last step of the build. Adds the launcher's jar, the
+# scripts and the plugins folder to the distribution, whose lib/ already has the other jars, and creates the AOT cache.
+# Without the cache the program only starts more slowly, so a failure to create it does not fail the build. A short
+# cache covers only the start of a node; the first server replaces it in the background.
 set -eu
 here=$(dirname "$(readlink -f "$0")"); jar=$1; home=$2; version=$3
 cp "$jar" "$home/lib/"
@@ -12,5 +12,5 @@ cp "$here/../../../../LICENSE" "$here/../../../../raft_config.example.json" "$ho
 chmod +x "$home/bin/nokv-launcher" "$home/bin/make-aot-cache"
 echo "$version $(date +%s)" >"$home/built"
 . "$home/bin/find-jdk.sh"
-"$home/bin/make-aot-cache" "$home/nokv.aot" "$home $JAVA_HOME $(cat "$home/built")" "${NOKV_TRAINING:-}" || true
+"$home/bin/make-aot-cache" "$home/nokv.aot" "$home $JAVA_HOME $(cat "$home/built")" "${4#full}" || true
 touch "$home/built"

@@ -120,7 +120,8 @@ public final class ServerProcess implements AutoCloseable {
     var builder = new ProcessBuilder(command);
     builder.environment().keySet()
         .removeIf(name -> name.startsWith("NOKV_") || name.equals("JAVA_OPTS") || name.equals("JAVA_TOOL_OPTIONS"));
-    // A copy has no AOT cache that fits, and would create one in the background.
+    // A server would create an AOT cache in the background. A copy may be of a release that knows only NOKV_AOT.
+    builder.environment().put("NOKV_TRAINING", "none");
     if (!distribution.equals(DISTRIBUTION)) builder.environment().put("NOKV_AOT", "");
     builder.environment().put("JAVA_OPTS", JVM_OPTIONS);
     builder.environment().putAll(environment);
