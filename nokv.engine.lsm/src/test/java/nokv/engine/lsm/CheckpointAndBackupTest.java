@@ -23,6 +23,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
@@ -128,7 +129,7 @@ class CheckpointAndBackupTest {
   @Test
   void afterPowerLossACheckpointIsCompleteOrNoStore() {
     long operations = 0;
-    for (long at = 0; at <= operations; at++) {
+    for (long at = 0; at <= operations; at += LongRun.choose(3, 1)) {
       String where = "power lost at operation " + at + " of the checkpoint";
       random = new SplittableRandom(5);
       version = 0;

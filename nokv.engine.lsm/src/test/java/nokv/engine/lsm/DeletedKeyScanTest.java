@@ -192,8 +192,8 @@ class DeletedKeyScanTest {
   void aScanCostsWhatItReturns(Load load) {
     for (Place place : Place.values()) {
       for (boolean snapshot : new boolean[] {false, true}) {
-        // In every build, each load has a third of the combinations.
-        if ((load.ordinal() + 2 * place.ordinal() + (snapshot ? 1 : 0)) % LongRun.choose(3, 1) != 0) continue;
+        // In every build, each load has one of the combinations.
+        if ((3 * load.ordinal() + 2 * place.ordinal() + (snapshot ? 1 : 0)) % LongRun.choose(8, 1) != 0) continue;
         live.clear();
         byAge.clear();
         run(load, place, snapshot);

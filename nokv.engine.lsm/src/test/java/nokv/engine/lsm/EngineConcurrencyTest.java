@@ -26,6 +26,7 @@ import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngine;
 import nokv.spi.VfsProvider;
+import nokv.testkit.LongRun;
 import nokv.vlog.VlogProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,7 +41,7 @@ class EngineConcurrencyTest {
   private static final int WRITERS = 3;
   private static final int WRITES = 3000;
   private static final int CHURNERS = 4;
-  private static final int CHURNS = 2500;
+  private static final int CHURNS = LongRun.choose(1500, 2500);
 
   /** A test's operations on an open engine. */
   private interface Use {

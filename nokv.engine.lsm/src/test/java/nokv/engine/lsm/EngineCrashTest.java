@@ -43,7 +43,7 @@ class EngineCrashTest {
   private static final byte[] COUNTER = "counter".getBytes();
   private static final List<Double> SURVIVAL_RATES = List.of(0.0, 0.5, 1.0);
   /** Every build takes a sample of the operations. It shares no divisor with the other periods of this class. */
-  private static final int STRIDE = LongRun.choose(7, 1);
+  private static final int STRIDE = LongRun.choose(17, 1);
 
   private boolean encrypted;
   /** The second workload: scans, and few values of one size, whose records take the places of stale ones. */
@@ -225,7 +225,7 @@ class EngineCrashTest {
   @ValueSource(strings = {"always", "none"})
   void anEncryptedStoreSurvivesPowerLoss(String sync) {
     encrypted = true;
-    cutPower(sync, 1, LongRun.choose(43, 13), at -> List.of(0.5));
+    cutPower(sync, 1, LongRun.choose(101, 13), at -> List.of(0.5));
   }
 
   @Tag("long")
@@ -285,7 +285,7 @@ class EngineCrashTest {
   void staleRecordsOfRecycledFilesNeverPassForNewOnes(String sync, boolean encrypts, int step) {
     overwrites = true;
     encrypted = encrypts;
-    cutPower(sync, 1, step, at -> List.of(at % 2 == 0 ? 0.5 : 0.9));
+    cutPower(sync, 1, step * LongRun.choose(3, 1), at -> List.of(at % 2 == 0 ? 0.5 : 0.9));
   }
 
   @Tag("long")

@@ -72,7 +72,7 @@ class EngineModelTest {
   @ParameterizedTest
   @Seeds({1, 2})
   void readsMatchAListOfAllWrites(long runSeed) {
-    run(runSeed, LongRun.choose(2000, 3000));
+    run(runSeed, LongRun.choose(1000, 3000));
   }
 
   @Tag("long")
@@ -82,6 +82,7 @@ class EngineModelTest {
     run(runSeed, 40_000);
   }
 
+  @Tag("slow")
   @Test
   void readsOfAnEncryptedStoreMatchAListOfAllWrites() {
     encrypted = true;

@@ -28,6 +28,7 @@ import nokv.testkit.ManualClock;
 import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -237,7 +238,14 @@ class FullDiskTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"100, false", "3000, false", "40000, false", "100, true", "3000, true", "40000, true"})
+  @CsvSource({"100, false", "100, true"})
+  @Tag("slow")
+  void aDiskFullOfSmallValuesAcceptsDeletesAndThenWrites(int bytes, boolean reopened) {
+    aDiskFullOfLiveValuesAcceptsDeletesAndThenWrites(bytes, reopened);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"3000, false", "40000, false", "3000, true", "40000, true"})
   void aDiskFullOfLiveValuesAcceptsDeletesAndThenWrites(int bytes, boolean reopened) {
     var disk = MemVfs.plain();
     disk.capacity(4 << 20);
@@ -308,6 +316,7 @@ class FullDiskTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void manyKeysCanBeDeletedAtOnceOnAFullDisk() {
     var disk = MemVfs.plain();

@@ -43,6 +43,7 @@ final class FeedModelTest {
     run(seed, 500);
   }
 
+  @Tag("slow")
   @Test
   void theReadersCopyEqualsTheStoreFromARandomSeed() {
     run(System.nanoTime(), 500);

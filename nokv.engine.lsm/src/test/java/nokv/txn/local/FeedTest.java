@@ -41,6 +41,7 @@ import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -577,7 +578,7 @@ final class FeedTest {
   @Timeout(value = 60, unit = TimeUnit.SECONDS)
   void aReaderGetsEveryWriteOfSeveralThreadsInOrder(@TempDir Path directory) throws InterruptedException {
     int writers = 3;
-    long writes = 30_000;
+    long writes = LongRun.choose(10_000, 30_000);
     try (KvStore real = NoKV.options().directory(directory).set("engine.sync", "none")
         .set("engine.memtable_size", "1MiB").open();
         Feed feed = real.feed("f", FAMILY, KeyRange.ALL, ChangeOption.ONLY_NEW)) {

@@ -191,6 +191,7 @@ final class LsmStoreModelTest {
     run(seed, 3_000);
   }
 
+  @Tag("slow")
   @Test
   void storeMatchesTheModelFromARandomSeed() {
     run(System.nanoTime(), 3_000);

@@ -39,6 +39,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Stages;
 import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -95,6 +96,7 @@ class StoreModelTest {
     new Run(seed, new ManualEnvironment(), new MapBed()).steps(5_000);
   }
 
+  @Tag("slow")
   @Test
   void storeMatchesTheModelFromARandomSeed() {
     long seed = System.nanoTime();

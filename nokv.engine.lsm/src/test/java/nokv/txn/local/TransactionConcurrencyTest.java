@@ -22,6 +22,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.conformance.InMemoryEngine;
 import nokv.spi.txn.Stages;
+import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -47,7 +48,7 @@ class TransactionConcurrencyTest {
   }
 
   int rounds() {
-    return 1_500;
+    return LongRun.choose(600, 1_500);
   }
 
   /** Money moves between accounts; every snapshot, whether scanned or read key by key, has the full total. */

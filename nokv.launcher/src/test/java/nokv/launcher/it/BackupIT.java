@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import nokv.launcher.InProcessLauncher;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
@@ -92,6 +93,7 @@ final class BackupIT {
   }
 
   /** The command is killed after each backup; started again, it continues. */
+  @Tag("slow")
   @Test
   void aFollowedNodeIsRestoredToAMomentBetweenTwoBackups() throws Exception {
     Path series = directory.resolve("series");

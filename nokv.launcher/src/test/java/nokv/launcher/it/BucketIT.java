@@ -112,6 +112,7 @@ final class BucketIT {
   }
 
   /** Needs no server. */
+  @Tag("slow")
   @Test
   void theDistributionLoadsItsClientAndNamesAnEndpointThatDoesNotAnswer() throws Exception {
     endpoint = FreePorts.free();

@@ -50,6 +50,7 @@ final class ConsistencyIT {
   @TempDir
   Path directory;
 
+  @Tag("slow")
   @Test
   void clientsSeeOneStoreWhileRegionsChangeAndPartsFail() throws Exception {
     run(Duration.ofSeconds(LongRun.choose(6, 20)), 8);

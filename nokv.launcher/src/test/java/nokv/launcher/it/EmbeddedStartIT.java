@@ -16,6 +16,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.testkit.Program;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -62,6 +63,7 @@ final class EmbeddedStartIT {
     return output.lines().filter(line -> line.matches("\\d+")).mapToLong(Long::parseLong).findFirst().orElseThrow();
   }
 
+  @Tag("slow")
   @Test
   void anAotCacheHalvesTheProcessorTimeOfTheStart(@TempDir Path directory) throws Exception {
     String jars = jars(directory);

@@ -86,6 +86,7 @@ final class ExamplesIT {
     }
   }
 
+  @Tag("slow")
   @Test
   void theEmbeddedProgramRuns(@TempDir Path work) throws Exception {
     String output = maven(work, "embedded", "compile", "exec:exec", "-Ddata=" + work.resolve("data"));

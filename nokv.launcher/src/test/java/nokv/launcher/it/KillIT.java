@@ -56,6 +56,7 @@ final class KillIT {
     checkPasses("seed " + seed);
   }
 
+  @Tag("slow")
   @Test
   void acknowledgedWritesSurvivePowerCutsAtRandomSyncs() throws Exception {
     long seed = new SplittableRandom().nextLong();
@@ -77,11 +78,13 @@ final class KillIT {
     checkPasses("seed " + seed);
   }
 
+  @Tag("slow")
   @Test
   void withoutSyncTheSurvivorsOfAKillAreAPrefix() throws Exception {
     survivorsAreAPrefix(LongRun.choose(1_000, 3_000), "-Dengine.sync=none");
   }
 
+  @Tag("slow")
   @Test
   void withoutSyncTheSurvivorsOfAPowerCutAreAPrefix() throws Exception {
     int at = 200 + new SplittableRandom().nextInt(600);

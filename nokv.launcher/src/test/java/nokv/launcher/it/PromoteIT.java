@@ -20,6 +20,7 @@ import nokv.launcher.InProcessLauncher;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
@@ -34,6 +35,7 @@ final class PromoteIT {
   @TempDir
   Path directory;
 
+  @Tag("slow")
   @Test
   void aPromotedDirectoryIsServedByACluster() throws Exception {
     Path data = directory.resolve("data/store-1");

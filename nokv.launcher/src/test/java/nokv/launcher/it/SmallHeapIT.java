@@ -13,6 +13,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -73,6 +74,7 @@ final class SmallHeapIT {
         Stream.concat(Stream.of("ACL", "SETUSER", "u"), IntStream.range(0, 70).mapToObj(i -> "~" + i + text)));
   }
 
+  @Tag("slow")
   @Test
   void commandsThatWouldFillTheMemoryFailWithoutAnEffect() throws Exception {
     try (

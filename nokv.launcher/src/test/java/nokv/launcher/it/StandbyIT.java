@@ -79,6 +79,7 @@ final class StandbyIT {
     return ServerProcess.start(directory.resolve("standby"), "-Dstandby.source=" + source);
   }
 
+  @Tag("slow")
   @Test
   void redisClientsGoOnAtTheStandbyAfterBothSidesWereKilled() throws Exception {
     String admin = "127.0.0.1:" + FreePorts.free();

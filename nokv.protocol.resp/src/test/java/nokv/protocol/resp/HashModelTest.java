@@ -17,6 +17,7 @@ import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
 import nokv.api.NoKV;
 import nokv.api.WriteBatch;
+import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
  */
 final class HashModelTest {
   private static final int STARTS = 2;
-  private static final int COMMANDS = 200;
+  private static final int COMMANDS = LongRun.choose(100, 200);
   private static final List<String> KEYS = List.of("old", "b", "c");
   /** More fields, and a longer value, than a small hash can have. */
   private static final int MANY = 129;

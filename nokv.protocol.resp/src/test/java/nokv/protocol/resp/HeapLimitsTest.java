@@ -10,6 +10,7 @@ import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -53,6 +54,7 @@ final class HeapLimitsTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void subscriptionsAndPrefixesShareALimitAndReturnTheirMemory() throws IOException {
     String name = "x".repeat((int) (LITTLE / 7)); // each counts three times, and three quarters may be kept

@@ -28,6 +28,7 @@ import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -302,6 +303,7 @@ final class KeyChangesTest {
   }
 
   /** Each load is cut somewhere, and a small change would still fit behind a large one that does not. */
+  @Tag("slow")
   @ParameterizedTest
   @Seeds({1, 2, 3})
   void aBacklogOfSmallAndLargeChangesArrivesWithoutGaps(long seed) throws IOException {

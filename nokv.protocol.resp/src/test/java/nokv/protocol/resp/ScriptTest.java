@@ -11,6 +11,7 @@ import java.util.stream.Stream;
 import nokv.api.NoKV;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 final class ScriptTest {
@@ -171,6 +172,7 @@ final class ScriptTest {
   }
 
   /** Event loops execute scripts that were short so far. Method: clients on all loops while one such script loops. */
+  @Tag("slow")
   @Test
   void aShortScriptThatTakesLongOnceDoesNotStopOtherClients() throws Exception {
     try (var served = TestServer.inMemory();

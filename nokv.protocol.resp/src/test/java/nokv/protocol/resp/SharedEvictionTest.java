@@ -14,6 +14,7 @@ import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -74,6 +75,7 @@ final class SharedEvictionTest {
   }
 
   /** The gateway that evicts knows the accesses of only one client; the others read keys of their own. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"allkeys-lru", "allkeys-lfu"})
   void keysInUseAtAnyGatewayStayAndOthersGo(String policy) throws IOException {

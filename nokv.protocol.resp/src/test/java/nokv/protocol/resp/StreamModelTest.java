@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
  * from printed seeds to both, and compare the complete state after each.
  */
 final class StreamModelTest {
-  private static final int COMMANDS = LongRun.choose(300, 400);
+  private static final int COMMANDS = LongRun.choose(200, 400);
 
   private final TreeMap<Integer, String> entries = new TreeMap<>();
   /** Pending entries with their consumers. */

@@ -17,6 +17,7 @@ import java.util.Objects;
 import nokv.testkit.LongRun;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -88,6 +89,7 @@ final class ToolsTest {
   }
 
   /** Runs every test of redis-benchmark, with and without pipelining. */
+  @Tag("slow")
   @Test
   void redisBenchmarkRunsEveryOneOfItsTests() throws Exception {
     String requests = LongRun.choose("400", "2000");

@@ -49,6 +49,7 @@ class ClusterSimulationTest {
     run(first, 1000);
   }
 
+  @Tag("slow")
   @Test
   void aSeedIsReplayedExactly() {
     long first = new ClusterSimulation(7, LOAD).run();

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import nokv.raftstore.store.DefectInjector.CallSite;
 import nokv.testkit.LongRun;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -73,6 +74,7 @@ class DefectDetectionTest {
     for (long seed = 1; seed <= LongRun.choose(2, SEEDS); seed++) scenario.run(seed);
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @EnumSource
   void isFound(DefectKind variant) throws ReflectiveOperationException {
@@ -84,6 +86,7 @@ class DefectDetectionTest {
     find(classes, variant.toString(), SEEDS, seed -> run.invoke(scenario, seed));
   }
 
+  @Tag("slow")
   @Test
   void aLogCutBeyondWhatIsDurableIsFoundByChance() throws ReflectiveOperationException {
     var classes = new DefectInjector(

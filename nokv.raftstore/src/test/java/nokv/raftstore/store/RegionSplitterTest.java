@@ -23,6 +23,7 @@ import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.txn.client.RaftStore;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -174,6 +175,7 @@ class RegionSplitterTest {
     assertTrue(regions().size() > 10, starts().toString());
   }
 
+  @Tag("slow")
   @Test
   void aRangeIsDeletedInMoreRegionsThanOneTimeLimitAllows() {
     start(3, null);

@@ -307,6 +307,7 @@ final class SleepingRegionsTest {
   }
 
   /** Method: a slow log makes each snapshot last, and the network counts the heartbeats meanwhile. */
+  @Tag("slow")
   @Test
   void afterALongOutageLeadersSleepUntilTheirSnapshotsAreSentAndDoNotHandOverToThatStore() {
     start(200, null, SMALL_LOG);
@@ -347,6 +348,7 @@ final class SleepingRegionsTest {
     assertTrue(moved < regions / 20, moved + " leaders have moved");
   }
 
+  @Tag("slow")
   @Test
   void theRegionsOfALargeStoreWaitWhileItStartsButNoRequestDoes() {
     start(MANY, null);

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Region;
 import nokv.spi.EngineBatch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -195,6 +196,7 @@ class UnwritableStoreTest {
     cluster.healAndAwaitEqualReplicas();
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {0, 200})
   void aDiskThatFillsUpUnderASnapshotDelaysItOnly(int afterMillis) {

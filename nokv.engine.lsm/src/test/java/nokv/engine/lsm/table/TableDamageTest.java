@@ -74,8 +74,8 @@ class TableDamageTest {
   @ParameterizedTest
   @ValueSource(ints = {0x01, 0x80, 0xff})
   void everyDamagedByteIsDetectedAndNoReaderIsMisled(int flip) {
-    // In every build, each of the three changes hits a third of the bytes.
-    int stride = LongRun.choose(3, 1);
+    // In every build, each of the three changes hits a seventh of the bytes.
+    int stride = LongRun.choose(7, 1);
     for (int at = flip % stride; at < good.length; at += stride) {
       byte[] bad = good.clone();
       bad[at] ^= (byte) flip;

@@ -21,6 +21,7 @@ import nokv.api.TooNewException;
 import nokv.spi.EngineLog;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
+import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -118,7 +119,7 @@ final class WalTest {
   @ParameterizedTest
   @ValueSource(doubles = {0, 0.5, 1})
   void syncedRecordsSurvivePowerLossAtEveryOperationAndLostOnesNeverReturn(double survival) {
-    loseThePowerEverywhere(survival, 1, 3);
+    loseThePowerEverywhere(survival, 1, LongRun.choose(1, 3));
   }
 
   @Tag("long")

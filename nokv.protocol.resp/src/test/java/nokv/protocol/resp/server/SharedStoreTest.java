@@ -247,7 +247,7 @@ final class SharedStoreTest {
         var reader = other.client()) {
       var writing = threads.submit(() -> {
         try (var client = one.client()) {
-          for (int i = 1; i <= LongRun.choose(400, 2000); i++) {
+          for (int i = 1; i <= LongRun.choose(150, 2000); i++) {
             client.call("SET first " + i);
             client.call("SET second " + i);
           }

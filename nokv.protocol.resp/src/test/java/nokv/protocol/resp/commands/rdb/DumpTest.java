@@ -14,6 +14,7 @@ import java.util.Random;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.testkit.RawClient;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -75,7 +76,7 @@ final class DumpTest {
    * each is either rejected, or accepted and readable.
    */
   @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3})
+  @Seeds({1, 2, 3})
   void aDamagedPayloadIsRejectedOrReadable(long seed) throws IOException {
     var random = new Random(seed);
     try (var served = TestServer.inMemory(); var client = served.client()) {

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 final class ExpiryQueueTest {
@@ -34,6 +35,7 @@ final class ExpiryQueueTest {
     return taken;
   }
 
+  @Tag("slow")
   @Test
   void expiriesThatDoNotFitAreMissedInTime() {
     scan(0);

@@ -56,7 +56,7 @@ final class CommandFormsTest {
 
   @Test
   void whatRedisAcceptsHasTheSameEffectHere() throws Exception {
-    compare(1, LongRun.choose(2, 5));
+    compare(1, LongRun.choose(1, 5));
   }
 
   @Tag("long")

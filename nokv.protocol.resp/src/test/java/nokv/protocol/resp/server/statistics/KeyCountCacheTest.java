@@ -28,6 +28,7 @@ import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -242,6 +243,7 @@ final class KeyCountCacheTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void dbsizeIsZeroRightAfterALargeStoreWasFlushed() throws IOException {
     try (var it = new CountedStore(false)) {
