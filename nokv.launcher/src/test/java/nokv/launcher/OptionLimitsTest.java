@@ -4,8 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -27,6 +25,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
+import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -103,14 +102,11 @@ final class OptionLimitsTest {
 
   /** Writes the file of a cluster of one store, with free ports for the store and its timestamp server. */
   private Path cluster() throws IOException {
-    InetAddress host = InetAddress.getByName("127.0.0.1");
-    try (var one = new ServerSocket(0, 1, host); var other = new ServerSocket(0, 1, host)) {
-      int port = Math.min(one.getLocalPort(), other.getLocalPort());
-      return Files.writeString(directory.resolve("cluster-" + port + ".conf"), """
-          stores = [{ store_id = 1, listen_addr = "127.0.0.1:%d" }]
-          regions = [{ id = 1, peers = [{ store_id = 1, peer_id = 101 }] }]
-          tso { standby_port_offset = %d }
-          """.formatted(port, Math.abs(one.getLocalPort() - other.getLocalPort())));
-    }
+    int port = FreePorts.free();
+    return Files.writeString(directory.resolve("cluster-" + port + ".conf"), """
+        stores = [{ store_id = 1, listen_addr = "127.0.0.1:%d" }]
+        regions = [{ id = 1, peers = [{ store_id = 1, peer_id = 101 }] }]
+        tso { standby_port_offset = %d }
+        """.formatted(port, FreePorts.STANDBY_OFFSET));
   }
 }
