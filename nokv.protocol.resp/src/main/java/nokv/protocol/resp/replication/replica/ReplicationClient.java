@@ -356,6 +356,7 @@ final class ReplicationClient implements Runnable {
     applier.commit();
     ImportMark.update(context.store(), Map::clear);
     store(state.synced(replicationId, offset, 0));
+    follower.refresh(); // ends LOADING before the link is reported as up
     needsSnapshot = false;
     incomplete = false;
     deleteLoadedSnapshot();

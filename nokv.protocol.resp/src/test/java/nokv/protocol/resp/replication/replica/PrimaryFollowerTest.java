@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
@@ -239,6 +240,22 @@ final class PrimaryFollowerTest {
             () -> store.get(ColumnFamily.REDIS_SYSTEM, RestoredRecords.replicaKey()) == null);
         assertEquals(":2\r\n:4000000000000\r\n", client.call("INCR new") + client.call("PEXPIRETIME timed"));
       }
+    }
+  }
+
+  /** Method: the server's own records are slow to read, which delays the end of LOADING. */
+  @Test
+  void aReplicaWhoseLinkIsUpIsNotLoading() throws Exception {
+    var slow = new ForwardingKvStore(NoKV.options().vfs("mem").set("engine.sync", "none").open()) {
+      @Override
+      public byte[] get(ColumnFamily family, byte[] key) {
+        if (Arrays.equals(key, RestoredRecords.replicaKey())) LockSupport.parkNanos(50_000_000);
+        return inner.get(family, key);
+      }
+    };
+    try (var primary = new MockPrimary(snapshot()); var served = TestServer.on(slow); var client = served.client()) {
+      follow(client, primary);
+      assertEquals(":0\r\n", client.call("EXISTS missing"));
     }
   }
 
