@@ -1,0 +1,34 @@
+package nokv.spi.txn;
+
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The process of a store whose cluster keeps all leaders, and the timestamps, on one store: its primary. The replicator
+ * offers it to the oracle, and {@link nokv.api.KvStore#unwrap} to a frontend. The answers may be out of date, so nothing
+ * but speed and advice to clients may depend on them. Thread-safe; no method blocks.
+ *
+ * <p>Preview: this interface may change in a later release.
+ */
+public interface Primary {
+  /**
+   * Returns whether this store is the primary, as far as it knows.
+   *
+   * @return false also during an election
+   */
+  boolean isHere();
+
+  /**
+   * Adds a listener that runs after the primary has changed, also between two other stores.
+   *
+   * @param listener must not block
+   */
+  void listen(Runnable listener);
+
+  /**
+   * Makes another store the primary, whichever store it is now.
+   *
+   * @return completes when the other store leads; fails with {@link nokv.api.UnavailableException} if none could take
+   *     over within a few seconds
+   */
+  CompletionStage<Void> handOver();
+}
