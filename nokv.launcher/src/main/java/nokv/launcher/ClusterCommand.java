@@ -3,22 +3,29 @@ package nokv.launcher;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
-import nokv.launcher.cli.ProcessSupervisor;
 import nokv.launcher.cli.ProcessSupervisor.Kind;
+import nokv.launcher.cli.ProcessSupervisor;
 import nokv.metrics.MetricsOptions;
+import nokv.spi.Node;
 import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
+import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Topology;
 import picocli.CommandLine.Command;
 
 /** Runs all processes of a cluster on this machine: the stores, the timestamp service and a gateway. */
 @Command(name = "cluster",
     description = "Starts every store, the timestamp service and a gateway of a cluster on this machine, and "
-        + "restarts any process that exits.")
+        + "restarts any process that exits. Stores that serve the frontends themselves get no gateway.")
 final class ClusterCommand extends AbstractNodeCommand {
   /**
    * Default JVM options for each kind of process. JAVA_OPTS and NOKV_OPTS of this process are appended and take
@@ -27,6 +34,13 @@ final class ClusterCommand extends AbstractNodeCommand {
   private static final String STORE_JVM = "-Xmx1g";
   private static final String TSO_JVM = "-Xmx512m";
   private static final String GATEWAY_JVM = "-Xmx1g";
+  private static final String ADMIN = "metrics.listen_addr";
+  /** The options of a frontend that differ between the processes of one machine. */
+  private static final List<String> OWN_ADDRESSES = List.of("listen_addr", "advertise_addr");
+
+  /** @param addresses by the keys of their options */
+  private record Child(String name, Kind kind, String jvmOptions, Map<String, String> addresses,
+      List<String> command) {}
 
   ClusterCommand(PluginRegistry plugins) {
     super(plugins);
@@ -43,7 +57,8 @@ final class ClusterCommand extends AbstractNodeCommand {
     if (config.storeId() != null) {
       throw new ConfigException("--store-id does not apply to cluster, which starts all stores; remove it");
     }
-    checkAdminAddresses(config);
+    List<Child> planned = children(config);
+    checkAddresses(planned);
     String home = System.getProperty("nokv.home");
     Path program = home == null ? null : Path.of(home, "bin", "nokv-launcher");
     if (program == null || !Files.isExecutable(program)) {
@@ -53,56 +68,81 @@ final class ClusterCommand extends AbstractNodeCommand {
     var children = service.register(new ProcessSupervisor(program, options.variablesForChildren()));
     // also stops the children if this process is stopped before all of them are ready
     Runtime.getRuntime().addShutdownHook(new Thread(service::close, "nokv-stop-children"));
-    start(children, config);
+    for (Child child : planned) children.add(spec(child));
     try {
-      String gateway = children.ready().get();
-      return service.run(gateway.replaceFirst("^.*? s: ", "") + ", data in " + config.directory());
+      String where = children.ready().get().replaceFirst("^.*? s: (store \\d+, )?", "");
+      return service.run(where.replaceFirst(", data in .*", "") + ", data in " + config.directory());
     } catch (ExecutionException e) {
       service.close();
       throw e.getCause() instanceof NoKVException known ? known : new NoKVException("starting the cluster", e);
     }
   }
 
-  /** Refuses a frontend's address that a child gets for its admin endpoint: they would compete for it. */
-  private static void checkAdminAddresses(NodeConfig config) {
-    String admin = MetricsOptions.of(config).text("listen_addr");
-    int first = config.topology().tso() == null ? 2 : 1;
-    int last = config.topology().stores().size() + 1;
-    config.blocks().forEach((block, values) -> {
-      if (admin.endsWith(":0") || !config.plugins().frontends().contains(block)) return;
-      for (int offset = first; offset <= last; offset++) {
-        if (!shiftPort(admin, offset).equals(values.get("listen_addr"))) continue;
-        throw new ConfigException(block + ".listen_addr is " + shiftPort(admin, offset) + ", but cluster gives its "
-            + "children the " + last + " ports after metrics.listen_addr; expected another port");
-      }
-    });
+  /** Refuses an address that two children would compete for, or two parts of one. */
+  private static void checkAddresses(List<Child> children) {
+    var admins = new HashMap<String, String>();
+    for (Child child : children) admins.put(child.addresses.get(ADMIN), child.name);
+    for (Child child : children) {
+      child.addresses.forEach((key, address) -> {
+        if (key.equals(ADMIN) || !key.endsWith(".listen_addr") || address.endsWith(":0")) return;
+        if (!admins.containsKey(address)) return;
+        throw new ConfigException(key + " of " + child.name + " is " + address + ", but cluster gives that port to the "
+            + "admin endpoint of " + admins.get(address) + ", by metrics.listen_addr; expected another port");
+      });
+    }
   }
 
-  private void start(ProcessSupervisor children, NodeConfig config) {
+  private List<Child> children(NodeConfig config) {
     Topology topology = config.topology();
     String admin = MetricsOptions.of(config).text("listen_addr");
-    int portOffset = 2;
-    for (Topology.Store store : topology.stores()) {
-      String id = String.valueOf(store.storeId());
-      String directory = Path.of(config.directory(), "store-" + id).toString();
-      children.add(new ProcessSupervisor.ProcessSpec("store-" + id, STORE_JVM,
-          arguments("serve", shiftPort(admin, portOffset++), "--store-id", id, "--workdir", directory), Kind.STORE));
+    List<String> inStores = Node.frontendsInStores(config, plugins);
+    boolean equal = !inStores.isEmpty();
+    boolean hasGateway = !equal || !inStores.containsAll(config.plugins().frontends());
+    int count = topology.stores().size();
+    var children = new ArrayList<Child>();
+    for (int i = 0; i < count; i++) {
+      String id = String.valueOf(topology.stores().get(i).storeId());
+      var addresses = frontendAddresses(config, inStores, i);
+      addresses.put(ADMIN, shiftPort(admin, equal ? i : i + 2));
+      children.add(new Child("store-" + id, hasGateway ? Kind.STORE : Kind.STORE_AND_GATEWAY, STORE_JVM, addresses,
+          List.of("serve", "--store-id", id, "--workdir", Path.of(config.directory(), "store-" + id).toString())));
     }
     if (topology.tso() != null) {
-      children.add(new ProcessSupervisor.ProcessSpec("tso", TSO_JVM, arguments("tso", shiftPort(admin, 1)),
-          Kind.TIMESTAMP_SERVICE));
+      children.add(new Child("tso", Kind.TIMESTAMP_SERVICE, TSO_JVM, Map.of(ADMIN, shiftPort(admin, equal ? count : 1)),
+          List.of("tso")));
     }
-    // A gateway has no data, but its services may have files.
-    children.add(new ProcessSupervisor.ProcessSpec("gateway", GATEWAY_JVM,
-        arguments("gateway", admin, "--workdir", config.directory()), Kind.GATEWAY));
+    if (hasGateway) {
+      var addresses = frontendAddresses(config, config.plugins().frontends(), 0);
+      addresses.putAll(frontendAddresses(config, inStores, count));
+      addresses.put(ADMIN, shiftPort(admin, equal ? children.size() : 0));
+      // A gateway has no data, but its services may have files.
+      children.add(new Child("gateway", Kind.GATEWAY, GATEWAY_JVM, addresses,
+          List.of("gateway", "--workdir", config.directory())));
+    }
+    return children;
   }
 
-  private List<String> arguments(String command, String admin, String... more) {
-    var arguments = new ArrayList<>(List.of(command, "--addr-scope", options.addrScope.name()));
+  /** Returns the addresses of frontends by the keys of their options, with their ports increased. */
+  private Map<String, String> frontendAddresses(NodeConfig config, List<String> frontends, int by) {
+    var addresses = new LinkedHashMap<String, String>();
+    for (String name : frontends) {
+      var provider = plugins.get(ProtocolFrontendProvider.class, name);
+      Options values = config.options(provider);
+      for (Option option : provider.options()) {
+        if (option.type() != Option.Type.ADDRESS || !OWN_ADDRESSES.contains(option.name())) continue;
+        if (!values.has(option.name())) continue;
+        addresses.put(provider.block() + "." + option.name(), shiftPort(values.text(option.name()), by));
+      }
+    }
+    return addresses;
+  }
+
+  private ProcessSupervisor.ProcessSpec spec(Child child) {
+    var arguments = new ArrayList<>(child.command);
+    arguments.addAll(List.of("--addr-scope", options.addrScope.name()));
     if (options.config != null) arguments.addAll(List.of("--config", options.config.toString()));
-    arguments.addAll(List.of(more));
-    arguments.add("-Dmetrics.listen_addr=" + admin);
-    return arguments;
+    child.addresses.forEach((key, address) -> arguments.add("-D" + key + "=" + address));
+    return new ProcessSupervisor.ProcessSpec(child.name, child.jvmOptions, arguments, child.kind);
   }
 
   /** Returns the address with its port increased; port 0 (any free port) is kept. */

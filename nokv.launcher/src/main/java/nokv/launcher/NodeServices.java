@@ -28,12 +28,21 @@ final class NodeServices {
   static String openNode(ServiceLifecycle process, NodeConfig config, PluginRegistry plugins, List<String> frontends,
       Consumer<KvStore> awaitStore) {
     ServiceHost host = host(process, config, plugins);
-    host.openNode(frontends, awaitStore);
     Node node = host.node();
-    process.exitOnFailure(node.failure());
+    boolean both = node.isStoreAndGateway();
+    if (both) {
+      // The store takes part in the cluster while its frontends wait.
+      host.openStore();
+      process.onStoreOpen();
+      process.exitOnFailure(node.failure());
+    }
+    host.openNode(frontends, awaitStore);
+    if (!both) process.exitOnFailure(node.failure());
     var listening = new ArrayList<String>();
     if (config.storeId() != null) listening.add("store " + config.storeId());
-    else if (!config.topology().embedded()) process.exitOnFailure(ClusterProbe.watch(node.store(), node.environment()));
+    if (both || config.storeId() == null && !config.topology().embedded()) {
+      process.exitOnFailure(ClusterProbe.watch(node.store(), node.environment()));
+    }
     NodeDescription.addresses(host)
         .forEach((name, address) -> listening.add(address.isEmpty() ? name : name + " on " + address));
     return describe(listening, host);

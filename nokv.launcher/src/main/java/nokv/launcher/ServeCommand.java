@@ -1,10 +1,10 @@
 package nokv.launcher;
 
-import java.util.List;
 import java.util.concurrent.Callable;
 import nokv.api.ConfigException;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.NodeOptions;
+import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import picocli.CommandLine.Command;
@@ -32,7 +32,7 @@ final class ServeCommand implements Callable<Integer> {
           + config.topology().stores().stream().map(store -> store.storeId()).toList()
           + ", or start all of them with nokv-launcher cluster --config " + options.config);
     }
-    var frontends = config.storeId() == null ? config.plugins().frontends() : List.<String>of();
+    var frontends = config.storeId() == null ? config.plugins().frontends() : Node.frontendsInStores(config, plugins);
     return ServiceLifecycle.run(service -> NodeServices.openNode(service, config, plugins, frontends, store -> {})
         + ", data in " + config.directory());
   }

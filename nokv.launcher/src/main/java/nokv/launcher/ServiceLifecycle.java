@@ -20,6 +20,12 @@ final class ServiceLifecycle {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
 
   private final Deque<AutoCloseable> parts = new ArrayDeque<>();
+  private final CountDownLatch stopped = new CountDownLatch(1);
+  /** False within a test, which must not handle the signals of its JVM. */
+  private boolean ownsProcess;
+  private boolean handlesStop;
+  private volatile boolean stopping;
+  private volatile boolean failed;
 
   <T extends AutoCloseable> T register(T part) {
     parts.push(part);
@@ -32,12 +38,20 @@ final class ServiceLifecycle {
    */
   static int run(Function<ServiceLifecycle, String> start) {
     var service = new ServiceLifecycle();
+    service.ownsProcess = true;
     try {
       return service.run(start.apply(service));
     } catch (RuntimeException | Error e) {
+      if (service.stopping) return service.awaitStop();
+      service.failed = true;
       service.close();
       throw e;
     }
+  }
+
+  /** Lets a stop close the parts in order from now on, although the start goes on. */
+  void onStoreOpen() {
+    if (ownsProcess) handleStop();
   }
 
   /**
@@ -45,8 +59,18 @@ final class ServiceLifecycle {
    * closed. A process stopped by SIGTERM or SIGINT exits with code 0, or 1 if a part could not be closed.
    */
   int run(String where) {
-    var stopped = new CountDownLatch(1);
+    handleStop();
+    System.out.println("nokv: ready in " + startupTime() + ": " + where);
+    System.out.flush();
+    return awaitStop();
+  }
+
+  private void handleStop() {
+    if (handlesStop) return;
+    handlesStop = true;
     Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+      if (failed) return;
+      stopping = true;
       boolean inOrder = close();
       System.out.println("nokv: stopped");
       System.out.flush();
@@ -54,8 +78,9 @@ final class ServiceLifecycle {
       if (!inOrder) Runtime.getRuntime().halt(ExitCode.FAILED);
     }, "nokv-stop"));
     StopSignals.exitWith(ExitCode.OK);
-    System.out.println("nokv: ready in " + startupTime() + ": " + where);
-    System.out.flush();
+  }
+
+  private int awaitStop() {
     try {
       stopped.await();
     } catch (InterruptedException e) {

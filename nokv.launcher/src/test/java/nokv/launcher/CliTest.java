@@ -97,11 +97,14 @@ final class CliTest {
         + example + "\n", "serve", "--config", example);
     assertUsageError("nokv: --store-id does not apply to cluster, which starts all stores; remove it\n", "cluster",
         "--config", example, "--store-id", "1");
-    for (String address : new String[] {"127.0.0.1:9101", "127.0.0.1:9104"}) {
-      assertUsageError("nokv: resp.listen_addr is " + address + ", but cluster gives its children the 4 ports after "
-          + "metrics.listen_addr; expected another port\n", "cluster", "--config", example,
-          "-Dresp.listen_addr=" + address);
-    }
+    String taken = "nokv: resp.listen_addr of %s is 127.0.0.1:%d, but cluster gives that port to the admin endpoint of "
+        + "%s, by metrics.listen_addr; expected another port\n";
+    assertUsageError(taken.formatted("gateway", 9101, "tso"), "cluster", "--config", example,
+        "-Dresp.listen_addr=127.0.0.1:9101");
+    assertUsageError(taken.formatted("gateway", 9104, "store-3"), "cluster", "--config", example,
+        "-Dresp.listen_addr=127.0.0.1:9104");
+    assertUsageError(taken.formatted("store-3", 9100, "store-1"), "cluster", "--config", example,
+        "-Dresp.listen_addr=127.0.0.1:9098", "-Dresp.in_stores=true");
     assertUsageError(
         "nokv: options: lists no stores; pass a file with stores, such as --config raft_config.example.json\n",
         "cluster");

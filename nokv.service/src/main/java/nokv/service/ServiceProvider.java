@@ -50,7 +50,8 @@ public interface ServiceProvider extends Provider {
   }
 
   /**
-   * Returns false if a process is to leave the service out.
+   * Returns false if a process is to leave the service out. A store that is also a gateway asks twice, with and without
+   * its store ID, and runs the service if either answer is true.
    *
    * @param config the configuration of the process
    * @return by default false in the stores of a cluster, which start before the cluster answers

@@ -179,21 +179,76 @@ public final class Node implements AutoCloseable {
     if (!source.equals("")) return StandbyStore.ofCluster(client, source.toString());
     // The cluster may need this store in order to answer.
     if (config.storeId() != null) return client;
-    var standby = StandbyStore.ofCluster(client, "");
-    var unfinished = new AtomicReference<@Nullable String>();
+    ClusterState state;
     try {
-      RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, () -> {
-        standby.refresh();
-        unfinished.set(UnfinishedMark.ofCluster(client));
-        warnOfImports(client.get(ColumnFamily.STANDBY, UnfinishedImports.key()));
-      });
+      state = askCluster(client);
     } catch (NoKVException e) {
       return client; // A client opens without its cluster, and its first request reports the failure.
     }
-    if (unfinished.get() instanceof String reason) throw new NoKVException(config.source() + ": " + reason);
+    if (state.unfinished != null) throw new NoKVException(config.source() + ": " + state.unfinished);
+    return state.guarded;
+  }
+
+  /**
+   * @param guarded the client, within a {@link StandbyStore} if the cluster is a standby
+   * @param unfinished see {@link UnfinishedMark#ofCluster}
+   */
+  private record ClusterState(KvStore guarded, @Nullable String unfinished) {}
+
+  private ClusterState askCluster(KvStore client) {
+    var standby = StandbyStore.ofCluster(client, "");
+    var unfinished = new AtomicReference<@Nullable String>();
+    RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, () -> {
+      standby.refresh();
+      unfinished.set(UnfinishedMark.ofCluster(client));
+      if (unfinished.get() == null) warnOfImports(client.get(ColumnFamily.STANDBY, UnfinishedImports.key()));
+    });
     boolean isStandby = !standby.record().source().isEmpty()
         && standby.record().phase() != StandbyRecord.Phase.PROMOTED;
-    return isStandby ? standby : client;
+    return new ClusterState(isStandby ? standby : client, unfinished.get());
+  }
+
+  /**
+   * Makes the checks of a client of the cluster in a store, which opens without them. Afterwards {@link #store} is a
+   * {@link StandbyStore} if the cluster is a standby. Waits up to 3 s. Preview: this method may change in any release.
+   *
+   * @throws NoKVException if the cluster does not answer, or a restore into it has not finished; call it again then
+   */
+  public void guardAsGateway() {
+    KvStore client = store();
+    if (client.unwrap(StandbyStore.class).orElse(null) instanceof StandbyStore standby) {
+      RequestDeadline.run(environment.clock(), STANDBY_CHECK_LIMIT, standby::refresh);
+      return;
+    }
+    ClusterState state = askCluster(client);
+    if (state.unfinished != null) throw new NoKVException(state.unfinished);
+    synchronized (this) {
+      store = state.guarded;
+    }
+  }
+
+  /**
+   * Returns the frontends that the stores of a cluster open. Preview: this method may change in any release.
+   *
+   * @param config the configuration of any process of the cluster
+   * @param plugins the installed plugins
+   * @return their names, see {@link ProtocolFrontendProvider#runsInStores}
+   */
+  public static List<String> frontendsInStores(NodeConfig config, PluginRegistry plugins) {
+    return config.plugins().frontends().stream().filter(plugins.names(ProtocolFrontendProvider.class)::contains)
+        .filter(name -> {
+          var provider = plugins.get(ProtocolFrontendProvider.class, name);
+          return provider.runsInStores(config.options(provider));
+        }).toList();
+  }
+
+  /**
+   * Returns true for a store of a cluster that is also a gateway. Preview: this method may change in any release.
+   *
+   * @return true if it has {@link #frontendsInStores}
+   */
+  public boolean isStoreAndGateway() {
+    return config.storeId() != null && !frontendsInStores(config, plugins).isEmpty();
   }
 
   /**

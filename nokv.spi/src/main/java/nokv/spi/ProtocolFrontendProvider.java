@@ -40,6 +40,17 @@ public interface ProtocolFrontendProvider extends Provider {
   }
 
   /**
+   * Returns true if the stores of a cluster open this frontend too. Each of them is then also a gateway: it opens the
+   * frontend, and the services of a gateway, when the cluster answers. Preview.
+   *
+   * @param options the provider's validated options
+   * @return by default false
+   */
+  default boolean runsInStores(Options options) {
+    return false;
+  }
+
+  /**
    * Returns a test for the passwords of the users who may do everything through this frontend. An admin endpoint
    * without a password of its own requires one of them, so that it is no way around the frontend's login. It asks for
    * each request, also in processes that do not open the frontend. May block. Preview.

@@ -33,12 +33,18 @@ public final class ProcessSupervisor implements AutoCloseable {
   /**
    * A process to start.
    *
-   * @param kind the cluster is ready when its gateway is
+   * @param kind the cluster is ready when its gateway is, or without one its first store
    */
   public record ProcessSpec(String name, String jvmOptions, List<String> arguments, Kind kind) {}
 
   /** What a process does in the cluster. */
-  public enum Kind { STORE, TIMESTAMP_SERVICE, GATEWAY }
+  public enum Kind {
+    STORE, STORE_AND_GATEWAY, TIMESTAMP_SERVICE, GATEWAY;
+
+    boolean isStore() {
+      return this == STORE || this == STORE_AND_GATEWAY;
+    }
+  }
 
   private final Path program;
   private final Map<String, String> variables;
@@ -59,7 +65,7 @@ public final class ProcessSupervisor implements AutoCloseable {
     child.thread.start();
   }
 
-  /** Completes with the gateway's first "ready" line; fails if the cluster was stopped. */
+  /** Completes with the first "ready" line of the process that clients use; fails if the cluster was stopped. */
   public CompletableFuture<String> ready() {
     return ready;
   }
@@ -86,20 +92,28 @@ public final class ProcessSupervisor implements AutoCloseable {
 
   private synchronized void onMisconfigured(SupervisedProcess child) {
     child.misconfigured = true;
-    boolean goesOn = child.spec.kind == Kind.STORE
-        && processes.stream().anyMatch(each -> each.spec.kind == Kind.STORE && !each.misconfigured);
+    boolean goesOn = child.spec.kind.isStore()
+        && processes.stream().anyMatch(each -> each.spec.kind.isStore() && !each.misconfigured);
     if (goesOn)
       print(child.spec.name + " | exited with a configuration error, see above; the cluster goes on without it");
     else
       ready.completeExceptionally(new ConfigException(child.spec.name
           + " exited with a configuration error, see above; the other processes were stopped"));
+    announceReady();
+  }
+
+  private synchronized void announceReady() {
+    processes.stream()
+        .filter(each -> !each.misconfigured
+            && (each.spec.kind == Kind.GATEWAY || each.spec.kind == Kind.STORE_AND_GATEWAY))
+        .findFirst().map(each -> each.readyLine).ifPresent(ready::complete);
   }
 
   private final class SupervisedProcess {
     final ProcessSpec spec;
     final Thread thread;
     private @Nullable Process process;
-    private boolean wasReady;
+    private volatile @Nullable String readyLine;
     /** Guarded by the supervisor. */
     private boolean misconfigured;
 
@@ -122,7 +136,7 @@ public final class ProcessSupervisor implements AutoCloseable {
           }
           int code = started.waitFor();
           if (stopping) return;
-          if (!wasReady && code == ExitCode.USAGE_ERROR) {
+          if (readyLine == null && code == ExitCode.USAGE_ERROR) {
             onMisconfigured(this);
             return;
           }
@@ -157,8 +171,8 @@ public final class ProcessSupervisor implements AutoCloseable {
     private void onOutput(String line) {
       print(spec.name + " | " + line);
       if (!line.startsWith("nokv: ready")) return;
-      wasReady = true;
-      if (spec.kind == Kind.GATEWAY) ready.complete(line);
+      readyLine = line;
+      announceReady();
     }
 
     private @Nullable Process process() {

@@ -74,6 +74,11 @@ public final class RespFrontendProvider implements ProtocolFrontendProvider {
   }
 
   @Override
+  public boolean runsInStores(Options options) {
+    return options.bool("in_stores");
+  }
+
+  @Override
   public @Nullable Predicate<byte[]> operatorPasswords(Options options, @Nullable KvStore store, Clock clock) {
     return UserDefinitions.operatorPasswords(this::descriptions,
         RespOptions.readUsers(options),

@@ -57,6 +57,11 @@ final class HealthCheck {
         : Health.warning(warnings.stream().map(Object::toString).collect(Collectors.joining("; ")));
   }
 
+  /** Returns the state of a process that waits. What a part waits for explains more than the failed request. */
+  static Health waiting(Map<String, Object> stats, String reason) {
+    return Health.waiting(reported(stats, "waits_for").findFirst().orElse(null) instanceof String what ? what : reason);
+  }
+
   private static Stream<Object> reported(Map<String, Object> stats, String name) {
     return stats.values().stream().mapMulti((group, found) -> {
       if (group instanceof Map<?, ?> figures && figures.get(name) instanceof Object value) found.accept(value);
@@ -73,7 +78,7 @@ final class HealthCheck {
     var warning = new AtomicReference<@Nullable String>();
     RequestDeadline.run(node.environment().clock(), PROBE_LIMIT, () -> {
       data.get(new byte[0]);
-      if (config.storeId() != null) return;
+      if (config.storeId() != null && !node.isStoreAndGateway()) return;
       boolean isClient = !config.topology().embedded();
       if (isClient && UnfinishedMark.ofCluster(data) instanceof String reason) throw new NoKVException(reason);
       warning.set(UnfinishedImports.warning(data.get(ColumnFamily.STANDBY, UnfinishedImports.key())));

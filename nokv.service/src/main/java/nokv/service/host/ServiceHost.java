@@ -2,6 +2,7 @@ package nokv.service.host;
 
 import com.codahale.metrics.Counting;
 import com.codahale.metrics.Gauge;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -12,16 +13,19 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import nokv.api.ClosedException;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.service.Failures;
 import nokv.service.Health;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
-import nokv.service.ServiceProvider;
 import nokv.service.ServiceProvider.Stage;
+import nokv.service.ServiceProvider;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -34,20 +38,26 @@ import nokv.spi.assembly.ServiceStarter;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /*
  * The order of a process
  *
  *   services of the stage PROCESS     so that the admin endpoint can report the recovery of the store
- *   the store, or a role
+ *   the store, or a role              a store that is also a gateway then takes part, and waits for its cluster
  *   services of the stage STORE       each gets the store within the wrappers of those before it
  *   services of the stage CLIENT
  *   frontends
  *
  * The parts close from the bottom up. One thread opens them; the getters may be called from any thread meanwhile.
+ * So may `close`, once the store is open: the opening thread then fails at its next part.
  */
 /** Opens the services of a process with its store and frontends, and closes them all. Thread-safe. */
 public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger("nokv.service");
+  private static final Duration CLUSTER_PAUSE = Duration.ofMillis(100);
+
   private enum State { STARTING, READY, STOPPING }
 
   private final Node node;
@@ -60,6 +70,8 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   private volatile @Nullable KvStore store;
   private volatile @Nullable String role;
   private volatile @Nullable Oracle oracle;
+  /** Why a store that is also a gateway does not open its frontends yet. */
+  private volatile @Nullable String waitsFor;
 
   /**
    * Opens nothing yet. The host closes the node.
@@ -69,9 +81,10 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   public ServiceHost(Node node, List<String> names) {
     this.node = node;
     parts.push(node);
+    NodeConfig asGateway = node.isStoreAndGateway() ? node.config().withStoreId(null) : node.config();
     for (String name : new LinkedHashSet<>(names)) {
       ServiceProvider provider = provider(node.config(), node.plugins(), name);
-      if (provider.runsIn(node.config())) providers.add(provider);
+      if (provider.runsIn(node.config()) || provider.runsIn(asGateway)) providers.add(provider);
     }
     providers.sort(Comparator.comparingInt(ServiceProvider::priority).reversed());
   }
@@ -89,16 +102,23 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
     throw ServiceStarter.notInstalled(config, name, installed);
   }
 
+  /** Opens the services of the stage {@link Stage#PROCESS} and the store, without waiting for a cluster. */
+  public void openStore() {
+    if (store != null) return;
+    open(Stage.PROCESS);
+    add(node);
+    store = node.store();
+    oracle = node.oracle();
+  }
+
   /**
    * Opens the store, the services and the frontends, and returns when they are ready. After a failure, close the host.
    *
    * @param awaitStore waits until the node's store can be used; may be called several times
    */
   public void openNode(List<String> frontendNames, Consumer<KvStore> awaitStore) {
-    open(Stage.PROCESS);
-    parts.push(node);
-    store = node.store();
-    oracle = node.oracle();
+    openStore();
+    if (node.isStoreAndGateway()) awaitCluster();
     // The cluster has the record of a standby.
     if (isCluster() && node.store().unwrap(StandbyStore.class).isPresent()) awaitStore.accept(node.store());
     List<Service> early = List.copyOf(services.values());
@@ -112,7 +132,43 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
     announceStart();
     awaitStore.accept(node.store());
     for (ProtocolFrontend frontend : frontends.values()) Stages.await(frontend.ready());
-    state = State.READY;
+    synchronized (this) {
+      requireNotStopping();
+      state = State.READY;
+    }
+  }
+
+  /**
+   * Waits until the cluster may be served, or this host closes. No failure ends the wait, because the cluster needs
+   * this store: to answer at all, and to finish a restore.
+   */
+  private void awaitCluster() {
+    while (true) {
+      requireNotStopping();
+      try {
+        node.guardAsGateway();
+        store = node.store();
+        waitsFor = null;
+        return;
+      } catch (NoKVException e) {
+        String reason = Failures.describe(e);
+        boolean isNews = waitsFor == null || !e.retryable() && !reason.equals(waitsFor);
+        if (isNews && state == State.STARTING) LOG.info("the frontends wait for the cluster: {}", reason);
+        waitsFor = reason;
+      }
+      LockSupport.parkNanos(CLUSTER_PAUSE.toNanos());
+    }
+  }
+
+  private void requireNotStopping() {
+    if (state == State.STOPPING) throw new ClosedException("the process was stopped during its start");
+  }
+
+  /** Adds a part, or closes it if the others are closed. */
+  private synchronized void add(AutoCloseable part) {
+    parts.push(part);
+    if (state == State.STOPPING) close();
+    requireNotStopping();
   }
 
   /** Starts a role in place of the store, with the services of the stage {@link Stage#PROCESS}. */
@@ -137,25 +193,25 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
           ? new ExclusiveService(provider.name(), node.register("service " + provider.name()), node.environment(),
               () -> provider.open(context))
           : provider.open(context);
-      parts.push(service);
+      add(service);
       services = with(services, provider.name(), service);
       if (store != null && !provider.exclusive()) store = service.wrap(store());
     }
-    if (stage == Stage.PROCESS) parts.push(new CertificateMonitor(node.config(), node.environment()));
+    if (stage == Stage.PROCESS) add(new CertificateMonitor(node.config(), node.environment()));
   }
 
   private void openFrontend(String name) {
     var provider = node.plugins().get(ProtocolFrontendProvider.class, name);
     ProtocolFrontend frontend = provider.open(node.environment(), node.config().options(provider), node.config(),
         store(), this::nodeStats, node::vfs);
-    parts.push(frontend);
+    add(frontend);
     frontends = with(frontends, name, frontend);
   }
 
   private void announceStart() {
     for (Service service : services.values()) {
       service.started();
-      parts.push(service::stopping);
+      add(service::stopping);
     }
   }
 
@@ -242,7 +298,9 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   @Override
   public Health health() {
     return switch (state) {
-      case STARTING -> new Health("starting", null);
+      case STARTING -> waitsFor instanceof String reason
+          ? HealthCheck.waiting(stats(), reason)
+          : new Health("starting", null);
       case STOPPING -> new Health("stopping", null);
       case READY -> HealthCheck.of(stats(), services, () -> role == null ? HealthCheck.probe(node) : null);
     };

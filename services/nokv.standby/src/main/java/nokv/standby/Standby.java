@@ -78,11 +78,12 @@ final class Standby implements AutoCloseable {
   /**
    * Begins to follow the source that the options name. Call it before the node's store is passed to any part.
    *
-   * @return null if the node is no standby, or a store of a cluster
+   * @return null if the node is no standby, or a store of a cluster that is no gateway
    * @throws ConfigException if the store has other data, or is the copy of another source
    */
   static @Nullable Standby open(Node node) {
-    return node.config().storeId() == null ? open(node, StandbyOptions.of(node.config()).source()) : null;
+    if (node.config().storeId() != null && !node.isStoreAndGateway()) return null;
+    return open(node, StandbyOptions.of(node.config()).source());
   }
 
   /** @param name of the source; empty = none */

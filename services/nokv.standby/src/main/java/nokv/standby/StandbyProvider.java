@@ -66,7 +66,7 @@ public final class StandbyProvider implements ServiceProvider {
     return Stage.STORE;
   }
 
-  /** A store of a cluster follows nothing, but can be read as a source. */
+  /** A store that is no gateway follows nothing, but can be read as a source. */
   @Override
   public boolean runsIn(NodeConfig config) {
     return true;

@@ -22,6 +22,9 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
           "Address for Redis clients. Port 0 selects a free port. Without `requirepass` or `users` every client has "
               + "full "
               + "access: use a loopback address or a trusted network then."),
+      Option.of("in_stores", Option.Type.BOOLEAN, "false",
+          "Each store of a cluster also serves Redis clients, as one more gateway, so that [three "
+              + "processes](../guide/cluster.md#three-equal-processes) suffice. A single server always serves them."),
       Option.of(
           "io_threads", Option.Type.INTEGER, "0",
           "Number of event loops, at most 64; connections are distributed over them. 0 = one for every two processors, "
