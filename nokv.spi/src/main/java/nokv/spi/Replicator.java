@@ -1,10 +1,12 @@
 package nokv.spi;
 
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.spi.txn.Primary;
 
 /**
  * Provides a {@link KvStore} over storage engines: {@code local} over the engine of this process, {@code raft} over the
@@ -58,6 +60,15 @@ public interface Replicator extends AutoCloseable {
    * @return a JSON tree with the group {@code txn} and others, see {@link Command}
    */
   Map<String, Object> stats();
+
+  /**
+   * Returns the primary of the cluster as this process sees it. Preview.
+   *
+   * @return empty unless this process is a store of a cluster that has one
+   */
+  default Optional<Primary> primary() {
+    return Optional.empty();
+  }
 
   /** Stops replication. Does not close the engine. */
   @Override

@@ -5,7 +5,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * The process of a store whose cluster keeps all leaders, and the timestamps, on one store: its primary. The replicator
  * offers it to the oracle, and {@link nokv.api.KvStore#unwrap} to a frontend. The answers may be out of date, so nothing
- * but speed and advice to clients may depend on them. Thread-safe; no method blocks.
+ * but speed and advice to clients may depend on them. Thread-safe.
  *
  * <p>Preview: this interface may change in a later release.
  */
@@ -23,6 +23,14 @@ public interface Primary {
    * @param listener must not block
    */
   void listen(Runnable listener);
+
+  /**
+   * Returns a register as this store's replica has it, without a message. May read a file.
+   *
+   * @param register the register's name
+   * @return a value that the register has had; 0 = none, or there is no replica here
+   */
+  long replicaOf(String register);
 
   /**
    * Makes another store the primary, whichever store it is now.

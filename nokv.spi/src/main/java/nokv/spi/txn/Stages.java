@@ -41,7 +41,7 @@ public final class Stages {
   }
 
   /**
-   * Waits for a stage. Only for blocking methods.
+   * Waits for a stage, unless a {@link LoopScope} abandons the work. Only for blocking methods.
    *
    * @param stage the stage
    * @param <T> type of the result
@@ -49,8 +49,10 @@ public final class Stages {
    * @throws RuntimeException the exception of the stage
    */
   public static <T> T await(CompletionStage<T> stage) {
+    CompletableFuture<T> result = stage.toCompletableFuture();
+    if (!result.isDone()) LoopScope.beforeWait(result);
     try {
-      return stage.toCompletableFuture().join();
+      return result.join();
     } catch (CompletionException e) {
       switch (cause(e)) {
         case RuntimeException known -> throw known;

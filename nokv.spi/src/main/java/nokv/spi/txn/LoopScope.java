@@ -1,0 +1,83 @@
+package nokv.spi.txn;
+
+import java.util.ArrayDeque;
+import java.util.concurrent.CompletableFuture;
+import nokv.api.Snapshot;
+import nokv.api.Transaction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Work that an event loop does with a store across a network. The blocking methods of the store return what this
+ * process has at hand, and abandon the work instead of waiting. The messages that the work causes leave together at its
+ * end. Confined to one thread.
+ *
+ * <p>Preview: this class may change in a later release.
+ */
+public final class LoopScope {
+  private static final ScopedValue<LoopScope> CURRENT = ScopedValue.newInstance();
+
+  private final ArrayDeque<Runnable> deferred = new ArrayDeque<>();
+  private @Nullable Runnable abandon;
+
+  /**
+   * Runs work in this scope, and then what it has deferred.
+   *
+   * @param work may block only through {@link Stages#await}
+   */
+  public void run(Runnable work) {
+    try {
+      ScopedValue.where(CURRENT, this).run(work);
+    } finally {
+      runDeferred();
+    }
+  }
+
+  /**
+   * Sets what happens from now on when the work would wait.
+   *
+   * @param action throws; null = the work waits, after its messages have left
+   */
+  public void insteadOfWaiting(@Nullable Runnable action) {
+    abandon = action;
+  }
+
+  /**
+   * Returns whether this thread works in a scope.
+   *
+   * @return true on an event loop, where short work costs less than a change of thread
+   */
+  public static boolean isActive() {
+    return CURRENT.isBound();
+  }
+
+  /**
+   * Starts the sending of queued messages: at the end of the current scope, or at once if there is none.
+   *
+   * @param send must neither block nor throw
+   */
+  public static void defer(Runnable send) {
+    if (CURRENT.isBound()) CURRENT.get().deferred.add(send);
+    else send.run();
+  }
+
+  /** Called before a thread waits for a result. */
+  static void beforeWait(CompletableFuture<?> result) {
+    if (!CURRENT.isBound()) return;
+    LoopScope scope = CURRENT.get();
+    if (scope.abandon != null) {
+      var _ = result.thenAccept(LoopScope::release);
+      scope.abandon.run();
+    }
+    scope.runDeferred();
+  }
+
+  /** An abandoned snapshot or transaction would hold old versions for good. */
+  private static void release(@Nullable Object result) {
+    if (result instanceof Snapshot snapshot) snapshot.close();
+    else if (result instanceof Transaction transaction) transaction.close();
+  }
+
+  private void runDeferred() {
+    for (Runnable send; (send = deferred.poll()) != null;) send.run();
+  }
+}
