@@ -11,6 +11,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
+import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.changes.ClusterHistory;
@@ -21,6 +22,7 @@ import nokv.spi.OwnMetrics;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
 import nokv.spi.txn.OracleClock;
+import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,6 +56,12 @@ import org.slf4j.LoggerFactory;
  * compare-and-set with an unknown outcome (its response was lost), the server reads the register. If it finds its own
  * number, no other server has intervened, and it continues from that value without an observation period. Otherwise it
  * observes like any other server.
+ *
+ * With a primary (`raft.leaders = together`), only the primary's server takes over, and it never becomes idle. The
+ * others observe the ceiling in their store's replica, so most of a lease has passed when one of them is elected. A
+ * holder that is no longer the primary, or stops, releases the lease: it stops serving, and then lowers the ceiling to
+ * just above its last timestamp, with the number RELEASED. That value needs no observation. It is the only step down,
+ * and no value recurs, because the ceilings of each server still grow.
  *
  * Pauses. `take` reads the clock after it has taken the timestamps. If the lease is still valid then, no other server
  * has issued anything up to that moment. The timestamps are therefore greater than all returned until then, and the
@@ -96,6 +104,11 @@ final class TimestampServer implements AutoCloseable {
   private static final int SLOW_RENEWAL_PART = 10;
   /** A request counts as another one if it arrives this part of a lease after the ceiling was first seen. */
   private static final int ASKED_AGAIN_PART = 4;
+  /** The number in a ceiling whose lease was released. No server has it. */
+  private static final long RELEASED = Timestamp.LOGICAL_COUNT - 1;
+  /** Parts of a lease: how often a replica is read, and how often a new primary looks for a released lease. */
+  private static final int REPLICA_READS = 10;
+  private static final int PRIMARY_READS = 100;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 
   private final Environment environment;
@@ -109,16 +122,25 @@ final class TimestampServer implements AutoCloseable {
   private final long marginNanos;
   private final long windowMillis;
   private final OracleClock time;
+  private final @Nullable Primary primary;
+  /** Ends the present pause of the chain early. */
+  private volatile Runnable resume = () -> {};
+  /** Completes when the lease is not held after {@link #release}; null = that was not called. */
+  private volatile @Nullable CompletableFuture<@Nullable Void> stopping;
 
   // State of the register operations; accessed only by their chain.
   private long number;
   private long heldCeiling;
+  /** The greatest ceiling that this server has tried to set. */
+  private long lastTarget;
   private long observedCeiling;
   private long observedSinceNanos;
   /** Start of the last read that returned the observed ceiling. */
   private long lastReadNanos;
   /** Start of the last read that returned an earlier ceiling; the observed one was set after it. */
   private long earlierReadNanos;
+  /** When this server last knew that its store is not the primary. */
+  private long asideNanos;
   private long newestVersion;
   /** The ceiling at which this server takes over, until its lease begins; 0 = none. */
   private long gapStart;
@@ -154,6 +176,7 @@ final class TimestampServer implements AutoCloseable {
    */
   TimestampServer(Environment environment, OracleClock time, Replicator replicator, Duration lease, String name) {
     this.time = time;
+    this.primary = replicator.primary().orElse(null);
     this.environment = environment;
     this.clock = environment.clock();
     this.replicator = replicator;
@@ -165,6 +188,7 @@ final class TimestampServer implements AutoCloseable {
     this.marginNanos = leaseNanos / 8;
     this.windowMillis = lease.toMillis();
     this.lastUnansweredNanos = clock.nanos();
+    this.asideNanos = lastUnansweredNanos;
     // Before any ceiling was set.
     this.lastReadNanos = lastUnansweredNanos - Long.MAX_VALUE / 2;
     this.earlierReadNanos = lastReadNanos;
@@ -179,9 +203,14 @@ final class TimestampServer implements AutoCloseable {
 
   /** Starts to compete for the lease, until the server is closed. */
   void start() {
+    if (primary != null) primary.listen(() -> schedule(0, resume));
+    readNewestVersion();
+  }
+
+  private void readNewestVersion() {
     callRegister(replicator::newestVersion, (version, error) -> {
       if (version == null) {
-        schedule(retryNanos(), this::start);
+        schedule(retryNanos(), this::readNewestVersion);
       } else {
         newestVersion = version;
         allocateNumber();
@@ -259,7 +288,7 @@ final class TimestampServer implements AutoCloseable {
         if (!Boolean.TRUE.equals(done)) {
           schedule(retryNanos(), this::allocateNumber);
         } else {
-          number = 1 + count % (Timestamp.LOGICAL_COUNT - 1);
+          number = 1 + count % (RELEASED - 1);
           step();
         }
       });
@@ -267,8 +296,70 @@ final class TimestampServer implements AutoCloseable {
   }
 
   private void step() {
-    if (heldCeiling != 0) renew(heldCeiling);
+    if (primary != null && !isPreferred()) standAside(primary);
+    else if (heldCeiling != 0) renew(heldCeiling);
     else checkRegister();
+  }
+
+  /** Returns true if this server should have the lease, because its store is the primary. */
+  private boolean isPreferred() {
+    return primary != null && primary.isHere() && stopping == null;
+  }
+
+  /** Releases the lease if this server has it, and otherwise observes the ceiling in the store's replica. */
+  private void standAside(Primary cluster) {
+    asideNanos = clock.nanos();
+    long held = heldCeiling;
+    heldCeiling = 0;
+    endLease();
+    if (held != 0) {
+      long released = releasedCeiling();
+      callRegister(() -> register.compareAndSet(held, released), (done, error) -> step());
+    } else if (stopping instanceof CompletableFuture<@Nullable Void> stopped) {
+      stopped.complete(null);
+    } else {
+      observeReplica(cluster);
+      pause(leaseNanos / REPLICA_READS, false);
+    }
+  }
+
+  private synchronized long releasedCeiling() {
+    return Timestamp.of(Math.max(time.slewedMillis(), Timestamp.physicalMillis(last) + 1), RELEASED);
+  }
+
+  private void observeReplica(Primary cluster) {
+    try {
+      long value = cluster.replicaOf(CEILING);
+      if (value == observedCeiling) return;
+      observedCeiling = value;
+      observedSinceNanos = clock.nanos();
+    } catch (NoKVException e) {
+      LOG.debug("{}: cannot read the replica of the ceiling", name, e);
+    }
+  }
+
+  /** Runs the next step after a time, or as soon as {@link #isPreferred} differs from what the last step has found. */
+  private void pause(long nanos, boolean preferred) {
+    var over = new AtomicBoolean();
+    Runnable next = () -> {
+      if (over.compareAndSet(false, true)) step();
+    };
+    resume = next;
+    schedule(isPreferred() == preferred ? nanos : 0, next);
+  }
+
+  /**
+   * Gives up the lease for good if the cluster has a primary, so that the next one need not wait for its end.
+   *
+   * @return completes within a lease
+   */
+  CompletionStage<?> release() {
+    var stopped = new CompletableFuture<@Nullable Void>();
+    if (primary == null || !serving()) return CompletableFuture.completedFuture(null);
+    stopping = stopped;
+    schedule(0, resume);
+    return CompletableFuture.anyOf(stopped, environment.timer().completeAfter(Duration.ofNanos(leaseNanos))
+        .exceptionally(closed -> null).toCompletableFuture());
   }
 
   /**
@@ -285,7 +376,8 @@ final class TimestampServer implements AutoCloseable {
       }
       boolean expired = value == observedCeiling && now - observedSinceNanos >= leaseNanos;
       boolean askedAgain = lastUnansweredNanos - observedSinceNanos >= leaseNanos / ASKED_AGAIN_PART;
-      if (value == 0 || isOwnCeiling(value) || (expired && askedAgain)) {
+      if (value == 0 || isOwnCeiling(value) || Timestamp.logical(value) == RELEASED
+          || (expired && (askedAgain || primary != null))) {
         renew(value);
         return;
       }
@@ -297,8 +389,10 @@ final class TimestampServer implements AutoCloseable {
         observedSinceNanos = now;
       }
       lastReadNanos = readNanos;
-      if (expired || now - lastUnansweredNanos >= ACTIVE_LEASES * leaseNanos) becomeIdle();
-      else stepAfter(Math.min(leaseNanos / RENEWALS_PER_LEASE, observedSinceNanos + leaseNanos - now));
+      long wait = Math.min(leaseNanos / RENEWALS_PER_LEASE, observedSinceNanos + leaseNanos - now);
+      if (primary != null) pause(now - asideNanos < leaseNanos ? leaseNanos / PRIMARY_READS : wait, true);
+      else if (expired || now - lastUnansweredNanos >= ACTIVE_LEASES * leaseNanos) becomeIdle();
+      else stepAfter(wait);
     });
   }
 
@@ -337,7 +431,9 @@ final class TimestampServer implements AutoCloseable {
         noteGap(target, () -> {
           startLease(target, beganNanos);
           endIdlePeriod();
-          schedule(beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos(), () -> {
+          long untilRenewal = beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos();
+          if (primary != null) pause(untilRenewal, true);
+          else schedule(untilRenewal, () -> {
             if (spendCredit()) step();
             else becomeIdle();
           });
@@ -381,7 +477,9 @@ final class TimestampServer implements AutoCloseable {
    */
   private synchronized long nextCeiling(long found) {
     long millis = Math.max(time.slewedMillis(), Timestamp.physicalMillis(last)) + windowMillis;
-    return Timestamp.of(Math.max(millis, Timestamp.physicalMillis(found) + 1), number);
+    long above = Timestamp.physicalMillis(Math.max(found, lastTarget)) + 1;
+    lastTarget = Timestamp.of(Math.max(millis, above), number);
+    return lastTarget;
   }
 
   /** Returns true if the next renewal is paid for. */
@@ -406,7 +504,7 @@ final class TimestampServer implements AutoCloseable {
   private synchronized void endLease() {
     if (leased) {
       environment.events().report(EventLog.Level.INFO, "timestamp-server-changed",
-          name + " no longer serves timestamps: another server has taken over");
+          name + " no longer serves timestamps: another server takes over");
     }
     leased = false;
   }

@@ -28,6 +28,7 @@ import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Timer;
 import nokv.spi.Timer.Cancellable;
+import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.OracleClock;
 import nokv.spi.txn.Stages;
 import nokv.tso.proto.TimestampRequest;
@@ -164,9 +165,13 @@ final class TsoClient implements Oracle {
         return CompletableFuture.failedFuture(
             new BusyException(MAX_WAITING + " calls are waiting for a timestamp already; retry later"));
       waiting.add(caller);
-      if (inFlight.isEmpty() && !pausing) sendRequest();
     }
+    LoopScope.defer(this::sendIfIdle);
     return caller.result;
+  }
+
+  private synchronized void sendIfIdle() {
+    if (!closed && !pausing && inFlight.isEmpty() && !waiting.isEmpty()) sendRequest();
   }
 
   @Override
@@ -302,7 +307,7 @@ final class TsoClient implements Oracle {
     environment.timer().schedule(pause, () -> {
       synchronized (this) {
         pausing = false;
-        if (!closed && inFlight.isEmpty() && !waiting.isEmpty()) sendRequest();
+        sendIfIdle();
       }
     });
   }

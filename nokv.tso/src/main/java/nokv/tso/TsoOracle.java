@@ -9,6 +9,7 @@ import nokv.api.UnavailableException;
 import nokv.spi.Oracle;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,6 +75,7 @@ record TsoOracle(TsoClient client, @Nullable TimestampServer server, @Nullable T
 
   @Override
   public void close() {
+    if (server != null) Stages.await(server.release());
     client.close();
     if (server != null) server.close();
     if (listener != null) listener.close();

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -23,6 +24,7 @@ import nokv.spi.Register;
 import nokv.spi.Replicator;
 import nokv.spi.Timer;
 import nokv.spi.txn.OracleClock;
+import nokv.spi.txn.Primary;
 
 /**
  * Simulates several timestamp servers, their register and their clients in one thread from one seed. True time advances
@@ -57,6 +59,7 @@ final class SimulatedServers {
   final List<Long> issued = new ArrayList<>();
   private final int trouble;
   private final boolean accurateClocks;
+  private final boolean together;
   private final EventLog reports = new EventLog(new TrueTime());
   /** The store's time as the clients know it from their timestamps. */
   private final OracleClock clientTime;
@@ -82,6 +85,18 @@ final class SimulatedServers {
 
   /** @param accurateClocks true = all clocks show true time, and their differences are reported */
   SimulatedServers(long seed, int servers, int trouble, boolean accurateClocks) {
+    this(seed, servers, trouble, accurateClocks, false);
+  }
+
+  /** Returns servers on the stores of a cluster whose primary is the first. */
+  static SimulatedServers withPrimary(long seed, int servers, int trouble) {
+    var world = new SimulatedServers(seed, servers, trouble, true, true);
+    world.machines.getFirst().believesPrimary = true;
+    return world;
+  }
+
+  private SimulatedServers(long seed, int servers, int trouble, boolean accurateClocks, boolean together) {
+    this.together = together;
     random = new SplittableRandom(seed);
     this.trouble = trouble;
     this.accurateClocks = accurateClocks;
@@ -115,6 +130,10 @@ final class SimulatedServers {
     int life;
     boolean mayPause;
     TimestampServer server;
+    boolean believesPrimary;
+    Runnable onPrimaryChanged = () -> {};
+    /** The ceiling in this store's replica, which may lag. */
+    long replica;
 
     SimulatedProcess(int index) {
       name = "server " + index;
@@ -188,6 +207,37 @@ final class SimulatedServers {
           });
         }
       };
+    }
+
+    @Override
+    public Optional<Primary> primary() {
+      return !together ? Optional.empty() : Optional.of(new Primary() {
+        @Override
+        public boolean isHere() {
+          return believesPrimary;
+        }
+
+        @Override
+        public void listen(Runnable listener) {
+          onPrimaryChanged = listener;
+        }
+
+        @Override
+        public long replicaOf(String register) {
+          if (random.nextInt(1000) >= 4 * trouble) replica = value(register);
+          return replica;
+        }
+
+        @Override
+        public CompletionStage<Void> handOver() {
+          throw new UnsupportedOperationException();
+        }
+      });
+    }
+
+    void believe(boolean primary) {
+      believesPrimary = primary;
+      after(0, this, () -> onPrimaryChanged.run());
     }
 
     private <T> CompletionStage<T> operation(Supplier<T> effect) {
@@ -297,6 +347,8 @@ final class SimulatedServers {
   /** Occasionally pauses or kills a server, or changes its wall clock. */
   private void injectFaults() {
     SimulatedProcess machine = machines.get(random.nextInt(machines.size()));
+    // At times there is no primary, or more than one store believes to be it.
+    if (together) for (SimulatedProcess each : machines) each.believe(random.nextInt(machines.size()) == 0);
     switch (random.nextInt(4)) {
       case 0 -> machine.pausedUntil = Math.max(machine.pausedUntil, now + random.nextLong(3 * LEASE.toNanos()));
       case 1 -> {
@@ -311,6 +363,23 @@ final class SimulatedServers {
       }
     }
     after(random.nextLong(2 * LEASE.toNanos()), null, this::injectFaults);
+  }
+
+  /**
+   * Makes the next store the primary. Returns the milliseconds until its server serves.
+   *
+   * @param electionMillis 0 = a planned switch; otherwise the primary is killed, and its successor elected after this
+   */
+  long switchPrimary(long electionMillis) {
+    SimulatedProcess old = machines.stream().filter(machine -> machine.believesPrimary).findFirst().orElseThrow();
+    SimulatedProcess next = machines.get((machines.indexOf(old) + 1) % machines.size());
+    long began = now;
+    if (electionMillis > 0) old.pausedUntil = Long.MAX_VALUE;
+    old.believe(false);
+    runUntil(now + electionMillis * MILLI);
+    next.believe(true);
+    while (!next.server.serving() && now < began + 60_000 * MILLI) runUntil(now + MILLI);
+    return (now - began) / MILLI;
   }
 
   /** Kills the active server. Returns the milliseconds until the next timestamp. */

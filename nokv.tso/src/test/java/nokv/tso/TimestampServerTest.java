@@ -1,5 +1,6 @@
 package nokv.tso;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -42,6 +43,41 @@ final class TimestampServerTest {
     }
     assertTrue(answers > (to - from) * 500, "only " + answers + " answers: the servers hardly served");
     assertTrue(takeovers > (to - from) * 5, "only " + takeovers + " take-overs: nothing was tested");
+  }
+
+  @Test
+  void timestampsNeverDecreaseWhileLeasesAreHandedOverToPrimaries() {
+    long takeovers = 0;
+    for (long seed = 1; seed <= LongRun.choose(60, 5000); seed++) {
+      var world = SimulatedServers.withPrimary(seed, 2 + (int) (seed % 3), seed % 2 == 0 ? 20 : 150);
+      assertDoesNotThrow(() -> world.run(Duration.ofSeconds(60), true), "seed " + seed);
+      takeovers += world.takeovers();
+    }
+    assertTrue(takeovers > 300, "only " + takeovers + " take-overs: nothing was tested");
+  }
+
+  @Test
+  void aPlannedSwitchWaitsForNoLeaseAndKeepsTheTime() {
+    for (long seed = 1; seed <= 20; seed++) {
+      var world = SimulatedServers.withPrimary(seed, 3, 0);
+      world.run(Duration.ofSeconds(2), false);
+      for (int round = 0; round < 20; round++) {
+        long millis = world.switchPrimary(0);
+        assertTrue(millis < 100, "seed " + seed + ": " + millis + " ms");
+        world.proceed(Duration.ofMillis(300));
+      }
+      assertTrue(world.aheadMillis() < 100, "seed " + seed + ": " + world.aheadMillis() + " ms ahead");
+    }
+  }
+
+  @Test
+  void theLeaseOfAKilledPrimaryEndsDuringTheElection() {
+    for (long seed = 1; seed <= 50; seed++) {
+      var world = SimulatedServers.withPrimary(seed, 3, 0);
+      world.run(Duration.ofMillis(2000 + 7 * seed), false);
+      long millis = world.switchPrimary(800);
+      assertTrue(millis < 1200, "seed " + seed + ": " + millis + " ms");
+    }
   }
 
   @Test
