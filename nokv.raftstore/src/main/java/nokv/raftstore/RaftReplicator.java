@@ -6,6 +6,7 @@ import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -19,12 +20,15 @@ import nokv.api.UnavailableException;
 import nokv.raftstore.admin.ClusterId;
 import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.admin.RegionSplitter;
+import nokv.raftstore.admin.StorePrimary;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.net.GrpcNetwork;
 import nokv.raftstore.net.GrpcServer;
 import nokv.raftstore.net.GrpcTransport;
 import nokv.raftstore.net.KnownStores;
+import nokv.raftstore.net.LocalNetwork;
+import nokv.raftstore.net.Network;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.placement.PlacementService;
 import nokv.raftstore.proto.ChangeStore;
@@ -34,6 +38,7 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreMember;
+import nokv.raftstore.store.PrimaryTracker;
 import nokv.raftstore.store.Store;
 import nokv.raftstore.store.StoreListRecord;
 import nokv.raftstore.store.StoreOptions;
@@ -51,6 +56,7 @@ import nokv.spi.Replicator;
 import nokv.spi.Security;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
+import nokv.spi.txn.Primary;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +76,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   private final @Nullable PlacementService placement;
   private final @Nullable StorageEngine engine;
   private final @Nullable Store ownStore;
+  private final @Nullable StorePrimary primary;
   /** Open parts; the last opened is closed first. */
   private final Deque<AutoCloseable> openParts;
 
@@ -98,6 +105,9 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     this.engine = engine;
     this.ownStore = ownStore;
     this.openParts = parts;
+    primary = ownStore != null && engine != null && ownStore.primary() instanceof PrimaryTracker tracker
+        ? new StorePrimary(environment, tracker, ownStore.regionAccess(), engine, router)
+        : null;
   }
 
   static RaftReplicator open(Environment environment, ReplicatorSettings settings, StoreOptions options,
@@ -128,13 +138,14 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       var placement = closeLater(parts,
           new PlacementService(environment, settings.placement, config.topology(), stores, store.identities(),
               store.safePoint(), store.feedHistory(), opened, regions, store.catalog(), store::isUnwritable,
-              commands.loadStats()));
+              commands.loadStats(), !options.together()));
       store.start();
       var endpoint = store.endpoint(
           request -> PlacementService.isFor(request) ? placement.handle(request) : commands.handle(request));
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), endpoint));
       awaitAdmission(store, own);
-      var router = router(environment, settings, config, network, stores);
+      var router = router(environment, settings, config,
+          closeLater(parts, new LocalNetwork(network, own, endpoint, environment.timer())), stores);
       closeLater(parts, new RegionSplitter(environment, store.catalog(), store.sizes(), opened,
           new RegionAdmin(environment, router, config.topology()), settings.regionMaxBytes, commands.loadStats(),
           settings.regionMaxPerSecond)).start();
@@ -163,7 +174,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   }
 
   private static Router router(Environment environment, ReplicatorSettings settings, NodeConfig config,
-      GrpcNetwork network, KnownStores stores) {
+      Network network, KnownStores stores) {
     return new Router(environment, network, config.topology(), stores,
         new Router.Settings(config.topology().maxRetries(), settings.deadline, settings.attemptTimeout));
   }
@@ -229,7 +240,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   public KvStore store(Oracle oracle) {
     if (commands != null) commands.start(oracle);
     var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes, settings.placement.lease(),
-        () -> BackupTarget.open(environment, config));
+        () -> BackupTarget.open(environment, config), commands == null ? null : commands.localReader(), primary);
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());
     return store;
@@ -275,7 +286,13 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   }
 
   @Override
+  public Optional<Primary> primary() {
+    return Optional.ofNullable(primary);
+  }
+
+  @Override
   public void close() {
+    if (primary != null && !openParts.isEmpty()) primary.beforeStop();
     close(openParts);
   }
 

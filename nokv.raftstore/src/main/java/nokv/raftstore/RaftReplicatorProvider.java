@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import nokv.api.ConfigException;
@@ -27,6 +28,9 @@ import nokv.spi.txn.Stages;
 
 /** Provider of the replicator {@code raft}: a store of a cluster if the node has a store id, otherwise a client. */
 public final class RaftReplicatorProvider implements ReplicatorProvider {
+  /** The default size of regions whose leaders are together. A new peer needs as much free space for its snapshot. */
+  private static final long LARGE_REGION_BYTES = 64L << 30;
+
   @Override
   public String name() {
     return "raft";
@@ -52,11 +56,11 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
         + "region is split near its middle. Neighbours with at most a quarter of it and little load are merged again; "
         + "0 = neither, otherwise at least 1MiB. "
         + "Smaller: more regions to balance over the stores, but each has its own log and heartbeats, and transactions "
-        + "over several regions need a second phase."));
+        + "over several regions need a second phase. With `leaders = together` the default is 64GiB."));
     options.add(Option.of("region_max_load", Option.Type.INTEGER, "20000", "Keys read or written per second above "
         + "which a region is split in two halves of equal load, if the other regions led by its store together have "
         + "less than half its load; 0 = never. The placement service then balances the leaders by load. Lower it if "
-        + "commands are expensive.").within("0", ""));
+        + "commands are expensive. With `leaders = together` the default is 0.").within("0", ""));
     options.add(Option.of("io_threads", Option.Type.INTEGER, "1",
         "Event loops for the connections of this process. One handles about 100,000 small requests per second.")
         .within("1", "64"));
@@ -132,12 +136,16 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
       throw new ConfigException(config.source() + ": raft.attempt_timeout is " + attempt
           + ", expected at most raft.request_deadline, " + deadline);
     }
-    long regionMaxBytes = options.size("region_max_size");
+    boolean together = options.text("leaders").equals("together");
+    Set<String> given = config.blocks().getOrDefault("raft", Map.of()).keySet();
+    long regionMaxBytes = together && !given.contains("region_max_size")
+        ? LARGE_REGION_BYTES
+        : options.size("region_max_size");
     if (regionMaxBytes != 0 && regionMaxBytes < 1 << 20) {
       throw new ConfigException(config.source() + ": raft.region_max_size is " + regionMaxBytes
           + ", expected 1MiB or more, or 0");
     }
-    long regionMaxPerSecond = options.integer("region_max_load");
+    long regionMaxPerSecond = together && !given.contains("region_max_load") ? 0 : options.integer("region_max_load");
     return new RaftReplicator.ReplicatorSettings(deadline, attempt, maxTransactionBytes, options.size("commands_size"),
         (int) options.integer("io_threads"), regionMaxBytes, regionMaxPerSecond,
         PlacementOptions.of(config.source() + ": raft", options));

@@ -518,6 +518,11 @@ public final class Router {
     return new StoreChanges(environment.timer(), network, cache);
   }
 
+  /** See {@link Network#runOnNetwork}. */
+  public void runOnNetwork(Runnable work) {
+    network.runOnNetwork(work);
+  }
+
   /** Returns the stores that this process knows. */
   public KnownStores stores() {
     return directory.stores;

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * durable. Confined to the thread of the store loop.
  */
 public final class RegionLog implements Storage {
+  /** Bounds the heap of a long log: a run takes about 90 bytes. */
+  private static final int MAX_RUNS = 1 << 20;
+
   /** Entries of one term that are stored in one record. */
   static final class EntryRun {
     long first;
@@ -176,8 +179,10 @@ public final class RegionLog implements Storage {
   public long truncationIndex(long limit, long keepBytes) {
     long index = truncatedIndex;
     long left = bytes;
+    int runsLeft = runs.size();
     for (EntryRun run : runs) {
-      if (left <= keepBytes || run.last > limit) break;
+      if ((left <= keepBytes && runsLeft <= MAX_RUNS) || run.last > limit) break;
+      runsLeft--;
       left -= run.bytes;
       index = run.last;
     }

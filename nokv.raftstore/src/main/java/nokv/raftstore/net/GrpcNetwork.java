@@ -83,6 +83,11 @@ public final class GrpcNetwork implements Network {
     return CompletableFuture.failedFuture(unknown(storeId));
   }
 
+  @Override
+  public void runOnNetwork(Runnable work) {
+    transport.executeOnLoop(work);
+  }
+
   private NoKVException unknown(long storeId) {
     return closed
         ? new ClosedException("the network is closed")

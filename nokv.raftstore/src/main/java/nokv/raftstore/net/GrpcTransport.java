@@ -18,12 +18,14 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import nokv.net.grpc.HostResolver;
 import nokv.spi.Environment;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Security;
 import nokv.spi.Timer;
+import nokv.spi.txn.LoopScope;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,12 +87,24 @@ public final class GrpcTransport implements Executor, AutoCloseable {
 
   /**
    * Runs short work that follows from a message. On an event loop, the work runs on the same loop after the messages
-   * read so far, which batches it and avoids a thread switch. On other threads, it runs as an I/O task.
+   * read so far, which batches it and avoids a thread switch. That of a {@link LoopScope} runs on an event loop,
+   * too, where its messages need no further thread. Other work runs as an I/O task.
    */
   @Override
   public void execute(Runnable work) {
     Executor here = currentLoopOrNull();
-    (here == null ? environment.io() : here).execute(work);
+    if (here != null) here.execute(work);
+    else if (LoopScope.isActive()) LoopScope.defer(() -> executeOnLoop(work));
+    else environment.io().execute(work);
+  }
+
+  /** Runs short work on an event loop or, if these have ended, on this thread. */
+  void executeOnLoop(Runnable work) {
+    try {
+      loops.next().execute(work);
+    } catch (RejectedExecutionException e) {
+      work.run();
+    }
   }
 
   /** Runs short work on an event loop after a delay. That wakes one thread; a timer whose task sends wakes three. */

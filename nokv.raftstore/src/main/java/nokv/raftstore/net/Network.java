@@ -12,7 +12,7 @@ import nokv.raftstore.proto.SnapshotChunk;
  * Sends requests, raft messages and snapshots to stores, addressed by their ids. Thread-safe; never blocks the caller.
  * The queue for an unreachable store is bounded in bytes.
  *
- * <p>There are two implementations: gRPC, and the simulated network of the tests.
+ * <p>gRPC implements it, and the simulated network of the tests; {@link LocalNetwork} wraps either.
  */
 public interface Network extends AutoCloseable {
   /** Requests above this size are sent with {@link #callAlone}, so that they do not delay others. */
@@ -51,6 +51,11 @@ public interface Network extends AutoCloseable {
    * @param chunks read by I/O tasks, one chunk at a time; always closed at the end
    */
   CompletionStage<Void> sendSnapshot(long storeId, Chunks chunks);
+
+  /** Runs short work on the thread that sends, so that the requests of several such calls leave together. */
+  default void runOnNetwork(Runnable work) {
+    work.run();
+  }
 
   /** The chunks of a snapshot, in order. */
   interface Chunks extends AutoCloseable {

@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
+import nokv.spi.txn.LoopScope;
 
 /*
  * How messages are batched into frames
@@ -17,7 +18,7 @@ import java.util.function.ToIntFunction;
  * A sender adds its message to the queue. If no drain is scheduled, it schedules one on the stream's event loop. The
  * drain writes all queued messages as one frame. An idle loop drains immediately, so a single message is not delayed. A
  * busy loop drains later, and therefore writes larger frames. Batching thus needs no linger time and no timer, and one
- * wake-up of the loop per frame.
+ * wake-up of the loop per frame. A sender in a LoopScope schedules the drain at the end of its scope.
  *
  * While the stream is not ready (its flow-control window is full, or it is not connected yet), nothing is written. The
  * queue is drained when the stream becomes ready.
@@ -41,6 +42,7 @@ final class StreamWriteQueue<T> {
   private final AtomicLong heldBytes = new AtomicLong();
   private final AtomicBoolean scheduled = new AtomicBoolean();
   private final Runnable drain = this::drain;
+  private final Runnable wakeLoop = this::wakeLoop;
 
   /** Writes frames. Called on the event loop. */
   interface Stream<T> {
@@ -73,15 +75,17 @@ final class StreamWriteQueue<T> {
     }
     queue.add(message);
     // Only the first message after a drain wakes the loop.
-    if (scheduled.compareAndSet(false, true)) {
-      try {
-        loop.execute(drain);
-      } catch (RejectedExecutionException e) {
-        scheduled.set(false); // before the queue is emptied, so that no later message relies on this drain
-        removeAll(stream::onLoopEnded);
-      }
-    }
+    if (scheduled.compareAndSet(false, true)) LoopScope.defer(wakeLoop);
     return true;
+  }
+
+  private void wakeLoop() {
+    try {
+      loop.execute(drain);
+    } catch (RejectedExecutionException e) {
+      scheduled.set(false); // before the queue is emptied, so that no later message relies on this drain
+      removeAll(stream::onLoopEnded);
+    }
   }
 
   void release(long bytes) {

@@ -81,6 +81,7 @@ final class OperatorScheduler {
   private final RegionIdAllocator ids;
   private final ClusterState state;
   private final long startNanos;
+  private final boolean balances;
   private long lastDecisionNanos;
   private long lastReportNanos;
   private long lastNewRegionNanos;
@@ -92,7 +93,8 @@ final class OperatorScheduler {
   private final Counter doneCounter;
 
   OperatorScheduler(Environment environment, PlacementOptions options, Router router, Topology topology,
-      KnownStores stores) {
+      KnownStores stores, boolean balances) {
+    this.balances = balances;
     this.environment = environment;
     this.options = options;
     this.router = router;
@@ -123,7 +125,7 @@ final class OperatorScheduler {
       if (!progress && now - lastDecisionNanos < options.report().toNanos()) return;
       lastDecisionNanos = now;
       int replicas = stores.replicas();
-      for (Operator operator : PlacementPlanner.plan(state.nextRound(operators(), replicas, now), replicas)) {
+      for (Operator operator : PlacementPlanner.plan(state.nextRound(operators(), replicas, now), replicas, balances)) {
         var each = new RunningOperator(operator, now);
         running.put(operator.regionId(), each);
         begun.add(each);

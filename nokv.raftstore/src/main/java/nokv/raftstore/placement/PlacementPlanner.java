@@ -33,6 +33,8 @@ import org.jspecify.annotations.Nullable;
  *   load uneven       transfer a region to its voter on the store with the least load, if neither load nor leaders
  *                     become more uneven
  *
+ * The last three rules do not apply if the leaders stay together.
+ *
  * Operators in progress count as finished, so nothing is decided twice. Uneven means a difference of at least two and
  * more than a twentieth. Every move makes fewer peers share a zone, or the difference smaller, so no move is ever
  * reversed. A store that has just started or is draining receives nothing, and no store takes part in more than a few
@@ -106,14 +108,16 @@ final class PlacementPlanner {
    * Returns the operators to start for a state of the cluster.
    *
    * @param replicas the number of peers that each region should have
+   * @param balances false if the leaders stay together
    */
-  static List<Operator> plan(ClusterView view, int replicas) {
+  static List<Operator> plan(ClusterView view, int replicas, boolean balances) {
     var decisions = new PlacementPlanner(view, replicas);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.leaveDrainingStore(region);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.repair(region);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.spreadOverZones(region);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.merge(region);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.moveToNeighbour(region);
+    if (!balances) return decisions.operators;
     for (RegionStatus region : view.regions()) {
       if (decisions.pairs.contains(region)) decisions.regionsWithOperator.add(region.getRegion().getId());
     }

@@ -74,6 +74,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
   private final PlacementOptions options;
   private final RegionAccess regions;
   private final long storeId;
+  private final boolean balances;
   private final SafePoint safePoint;
   private final FeedHistory feedHistory;
   private final Topology topology;
@@ -97,10 +98,13 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
    * @param catalog the state of these regions
    * @param unwritable returns true while this store cannot write
    * @param traffic load statistics of this store's regions
+   * @param balances false if the leaders stay together
    */
   public PlacementService(Environment environment, PlacementOptions options, Topology topology, KnownStores stores,
       StoreIdentities identities, SafePoint safePoint, FeedHistory feedHistory, StorageEngine engine,
-      RegionAccess regions, RegionCatalog catalog, BooleanSupplier unwritable, RegionLoadStats traffic) {
+      RegionAccess regions, RegionCatalog catalog, BooleanSupplier unwritable, RegionLoadStats traffic,
+      boolean balances) {
+    this.balances = balances;
     this.environment = environment;
     this.options = options;
     this.topology = topology;
@@ -205,7 +209,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
     var keeper = new SafePointManager(environment.clock(), available.oracle, register,
         new LockGarbageCollector(available.router, available.oracle), feeds, options);
     var started = new PlacementTerm(region, term, environment.random().getAsLong() | 1, keeper, feeds,
-        new OperatorScheduler(environment, options, available.router, topology, stores));
+        new OperatorScheduler(environment, options, available.router, topology, stores, balances));
     activeTerm = started;
     return started;
   }

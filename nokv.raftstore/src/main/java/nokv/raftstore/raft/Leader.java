@@ -356,8 +356,7 @@ final class Leader implements NodeRole {
     // Until an entry of this term is committed, the commit index may be lower than the index committed by an earlier
     // leader, or by this node before a restart.
     if (log.term(log.committed()) != node.term()) return reads.addEarly(request);
-    boolean alone = node.configuration().isSingleVoter() && node.configuration().isVoter(node.id());
-    if (alone || hasLease()) {
+    if (leaseTicksLeft() >= 0) {
       answer(request, log.committed());
       return true;
     }
@@ -375,12 +374,13 @@ final class Leader implements NodeRole {
   }
 
   /**
-   * Returns true if no other leader can have been elected yet. This relies on accurate ticks, see
-   * docs/internals/raft.md.
+   * Returns the number of further ticks in which no other leader can be elected; negative if one may be already. This
+   * relies on accurate ticks, see docs/internals/raft.md.
    */
-  boolean hasLease() {
-    return options.leaseReads() && !leaseOver && transferee == 0 && confirmedRound > 0
-        && ticks - (confirmedRound >>> TICK_SHIFT) <= options.leaseTicks();
+  long leaseTicksLeft() {
+    if (node.configuration().isSingleVoter() && node.configuration().isVoter(node.id())) return Integer.MAX_VALUE;
+    if (!options.leaseReads() || leaseOver || transferee != 0 || confirmedRound == 0) return -1;
+    return (confirmedRound >>> TICK_SHIFT) + options.leaseTicks() - ticks;
   }
 
   private void answer(Message.ReadIndex request, long index) {

@@ -499,6 +499,11 @@ public final class RaftNode {
     return progress != null && progress.match() == log.lastIndex() && progress.isRecentlyActive();
   }
 
+  /** Returns the number of further ticks in which this leader may read without asking; negative = it may not. */
+  public long leaseTicksLeft() {
+    return role instanceof Leader leading ? leading.leaseTicksLeft() : -1;
+  }
+
   /** Returns true if this node is the leader and a majority has responded since the last quorum check. */
   public boolean isQuorumActive() {
     return role instanceof Leader leading && leading.isQuorumActive();

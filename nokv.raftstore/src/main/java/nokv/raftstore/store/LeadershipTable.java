@@ -1,52 +1,84 @@
 package nokv.raftstore.store;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Region;
 import org.jspecify.annotations.Nullable;
 
-/** The regions that a store leads, readable from any thread. Reports changes to the listeners. Thread-safe. */
+/**
+ * The regions that a store leads, with their leases. Reports changes to the listeners. Changed by the store loop,
+ * readable from any thread.
+ */
 final class LeadershipTable {
   private final long storeId;
+  private final StoreLoop loop;
   private final List<RegionAccess.LeadershipListener> listeners = new CopyOnWriteArrayList<>();
-  private final Map<Long, RegionAccess.Leadership> leadershipByRegion = new ConcurrentHashMap<>();
+  private final Map<Long, Lease> byRegion = new ConcurrentHashMap<>();
+  private final ConcurrentSkipListMap<byte[], Lease> byStart = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
+  /** Not volatile: any thread's last result serves. */
+  private @Nullable Lease lastFound;
 
-  LeadershipTable(long storeId) {
+  LeadershipTable(long storeId, StoreLoop loop) {
     this.storeId = storeId;
+    this.loop = loop;
   }
 
   void listen(RegionAccess.LeadershipListener listener) {
     listeners.add(listener);
   }
 
-  /** See {@link RegionAccess.LeadershipListener#onLeading}. */
-  void onLeading(Region region, long term) {
-    for (var listener : listeners) listener.onLeading(region, term);
-    leadershipByRegion.put(region.getId(), new RegionAccess.Leadership(region, term, 0));
+  /** Begins a lease, which is not valid yet, and ends the region's previous one. */
+  Lease onLeading(Region region, long term) {
+    Lease before = byRegion.get(region.getId());
+    if (before != null) before.end();
+    if (before == null || before.region().getEpoch().getVersion() != region.getEpoch().getVersion()) {
+      for (var listener : listeners) listener.onLeading(region, term);
+    }
+    var lease = new Lease(loop, region, term);
+    byRegion.put(region.getId(), lease);
+    byStart.put(lease.keys().start(), lease);
+    return lease;
   }
 
-  void onNotLeading(long regionId) {
-    leadershipByRegion.remove(regionId);
-    for (var listener : listeners) listener.onNotLeading(regionId);
+  void onNotLeading(Lease lease) {
+    long region = lease.region().getId();
+    lease.end();
+    byRegion.remove(region);
+    byStart.remove(lease.keys().start(), lease);
+    for (var listener : listeners) listener.onNotLeading(region);
   }
 
   /** Returns the regions led by this store. */
   List<Region> regions() {
-    return leadershipByRegion.values().stream().map(RegionAccess.Leadership::region).toList();
+    return byRegion.values().stream().map(Lease::region).toList();
   }
 
   /**
    * Returns null if the context names another store, if this store does not lead the region, or if the region's epoch
    * has changed.
    */
-  RegionAccess.@Nullable Leadership find(Context context) {
-    var lead = leadershipByRegion.get(context.getRegionId());
+  @Nullable
+  Lease find(Context context) {
+    Lease lease = byRegion.get(context.getRegionId());
     boolean meant = !context.hasPeer() || context.getPeer().getStoreId() == storeId;
-    return meant && lead != null && lead.region().getEpoch().getVersion() == context.getEpoch().getVersion()
-        ? lead
+    return meant && lease != null && lease.region().getEpoch().getVersion() == context.getEpoch().getVersion()
+        ? lease
         : null;
+  }
+
+  /** Returns null if this store does not lead the region of a key. */
+  @Nullable
+  Lease find(byte[] key) {
+    Lease last = lastFound;
+    if (last != null && !last.hasEnded() && last.keys().contains(key)) return last;
+    var below = byStart.floorEntry(key);
+    if (below == null || !below.getValue().keys().contains(key)) return null;
+    lastFound = below.getValue();
+    return below.getValue();
   }
 }

@@ -51,7 +51,23 @@ record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk) im
 
   @Override
   public @Nullable Leadership knownLeadership(Context context) {
-    return peers.leadership.find(context);
+    return peers.leadership.find(context) instanceof Lease lease ? leadership(lease) : null;
+  }
+
+  @Override
+  public CompletionStage<Leadership> confirmByLease(Context context) {
+    return peers.leadership.find(context) instanceof Lease lease && lease.isValid()
+        ? CompletableFuture.completedFuture(leadership(lease))
+        : confirmLeadership(context);
+  }
+
+  private static Leadership leadership(Lease lease) {
+    return new Leadership(lease.region(), lease.term(), 0);
+  }
+
+  @Override
+  public @Nullable Lease leaseOf(byte[] key) {
+    return peers.leadership.find(key);
   }
 
   @Override

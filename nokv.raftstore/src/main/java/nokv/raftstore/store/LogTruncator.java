@@ -1,5 +1,7 @@
 package nokv.raftstore.store;
 
+import java.time.Duration;
+import nokv.api.KeyRange;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
@@ -11,6 +13,10 @@ import nokv.spi.StorageEngine;
  */
 final class LogTruncator {
   private static final int TICKS_BETWEEN_TRUNCATIONS = 20;
+  /** Time in which a store that has returned can catch up from the longer log. */
+  private static final Duration CATCH_UP = Duration.ofMinutes(5);
+  /** Beyond this part of the data, a snapshot costs less than the log. */
+  private static final int DATA_PER_LOG = 4;
 
   private final StoreLoop loop;
   private final StoreOptions options;
@@ -18,12 +24,16 @@ final class LogTruncator {
   private final RaftLogs logs;
   private final RaftLogWriter logWriter;
   private final PeerRegistry peers;
+  private final StoreLiveness liveness;
   private long nextTick;
+  /** Size of the data, measured after each flush if the leaders are together. */
+  private long dataBytes;
   /** True until all logs were checked after the start or a flush. Only a flush lets a sleeping peer release entries. */
   private boolean flushed = true;
 
   LogTruncator(StoreLoop loop, StoreOptions options, StorageEngine engine, RaftLogs logs, RaftLogWriter logWriter,
-      PeerRegistry peers) {
+      PeerRegistry peers, StoreLiveness liveness) {
+    this.liveness = liveness;
     this.loop = loop;
     this.options = options;
     this.engine = engine;
@@ -42,20 +52,28 @@ final class LogTruncator {
   void work() {
     if (logWriter.isAppending() || loop.ticks() < nextTick) return;
     nextTick = loop.ticks() + TICKS_BETWEEN_TRUNCATIONS;
-    boolean overLimit = logs.pinnedBytes() > options.pinnedBytes();
+    long extraBytes = extraBytes();
+    boolean overLimit = logs.pinnedBytes() - extraBytes > options.pinnedBytes();
     boolean all = flushed || overLimit;
     var batch = logs.batch();
     if (overLimit) freeOldestSegment(batch);
-    if (batch.isEmpty()) truncateLongLogs(batch);
+    if (batch.isEmpty()) truncateLongLogs(batch, Math.max(options.keepBytes(), extraBytes));
     peers.removedRegions.removeLogs(batch);
     if (!batch.isEmpty()) logWriter.append(batch, logs::release);
     else if (all) logs.release();
   }
 
-  private void truncateLongLogs(LogBatch batch) {
+  /** Regions whose leaders are together are large, so a restart of another store must not cost their snapshots. */
+  private long extraBytes() {
+    if (!options.together()) return 0;
+    if (flushed) dataBytes = engine.approximateBytes(KeyRange.ALL);
+    return liveness.wasAnyAway(CATCH_UP.toNanos() / options.tick().toNanos()) ? dataBytes / DATA_PER_LOG : 0;
+  }
+
+  private void truncateLongLogs(LogBatch batch, long keepBytes) {
     for (RegionPeer peer : flushed ? peers.all() : peers.busy()) {
       if (!flushed && peer.isClosed()) continue;
-      long index = peer.log.truncationIndex(durableIndex(peer), options.keepBytes());
+      long index = peer.log.truncationIndex(durableIndex(peer), keepBytes);
       if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
     }
     flushed = false;

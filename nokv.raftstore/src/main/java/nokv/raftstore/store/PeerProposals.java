@@ -21,6 +21,8 @@ final class PeerProposals {
   private final long entryBytes;
   private final List<PendingProposal> collected = new ArrayList<>();
   private final ArrayDeque<Applier.LoggedProposals> proposed = new ArrayDeque<>();
+  /** The last entry of this leader that changes the region's bounds or peers. */
+  private long changeIndex;
 
   PeerProposals(StoreLoop loop, RegionPeer peer, long entryBytes) {
     this.loop = loop;
@@ -46,6 +48,12 @@ final class PeerProposals {
     var waiting = new PendingProposal(new RegionCommand.Proposal(peer.region().getEpoch().getVersion(), List.of()),
         peer.node.term(), done);
     onProposed(proposer.get(), List.of(waiting));
+    if (peer.leads()) changeIndex = peer.node.lastIndex();
+  }
+
+  /** Returns true while other stores may have applied a change of the region that this one has not. */
+  boolean isChangingRegion() {
+    return peer.appliedIndex() < changeIndex;
   }
 
   boolean isQuiet() {
@@ -103,6 +111,7 @@ final class PeerProposals {
 
   /** Fails all proposals, because leadership is lost or the peer ends. */
   void fail(RegionException reason) {
+    changeIndex = 0;
     failProposals(collected, reason);
     collected.clear();
     while (!proposed.isEmpty()) failUndetermined(proposed.remove());

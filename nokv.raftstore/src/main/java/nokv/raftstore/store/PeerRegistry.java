@@ -89,7 +89,7 @@ final class PeerRegistry {
     this.snapshotInstaller = snapshotInstaller;
     this.peerFactory = peerFactory;
     elections = new ElectionQueue(loop, options);
-    leadership = new LeadershipTable(storeId);
+    leadership = new LeadershipTable(storeId, loop);
     removedRegions = new RegionTombstones(logs);
     eventLog = environment.events();
     events = new RegionEventPublisher(environment.io());
@@ -156,6 +156,14 @@ final class PeerRegistry {
   private @Nullable RegionPeer floor(byte[] key) {
     var below = byStart.floorEntry(RegionStart.after(key));
     return below == null ? null : below.getValue();
+  }
+
+  /** Returns the running peer whose region contains a key, or null. */
+  @Nullable
+  RegionPeer holderOf(byte[] key) {
+    return floor(key) instanceof RegionPeer peer && isActive(peer) && RegionState.range(peer.region()).contains(key)
+        ? peer
+        : null;
   }
 
   Collection<RegionPeer> all() {

@@ -68,6 +68,11 @@ final class PeerTicker {
     return asleep;
   }
 
+  /** Returns the value of {@link StoreLoop#ticks} up to which the node's time has advanced. */
+  long lastTick() {
+    return lastTick;
+  }
+
   // Waking
 
   /** Wakes the peer for a request or a command, and keeps it awake. An election may have to wait for its turn. */
@@ -114,6 +119,8 @@ final class PeerTicker {
     if (message instanceof Message.Append || message instanceof Message.Heartbeat
         || message instanceof Message.InstallSnapshot) {
       quietTicks = 0;
+      // The ticks before this message must not count against the promise that the node gives for it.
+      if (message.term() >= peer.node.term() && loop.ticks() > lastTick) passMissedTicks();
       return true;
     }
     Peer leading = peer.leader();
@@ -149,15 +156,19 @@ final class PeerTicker {
     if (unsettled) queue.remove(peer);
     unsettled = false;
     quietTicks = 0;
-    long now = loop.ticks();
-    peer.node.resume(now - lastTick);
-    lastTick = now;
+    passMissedTicks();
     if (peer.leads()) {
       for (Peer other : peer.region().getPeersList()) {
         if (liveness.hasLostMessages(other.getStoreId(), asleepSince)) peer.node.reportUnreachable(other.getPeerId());
       }
     }
     peer.scheduleWork();
+  }
+
+  private void passMissedTicks() {
+    long now = loop.ticks();
+    peer.node.resume(Math.max(0, now - lastTick));
+    lastTick = now;
   }
 
   private void seekLeader() {
@@ -188,7 +199,7 @@ final class PeerTicker {
 
   /**
    * Returns true if this peer should be the first to campaign. All peers usually agree on it: the last leader keeps its
-   * role if it can, and the others share the regions of one that is gone.
+   * role if it can, and the others share the regions of one that is gone, unless the leaders stay together.
    */
   private boolean isCandidate() {
     if (!liveness.isPresent(peer.self().getStoreId())) return false;
@@ -199,6 +210,7 @@ final class PeerTicker {
         .toList();
     long vote = peer.node.hardState().vote();
     if (voters.stream().anyMatch(each -> each.getPeerId() == vote)) return vote == peer.peerId;
+    if (options.together()) return voters.stream().noneMatch(each -> each.getStoreId() < peer.self().getStoreId());
     long spread = (peer.region().getId() * SPREAD) >>> Integer.SIZE;
     return !voters.isEmpty() && voters.get((int) (spread % voters.size())).getPeerId() == peer.peerId;
   }
@@ -269,6 +281,7 @@ final class PeerTicker {
   void tick() {
     long now = loop.ticks();
     if (asleep || now <= lastTick) return;
+    if (peer.takeLeaseUsed()) quietTicks = 0;
     // Before the tick: its heartbeat could arrive after the sleep notice and wake the other peers again.
     sleepIfQuiet();
     if (asleep) return;
@@ -282,6 +295,6 @@ final class PeerTicker {
     else if (!waits || !logWriter.canStoreVotes()) quietTicks += due;
     if (waits) return;
     for (; due > 0; due--) peer.node.tick();
-    peer.sendDelayedCommits();
+    peer.probeLaggingPeers();
   }
 }

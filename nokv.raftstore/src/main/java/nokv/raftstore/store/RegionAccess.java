@@ -27,6 +27,12 @@ public interface RegionAccess {
   CompletionStage<Leadership> confirmLeadership(Context context);
 
   /**
+   * Like {@link #confirmLeadership}, for everything that was acknowledged before this call, and without an applied
+   * index. Under a valid {@link Lease} it completes at once.
+   */
+  CompletionStage<Leadership> confirmByLease(Context context);
+
+  /**
    * Reads from this store's peer of a region, which need not be the leader. Fails if the peer has not applied the log
    * up to the context's index, has another epoch, or if its data may have been incomplete at any time before
    * {@code read} finished, because a snapshot replaced them or the peer was removed.
@@ -41,6 +47,20 @@ public interface RegionAccess {
    */
   @Nullable
   Leadership knownLeadership(Context context);
+
+  /**
+   * Returns true if this store has led a region with these bounds ever since it was confirmed. Otherwise a read in
+   * between may have missed keys, because they were erased or replaced by a snapshot.
+   */
+  default boolean stillLeads(Region region, long term) {
+    Leadership now = knownLeadership(
+        Context.newBuilder().setRegionId(region.getId()).setEpoch(region.getEpoch()).build());
+    return now != null && now.term() == term;
+  }
+
+  /** Returns the lease of the region of a key, which need not be valid; null if this store does not lead it. */
+  @Nullable
+  Lease leaseOf(byte[] key);
 
   /** Returns the state of all peers on this store, as of a moment after this call. Wakes no region. */
   CompletionStage<List<PeerState>> peerStates();

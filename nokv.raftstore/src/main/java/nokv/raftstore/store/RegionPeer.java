@@ -73,12 +73,13 @@ final class RegionPeer {
   /** Work that waits until its commit index is stored, and all later work. */
   private final ArrayDeque<DeferredApply> deferredApplies = new ArrayDeque<>();
   /** By peer id: the latest empty append, which only reports the commit index and is therefore delayed. */
-  private final Map<Long, Message> delayedCommits = new TreeMap<>();
+  private final Map<Long, Message.Append> delayedCommits = new TreeMap<>();
   /** Steps submitted to the store's log and not yet stored. */
   private int stepsInFlight;
   /** The term in which the peer last led; 0 if it did not lead. */
   private long leadershipTerm;
-  private boolean announced;
+  /** Null until this peer leads and has applied an entry of its term. */
+  private @Nullable Lease lease;
   private boolean dirty;
   private boolean closed;
   /** True once the group has reported that it removed this peer, which may not be applied here yet. */
@@ -156,8 +157,13 @@ final class RegionPeer {
 
   /** Returns true if no activity depends on the passing of time. */
   boolean isQuiet() {
-    return node.isIdle() && announced && membership.isQuiet() && regionMerge.isQuiet() && reads.isQuiet()
+    return node.isIdle() && lease != null && membership.isQuiet() && regionMerge.isQuiet() && reads.isQuiet()
         && proposals.isQuiet() && stepsInFlight == 0;
+  }
+
+  /** Returns true if a read has used the lease since the last call. */
+  boolean takeLeaseUsed() {
+    return lease != null && lease.takeUsed();
   }
 
   /** Returns true if the peer needs no ticks, or only for elections. An empty peer needs them to be dropped. */
@@ -257,11 +263,20 @@ final class RegionPeer {
     reads.requestReadIndex();
     membership.work();
     regionMerge.work();
+    publishLease();
     while (node.hasReady()) {
       handleReady(node.ready());
       updateRole();
+      publishLease();
     }
     snapshots.endUnneededOffer();
+  }
+
+  /** Called before the node's messages leave, see {@link Lease}. */
+  private void publishLease() {
+    if (lease == null) return;
+    long left = proposals.isChangingRegion() || RegionTransitions.isMergeSource(region) ? -1 : node.leaseTicksLeft();
+    lease.setLastTick(left < 0 ? -1 : ticker.lastTick() + left);
   }
 
   private void handleReady(Ready ready) {
@@ -285,7 +300,7 @@ final class RegionPeer {
     if (message instanceof Message.Heartbeat heartbeat && !node.isStreamingTo(heartbeat.to())) {
       message = heartbeat.withoutCommit();
     }
-    // A new commit index is not urgent: it travels with the next entries or at the next tick.
+    // A new commit index is not urgent: it travels with the next entries, heartbeat or notice of sleep.
     if (message instanceof Message.Append append) {
       delayedCommits.remove(append.to());
       if (append.entries().isEmpty() && node.isStreamingTo(append.to())) {
@@ -296,9 +311,14 @@ final class RegionPeer {
     sendNow(message);
   }
 
-  /** Sends the delayed commit indexes. */
-  void sendDelayedCommits() {
+  /** Called once per tick. Sends the delayed appends whose response shows if earlier ones were lost. */
+  void probeLaggingPeers() {
     if (delayedCommits.isEmpty()) return;
+    delayedCommits.values().removeIf(append -> node.matchIndex(append.to()) >= append.previousIndex());
+    sendDelayedCommits();
+  }
+
+  private void sendDelayedCommits() {
     delayedCommits.values().forEach(this::sendNow);
     delayedCommits.clear();
   }
@@ -405,14 +425,10 @@ final class RegionPeer {
     for (RegionState each : done.mergedTombstones()) peers.replaceByTombstone(each, done.sequence());
     regionMerge.onRegionChanged(before);
     endIfCaughtUp();
-    if (announced && region.getEpoch().getVersion() != before.getEpoch().getVersion()) {
-      peers.leadership.onLeading(region, leadershipTerm);
-    }
     updateRole();
-    boolean own = done.state().appliedTerm() == leadershipTerm;
-    if (leadershipTerm != 0 && own && !announced) {
-      announced = true;
-      peers.leadership.onLeading(region, leadershipTerm);
+    boolean own = leadershipTerm != 0 && done.state().appliedTerm() == leadershipTerm;
+    if (own && !closed && (lease == null || !region.equals(lease.region()))) {
+      lease = peers.leadership.onLeading(region, leadershipTerm);
     }
     reads.completeApplied();
     if (done.state().status() == RegionState.Status.TOMBSTONE) peers.onRemoved(this, done.state());
@@ -446,14 +462,17 @@ final class RegionPeer {
   private void updateRole() {
     long now = leads() ? node.term() : 0;
     if (now == leadershipTerm) return;
-    boolean wasAnnounced = announced;
     boolean hadLed = leadershipTerm != 0;
     leadershipTerm = now;
-    announced = false;
     if (!hadLed) return;
+    endLease();
     delayedCommits.clear();
     failRequests(RegionErrors.notLeader(region.getId(), leader()));
-    if (wasAnnounced) peers.leadership.onNotLeading(region.getId());
+  }
+
+  private void endLease() {
+    if (lease != null) peers.leadership.onNotLeading(lease);
+    lease = null;
   }
 
   private void failRequests(RegionException reason) {
@@ -478,10 +497,8 @@ final class RegionPeer {
     peers.elections.remove(this);
     deferredApplies.forEach(each -> each.work.ownProposals().forEach(proposals::failUndetermined));
     deferredApplies.clear();
-    boolean wasAnnounced = announced;
-    announced = false;
+    endLease();
     failRequests(reason);
-    if (wasAnnounced) peers.leadership.onNotLeading(region.getId());
     snapshots.close(reason);
   }
 

@@ -20,6 +20,7 @@ import nokv.spi.OwnMetrics;
 import nokv.spi.RegionHook;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
+import org.jspecify.annotations.Nullable;
 
 /*
  * How a store is put together
@@ -29,7 +30,7 @@ import nokv.spi.Timer;
  * - the regions (PeerRegistry, RegionPeer) use StoreIdentities, StoreLiveness, StoreMessenger and RaftLogWriter
  * - MessageReceiver, SnapshotReceiver, StoreGreeter, LocalRegionAccess and AdminHandler pass on to the regions what
  *   other processes send
- * - DiskHealth, RegionMonitor and LogTruncator check the regions that are awake or have changed
+ * - DiskHealth, PrimaryTracker, RegionMonitor and LogTruncator check the regions that are awake or have changed
  *
  * Two calls go the other way, as functions: the loop calls this class at the end of each round and when it stops, and
  * the registry has new peers created here.
@@ -59,6 +60,7 @@ public final class Store implements AutoCloseable {
   private final LocalRegionAccess regionAccess;
   private final RegionCatalog catalog;
   private final RegionSizes sizes;
+  private final PrimaryTracker primary;
   private final AdminHandler admin;
   private long lastCheckTick;
 
@@ -88,7 +90,8 @@ public final class Store implements AutoCloseable {
                 installed -> loop.post(() -> peer.onInstalled(installed)),
                 error -> loop.post(() -> registry.stopBroken(peer, error)),
                 commit -> registry.catchUpSource(commit.step().getOther()))));
-    logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers);
+    logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness);
+    primary = new PrimaryTracker(loop, options, peers, liveness, stores);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
@@ -184,12 +187,14 @@ public final class Store implements AutoCloseable {
   private void endRound() {
     peers.publish();
     catalog.publish();
+    primary.publish();
     logTruncator.work();
     logWriter.work();
   }
 
   private void stopRegions(RegionException reason) {
     peers.stopAll(reason);
+    primary.publish();
     catalog.publish();
   }
 
@@ -200,6 +205,7 @@ public final class Store implements AutoCloseable {
     disk.check();
     if (loop.stopReason() == null) liveness.check(disk.problem() == null).forEach(peers::onStoreChanged);
     peers.tick(now);
+    primary.gather();
     if (now - lastCheckTick >= options.electionTicks() / 3) {
       lastCheckTick = now;
       monitor.check(now);
@@ -223,6 +229,11 @@ public final class Store implements AutoCloseable {
   /** Returns the part that measures the regions for the catalog. */
   public RegionSizes sizes() {
     return sizes;
+  }
+
+  /** Returns the part that knows the primary; null = the leaders are spread. */
+  public @Nullable PrimaryTracker primary() {
+    return options.together() ? primary : null;
   }
 
   /** Returns true while the disk is full or hangs. */

@@ -51,6 +51,7 @@ final class StoreLiveness {
     long lost = NEVER;
     /** The last message before the store has left. */
     long left = NEVER;
+    long returned;
     boolean saysAbsent;
     long signalled = NEVER;
     boolean signalledAbsent;
@@ -148,6 +149,7 @@ final class StoreLiveness {
     long now = loop.ticksRun();
     boolean silent = isQuiet(contact, electionTicks + signTicks);
     if (contact.state == State.PRESENT) contact.left = contact.heard;
+    else contact.returned = now;
     boolean wasSlow = contact.state == State.SILENT && !silent && contact.left > contact.lost
         && !isLong(now - contact.left);
     if (wasSlow || now - contact.patienceChanged > (long) CALM_ELECTIONS * electionTicks) {
@@ -188,6 +190,16 @@ final class StoreLiveness {
   /** Returns true if a store takes part in the groups of its peers. It may be this one. */
   boolean isPresent(long store) {
     return store == storeId ? present : contact(store).state == State.PRESENT;
+  }
+
+  /** Returns true if another store is not present, or has not been for so many ticks yet. */
+  boolean wasAnyAway(long ticks) {
+    for (var each : contacts.entrySet()) {
+      Contact contact = each.getValue();
+      boolean away = contact.state != State.PRESENT || loop.ticksRun() - contact.returned < ticks;
+      if (away && !stores.isRemoved(each.getKey())) return true;
+    }
+    return false;
   }
 
   /** Returns true if a peer's store is silent or has lost the peer's data. */

@@ -19,11 +19,15 @@ import nokv.spi.Options;
  * @param pinnedBytes bytes of the log that may be kept for raft alone
  * @param mailboxBytes maximum bytes of events waiting for the store loop
  * @param feedHistoryBytes bytes that may be applied after the position of a feed
+ * @param together true if all leaders are kept on one store
  */
 public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks, long entryBytes, long cacheBytes,
-    long keepBytes, long pinnedBytes, long mailboxBytes, long feedHistoryBytes) {
+    long keepBytes, long pinnedBytes, long mailboxBytes, long feedHistoryBytes, boolean together) {
   /** The options that the provider declares. */
   public static final List<Option> DECLARED = List.of(
+      Option.oneOf("leaders", "spread", "`spread`: all stores lead regions, for data that outgrow one machine. "
+          + "`together`: one store, the primary, leads all regions and issues the timestamps, which is faster if the "
+          + "data fit one machine. Must be the same on every store; a restart changes it.", "spread", "together"),
       Option.of("tick", Option.Type.DURATION, "50ms",
           "The raft groups' unit of time. Must be the same on every store. Longer: fewer elections on slow or distant "
               + "hosts, but a longer pause when a leader is lost.")
@@ -37,9 +41,11 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
       Option.of("entry_cache_size", Option.Type.SIZE, "16MiB", "Size of the cache for log entries of all regions. It "
           + "serves peers that lag slightly; older entries are read from disk."),
       Option.of("log_keep", Option.Type.SIZE, "32MiB",
-          "Size of a region's log that is kept for slow peers. A peer that lags further receives a snapshot."),
+          "Size of a region's log that is kept for slow peers. A peer that lags further receives a snapshot. With "
+              + "`leaders = together`, up to a quarter of the store's data is kept while another store is away."),
       Option.of("log_limit", Option.Type.SIZE, "512MiB", "Size of the store's log that may be kept only for raft. "
-          + "Above it, the oldest entries are dropped; a store that was away for longer receives snapshots."),
+          + "Above it, the oldest entries are dropped; a store that was away for longer receives snapshots. It "
+          + "grows like `log_keep`."),
       Option.of("mailbox_size", Option.Type.SIZE, "8MiB",
           "Maximum size of pending messages and commands. Above it, messages are dropped, which raft tolerates, and "
               + "commands are refused as busy. Those above 256 KiB are counted apart."),
@@ -67,7 +73,7 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
     }
     return new StoreOptions(tick, (int) election, (int) heartbeat, options.size("entry_size"),
         options.size("entry_cache_size"), options.size("log_keep"), options.size("log_limit"),
-        options.size("mailbox_size"), options.size("feed_history_size"));
+        options.size("mailbox_size"), options.size("feed_history_size"), options.text("leaders").equals("together"));
   }
 
   RaftOptions raft(long peer) {

@@ -98,7 +98,7 @@ final class PlacementPlannerTest {
     }
     var text = new StringBuilder();
     for (Operator operator : PlacementPlanner.plan(view(stores, regions, underWay),
-        Integer.parseInt(command.options().get("replicas")))) {
+        Integer.parseInt(command.options().get("replicas")), true)) {
       text.append("region ").append(operator.regionId()).append(": ").append(operator).append(", since ")
           .append(operator.reason()).append('\n');
     }
@@ -199,7 +199,7 @@ final class PlacementPlannerTest {
   private static List<Operator> decide(List<StoreView> stores, Map<Long, RegionStatus> regions) {
     return PlacementPlanner.plan(view(stores,
         regions.values().stream().sorted(Comparator.comparingLong(region -> region.getRegion().getId())).toList(),
-        List.of()), 3);
+        List.of()), 3, true);
   }
 
   private static RegionStatus carriedOut(Operator operator, RegionStatus status) {

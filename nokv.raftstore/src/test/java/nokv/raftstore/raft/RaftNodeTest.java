@@ -68,7 +68,7 @@ class RaftNodeTest {
     node.step(Message.AppendResponse.accepted(2, 1, node.term(), node.lastIndex()));
     node.tick();
     answerRound(node, work(node));
-    assertTrue(leader(node).hasLease());
+    assertTrue(leader(node).leaseTicksLeft() >= 0);
     return node;
   }
 
@@ -85,7 +85,7 @@ class RaftNodeTest {
   void theLeaseEndsWhenNoMajorityAnswers() {
     var node = leaderWithLease();
     int ticks = 0;
-    for (; leader(node).hasLease(); ticks++) node.tick();
+    for (; leader(node).leaseTicksLeft() >= 0; ticks++) node.tick();
     assertTrue(ticks < 10 - 1, "it lasted " + ticks + " ticks, but others may be elected after 10");
     node.readIndex(7);
     assertTrue(node.ready().readStates().isEmpty(), "read without a lease and without a round");
@@ -99,7 +99,7 @@ class RaftNodeTest {
     for (int i = 0; i < 12; i++) {
       node.tick();
       answerRound(node, work(node));
-      assertFalse(leader(node).hasLease(), "the one asked may still be on its way to be elected");
+      assertFalse(leader(node).leaseTicksLeft() >= 0, "the one asked may still be on its way to be elected");
     }
   }
 

@@ -3,6 +3,7 @@ package nokv.raftstore.store;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -21,6 +22,7 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.SplitRegion;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.Stages;
 import nokv.testkit.Simulation;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +31,9 @@ import org.jspecify.annotations.Nullable;
  * A complete cluster in one thread, driven by one seed: three to seven stores with several regions, clients with a
  * {@link Workload}, an operator who splits and merges regions, moves peers and transfers leaders, and all kinds of
  * faults. Stores lose power at any step and keep any part of their unsynced data; disks fail or fill up; messages are
- * lost, delayed, duplicated and reordered; links between stores break in one or both directions; wall clocks step.
+ * lost, delayed, duplicated and reordered; links between stores break in one or both directions; wall clocks step;
+ * store loops pause, and commands stall between their check and their evaluation. Half of the clients are in the
+ * process of a store, and in some runs the leaders stay together.
  * {@link GroupInvariants} are checked after every step. The clients' observations are checked at the end, after all
  * faults have stopped.
  */
@@ -53,6 +57,8 @@ final class ClusterSimulation {
   private final Workload workload;
   private final GroupInvariants invariants = new GroupInvariants();
   private final List<WorkloadClient> clients = new ArrayList<>();
+  /** By client: the run of a store in whose process it is. */
+  private final Map<Integer, Store> hosts = new HashMap<>();
   /** Time of each client's next action; {@code Long.MAX_VALUE} while it waits for a response. */
   private final long[] next;
   private final Network operator;
@@ -76,9 +82,10 @@ final class ClusterSimulation {
     faultIntervalMillis = 300 + lot.nextInt(1500);
     movesRegions = lot.nextInt(4) > 0;
     boolean small = lot.nextBoolean();
-    Map<String, String> options = small
+    var options = new HashMap<>(small
         ? Map.of("log_limit", "128KiB", "log_keep", "4KiB", "entry_cache_size", "2KiB")
-        : Map.of("log_limit", "256KiB", "log_keep", "32KiB");
+        : Map.of("log_limit", "256KiB", "log_keep", "32KiB"));
+    if (seed % 3 == 0) options.put("leaders", "together");
     String[][] bounds = {{}, {"k"}, {"h", "p"}, {"e", "j", "r"}};
     cluster = new SimulatedCluster(seed, size, options, bounds[lot.nextInt(bounds.length)]);
     world = cluster.world;
@@ -86,16 +93,20 @@ final class ClusterSimulation {
     cluster.network.delayMillis = 2;
     workload = new Workload(lot.nextInt(4) == 0);
     operator = cluster.network.of(OPERATOR);
-    for (int i = 0; i < CLIENTS; i++) clients.add(client(i));
+    for (int i = 0; i < CLIENTS; i++) clients.add(client(i, null));
     next = new long[CLIENTS];
   }
 
-  private WorkloadClient client(int number) {
+  /** @param host the store in whose process the client is; null = none */
+  private WorkloadClient client(int number, @Nullable SimulatedStore host) {
     var life = world.start();
     var settings = new Router.Settings(8, Duration.ofSeconds(10), Duration.ofSeconds(3));
-    var router = new Router(life.environment(), cluster.network.of(FIRST_CLIENT + number), cluster.topology, settings);
-    return new WorkloadClient(new RaftStore(life.environment(), router, cluster.oracle, 1 << 20, Duration.ofHours(1)),
-        workload,
+    Network network = cluster.network.of(FIRST_CLIENT + number);
+    RaftStore store = host != null
+        ? host.localClient(life.environment(), network)
+        : new RaftStore(life.environment(), new Router(life.environment(), network, cluster.topology, settings),
+            cluster.oracle, 1 << 20, Duration.ofHours(1));
+    return new WorkloadClient(store, workload,
         random, () -> {
           var passed = new CompletableFuture<Void>();
           life.schedule(Duration.ofMillis(random.nextInt(random.nextInt(8) == 0 ? 4000 : 200)),
@@ -166,6 +177,7 @@ final class ClusterSimulation {
   private void step() {
     cluster.step();
     for (SimulatedStore store : cluster.stores) if (store.ranLast()) invariants.checkStore(store);
+    cluster.checkLeases();
     Throwable wrong = failure;
     if (wrong != null) throw new AssertionError(wrong.getMessage(), wrong);
     String seen = workload.wrong();
@@ -185,11 +197,19 @@ final class ClusterSimulation {
       if (next[i] > world.nanos()) continue;
       int number = i;
       next[i] = Long.MAX_VALUE;
-      clients.get(i).step().whenComplete((done, error) -> {
+      if (i >= CLIENTS / 2) moveIntoStore(i, cluster.stores.get(i - CLIENTS / 2));
+      Runnable operation = () -> clients.get(number).step().whenComplete((done, error) -> {
         next[number] = world.nanos() + within(150);
         if (error != null) failure = Stages.cause(error);
       });
+      if (random.nextBoolean()) operation.run();
+      else new LoopScope().run(operation);
     }
+  }
+
+  private void moveIntoStore(int number, SimulatedStore host) {
+    if (!host.isUp() || host.store.equals(hosts.put(number, host.store))) return;
+    clients.set(number, client(number, host));
   }
 
   private void compare() {
@@ -200,7 +220,7 @@ final class ClusterSimulation {
 
   private void injectFault() {
     SimulatedStore store = cluster.any();
-    switch (random.nextInt(13)) {
+    switch (random.nextInt(15)) {
       case 0, 1 -> {
         if (cluster.stores.stream().filter(each -> !each.isUp()).count() < cluster.stores.size() / 2) crash(store);
       }
@@ -217,6 +237,10 @@ final class ClusterSimulation {
         cluster.network.loss = random.nextInt(4) * 0.08;
         cluster.network.duplication = random.nextInt(3) * 0.1;
         cluster.network.delayMillis = 1 + random.nextInt(4) * random.nextInt(30);
+      }
+      case 12 -> store.stallCommands(Duration.ofNanos(within(4000)));
+      case 13 -> {
+        if (store.isUp()) store.pauseLoop(Duration.ofNanos(within(1500)));
       }
       default -> {
         if (store.isUp()) store.stepClock(Duration.ofMinutes(random.nextInt(601) - 300));

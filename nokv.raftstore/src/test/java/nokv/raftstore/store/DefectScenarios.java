@@ -4,25 +4,35 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
+import nokv.api.Entry;
 import nokv.api.Timestamp;
 import nokv.api.TransactionOptions;
+import nokv.raftstore.proto.BatchRollback;
+import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Commit;
+import nokv.raftstore.proto.Get;
 import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.txn.client.LockGarbageCollector;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sequences of events in which a single defect in the product breaks a guarantee. Each ends well without the defect;
@@ -129,6 +139,135 @@ enum DefectScenarios {
     }
   },
 
+  /** Store 1 transfers its leadership, and hears nothing afterwards. */
+  A_TRANSFER_ENDS_THE_LEASE {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      put(script, 'a', 1);
+      awaitLease(script);
+      script.cluster.network.filter = (from, to, said) -> to == 1 && !(said instanceof Message.AppendResponse);
+      RegionPeer leader = script.peer(1, 1);
+      script.store(1).store.loop.post(() -> leader.handle(() -> leader.transferLeadership(script.peer(2, 1).self())));
+      script.runUntil("the new leader", () -> script.leader(1) == 2);
+      script.pass(Duration.ofMillis(100));
+      script.settle();
+    }
+  },
+  /** The other stores apply a split before its leader can, and one of them takes a write for the new region. */
+  A_SPLIT_ENDS_THE_LEASE {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      put(script, 'x', 1);
+      awaitLease(script);
+      script.store(1).hangLog(true);
+      var _ = script.store(1).endpoint.handle(RegionChangeTest.split("h", 9, 91L, 92L, 93L)
+          .setContext(SimulatedCluster.context(script.region(1))).build());
+      script.runUntil("the split on the others", () -> script.store(2).store.peers.findActive(9) != null
+          && script.store(3).store.peers.findActive(9) != null);
+      script.elect(2, 9);
+      var lead = script.get(script.store(2).regions.confirmLeadership(SimulatedCluster.context(script.region(9))));
+      long version = script.get(script.cluster.oracle.next());
+      script.get(script.store(2).regions.propose(lead,
+          List.of(new EngineBatch.Entry(0, new byte[] {'x'}, version, Kind.PUT, version, 0, new byte[] {2}))));
+      assertUnknownOr(2, readAtStore(script, 'x'), seed);
+      script.store(1).hangLog(false);
+      script.settle();
+    }
+  },
+  /**
+   * Store 2 resumes after a pause, and confirms a lease of store 1 before it counts the ticks of that pause. Then store
+   * 3 asks for its vote.
+   */
+  A_PROMISE_OUTLASTS_THE_LEASE {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      script.partition(List.of(Set.of(1L, 2L), Set.of(2L, 3L)));
+      var heartbeats = new AtomicInteger();
+      script.cluster.network.filter = (from, to, said) -> {
+        if (to == 2 && said instanceof Message.Heartbeat) heartbeats.incrementAndGet();
+        return false;
+      };
+      awaitLease(script);
+      // Asking for the lease keeps its leader awake.
+      Lease lease = script.store(1).regions.leaseOf(new byte[0]);
+      script.runUntil("a heartbeat", () -> lease.isValid() && heartbeats.get() >= 8);
+      long resumed = script.cluster.world.nanos() + 302_000_000;
+      script.store(2).pauseLoop(Duration.ofMillis(302));
+      script.runUntil("the response", () -> lease.isValid() && script.cluster.world.nanos() > resumed + 2_000_000);
+      script.partition(List.of(Set.of(2L, 3L)));
+      RegionPeer rival = script.peer(3, 1);
+      script.runUntil("another leader", () -> {
+        script.store(3).store.loop.post(() -> rival.handle(() -> {
+          rival.ticker.wake();
+          rival.node.campaign();
+        }));
+        script.pass(Duration.ofMillis(5));
+        return script.leader(1) != 1;
+      });
+      script.settle();
+    }
+  },
+  /** A read stalls at store 1, which then loses the region and erases its keys. */
+  A_STALLED_READ_FINDS_ITS_KEY {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      put(script, 'a', 1);
+      script.store(1).stallCommands(Duration.ofSeconds(30));
+      var read = script.store(1).endpoint.handle(Request.newBuilder().setGet(Get.newBuilder().setKey(key('a')))
+          .setContext(SimulatedCluster.context(script.region(1))).build());
+      script.pass(Duration.ofMillis(100));
+      eraseAtFirstStore(script);
+      Response response = script.get(read);
+      assertTrue(response.hasRegionError() || response.getGet().hasEntry(), "a key is missing, seed " + seed);
+    }
+  },
+  /** The same for a client in the process of store 1. */
+  A_STALLED_LOCAL_READ_FINDS_ITS_KEY {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      put(script, 'a', 1);
+      awaitLease(script);
+      long version = script.get(script.cluster.oracle.next());
+      script.store(1).stallLocalRead(() -> eraseAtFirstStore(script));
+      assertUnknownOr(1, script.store(1).localReader().get(0, new byte[] {'a'}, version), seed);
+      assertNull(script.store(1).engine.get(0, new byte[] {'a'}, Timestamp.MAX), "the read did not stall");
+    }
+  },
+  /** Store 1 has found its region without locks. Then a transaction commits, whose second key stays locked. */
+  A_LOCAL_READ_MEETS_A_NEW_LOCK {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      put(script, 'z', 2);
+      awaitSearchForLocks(script);
+      long start = script.get(script.cluster.oracle.next());
+      for (char key : new char[] {'a', 'z'}) {
+        script.get(script.router.send(new byte[] {(byte) key}, prewrite(start, key)));
+      }
+      commitPrimary(script, start);
+      assertUnknownOr(1, readAtStore(script, 'z'), seed);
+      awaitSearchForLocks(script);
+      assertUnknownOr(1, readAtStore(script, 'z'), seed);
+    }
+  },
+  /** A delayed prewrite arrives after its rollback, and after store 1 has found its region without locks. */
+  A_SEARCH_FOR_LOCKS_KEEPS_ROLLBACKS {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      long start = script.get(script.cluster.oracle.next());
+      script.get(script.router.send(new byte[] {'a'},
+          Request.newBuilder().setBatchRollback(BatchRollback.newBuilder().addKeys(key('a')).setStartVersion(start))));
+      awaitSearchForLocks(script);
+      assertEquals(1, script.get(script.router.send(new byte[] {'a'}, prewrite(start, 'a'))).getPrewrite()
+          .getErrorsCount(), "a transaction locks a key after its rollback, seed " + seed);
+    }
+  },
   /**
    * Store 1 sleeps as a leader without locks, while store 2 has the lock of a committed transaction. The safe point
    * would let the proof of that commit be dropped.
@@ -307,6 +446,42 @@ enum DefectScenarios {
       }
       return happened.get();
     });
+  }
+
+  private static void put(ScriptedCluster script, char key, int value) {
+    script.get(script.client.writeAsync(
+        new nokv.api.WriteBatch().put(ColumnFamily.DEFAULT, new byte[] {(byte) key}, new byte[] {(byte) value})));
+  }
+
+  /** Reads as a client in the process of store 1 does. */
+  private static @Nullable Entry readAtStore(ScriptedCluster script, char key) {
+    return script.store(1).localReader().get(0, new byte[] {(byte) key}, script.get(script.cluster.oracle.next()));
+  }
+
+  @SuppressWarnings("ReferenceEquality")
+  private static void assertUnknownOr(int value, @Nullable Entry read, long seed) {
+    assertTrue(read == LocalReader.UNKNOWN || read != null && read.value()[0] == value,
+        "a read has missed an acknowledged write, seed " + seed);
+  }
+
+  private static void awaitLease(ScriptedCluster script) {
+    script.runUntil("a lease", () -> {
+      script.cluster.read(script.store(1), script.region(1), 0);
+      script.pass(Duration.ofMillis(5));
+      return script.store(1).regions.leaseOf(new byte[0]).isValid();
+    });
+  }
+
+  private static void awaitSearchForLocks(ScriptedCluster script) {
+    awaitLease(script);
+    for (int i = 0; i < 200; i++) readAtStore(script, 'm');
+  }
+
+  private static void eraseAtFirstStore(ScriptedCluster script) {
+    Peer first = script.peer(1, 1).self();
+    script.cluster.administer(1, region -> Request.newBuilder()
+        .setChangePeer(ChangePeer.newBuilder().setChange(ChangePeer.Change.REMOVE).setPeer(first)));
+    script.runUntil("the erasure", () -> script.store(1).engine.find(0, new byte[] {'a'}, Timestamp.MAX) == null);
   }
 
   /** A sleeping leader does not notice that it is alone. */

@@ -57,6 +57,20 @@ public final class InjectedDefects {
     return Integer.MAX_VALUE;
   }
 
+  public static boolean never(Object any) {
+    return false;
+  }
+
+  public static void nothing(Object any) {}
+
+  public static void neverWithdrawn(Lease lease, long tick) {
+    if (tick >= 0) lease.setLastTick(tick);
+  }
+
+  public static boolean leadsForEver(RegionAccess regions, Object region, long term) {
+    return true;
+  }
+
   /** Lets no time pass for a leader while it sleeps. */
   public static void notSkipped(Object leader, int ticks) {}
 

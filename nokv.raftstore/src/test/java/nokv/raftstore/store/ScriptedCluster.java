@@ -50,6 +50,7 @@ final class ScriptedCluster {
   private void step() {
     cluster.step();
     for (SimulatedStore store : cluster.stores) if (store.ranLast()) invariants.checkStore(store);
+    cluster.checkLeases();
   }
 
   void runUntil(String what, BooleanSupplier holds) {

@@ -155,6 +155,24 @@ final class SimulatedCluster {
     if (wrong != null) fail(wrong);
   }
 
+  /** Fails if a store may read under its lease while another one leads the region in a later term. */
+  void checkLeases() {
+    for (SimulatedStore elected : stores) {
+      if (!elected.ranLast()) continue;
+      for (RegionPeer peer : elected.store.peers.busy()) {
+        if (peer.isClosed() || !peer.leads()) continue;
+        for (SimulatedStore other : stores) {
+          Lease lease = other.isUp() ? other.regions.leaseOf(peer.region().getStartKey().toByteArray()) : null;
+          if (lease == null || lease.region().getId() != peer.region().getId()) continue;
+          if (lease.term() < peer.node.term() && lease.isValid()) {
+            fail("store " + other.id + " has a lease on region " + lease.region().getId() + ", which store "
+                + elected.id + " leads in a later term, seed " + seed);
+          }
+        }
+      }
+    }
+  }
+
   SimulatedStore any() {
     return stores.get(world.random().nextInt(stores.size()));
   }
@@ -221,7 +239,7 @@ final class SimulatedCluster {
   /** Reads a key through a store, if that leads the region. The read must see every write acknowledged before. */
   void read(SimulatedStore store, Region region, int key) {
     long least = acknowledged[key];
-    store.regions.confirmLeadership(context(region)).whenComplete((lead, error) -> {
+    store.regions.confirmByLease(context(region)).whenComplete((lead, error) -> {
       if (error != null) {
         refusal(error);
         return;

@@ -1,19 +1,24 @@
 package nokv.raftstore.store;
 
 import com.codahale.metrics.MetricRegistry;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.admin.ClusterId;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.net.KnownStores;
+import nokv.raftstore.net.LocalNetwork;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.net.StoreEndpoint;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.placement.PlacementService;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.raftstore.txn.server.RegionLoadStats;
 import nokv.raftstore.txn.server.TransactionScheduler;
 import nokv.spi.EngineBatch;
@@ -54,6 +59,8 @@ final class SimulatedStore {
   RegionAccess regions;
   StoreEndpoint endpoint;
   private TransactionScheduler commands;
+  private long stalledUntil;
+  private @Nullable Runnable beforeLocalRead;
   private boolean faulty;
   private boolean full;
   private HangingLog hangingLog = new HangingLog();
@@ -101,12 +108,16 @@ final class SimulatedStore {
         hangingLog.over(engine), known, own);
     regions = store.regionAccess();
     regions.listen(listener);
-    commands = new TransactionScheduler(environment, environment.io(), engine, regions, store.safePoint(),
+    Executor reads = stallable(life);
+    commands = new TransactionScheduler(new Environment(life, reads, environment.background(), life,
+        environment.random(), environment.memory(), environment.metrics()), reads, watched(engine), regions,
+        store.safePoint(),
         store.recentWrites(), 1 << 20);
     var placed = placement == null
         ? null
         : new PlacementService(environment, placement, topology, known, store.identities, store.safePoint(),
-            store.feedHistory(), engine, regions, store.catalog(), store::isUnwritable, commands.loadStats());
+            store.feedHistory(), engine, regions, store.catalog(), store::isUnwritable, commands.loadStats(),
+            store.primary() == null);
     endpoint = store.endpoint(request -> placed != null && PlacementService.isFor(request)
         ? placed.handle(request)
         : commands.handle(request));
@@ -119,6 +130,57 @@ final class SimulatedStore {
       placed.start(router, oracle, client.changeFeeds());
     }
     ClusterId.initialize(environment, router, store.identities);
+  }
+
+  /** Returns the executor of commands, whose tasks wait during a {@link #stallCommands stall}. */
+  private Executor stallable(Simulation.Node process) {
+    Executor io = environment.io();
+    return task -> {
+      if (stalledUntil > world.nanos()) process.schedule(Duration.ofNanos(stalledUntil - world.nanos()), task);
+      else io.execute(task);
+    };
+  }
+
+  private StorageEngine watched(StorageEngine real) {
+    return (StorageEngine) Proxy.newProxyInstance(StorageEngine.class.getClassLoader(),
+        new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> {
+          if (method.getName().equals("getEntry") && beforeLocalRead instanceof Runnable events) {
+            beforeLocalRead = null;
+            events.run();
+          }
+          try {
+            return method.invoke(real, arguments);
+          } catch (InvocationTargetException e) {
+            throw e.getCause();
+          }
+        });
+  }
+
+  /** Stalls the commands that begin within some time until its end, between their check and their evaluation. */
+  void stallCommands(Duration time) {
+    stalledUntil = world.nanos() + time.toNanos();
+  }
+
+  /** Stalls the next read of this process's own clients after its checks, while any events happen. */
+  void stallLocalRead(Runnable events) {
+    beforeLocalRead = events;
+  }
+
+  /**
+   * Returns a client in the process of this store. It outlives a crash, after which it no longer reaches this store.
+   *
+   * @param others its way to the other stores
+   */
+  RaftStore localClient(Environment own, Network others) {
+    var router = new Router(own, new LocalNetwork(others, id, endpoint, own.timer()), topology,
+        Router.Settings.of(topology));
+    return new RaftStore(own, router, oracle, 1 << 20, Duration.ofHours(1), () -> {
+      throw new UnsupportedOperationException();
+    }, localReader(), null);
+  }
+
+  LocalReader localReader() {
+    return commands.localReader();
   }
 
   /**
@@ -196,6 +258,11 @@ final class SimulatedStore {
   void pause(Duration time) {
     life.pause(time);
     network.pause(id, time);
+  }
+
+  /** Like {@link #pause}, but messages reach the mailbox of the store loop meanwhile. */
+  void pauseLoop(Duration time) {
+    life.pause(time);
   }
 
   /** Delays the completion of each further log append. */

@@ -28,6 +28,7 @@ import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Scan;
 import nokv.raftstore.proto.ScanResult;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.feed.ChangeSource.Detail;
@@ -43,6 +44,8 @@ final class ClusterReader {
   private static final int PAGE_BYTES = 1 << 20;
   /** Limit of one answer with several keys, well below that of a message. */
   private static final int BATCH_BYTES = 8 << 20;
+  /** More keys would hold up a caller that must not block. */
+  private static final int MAX_KEYS_HERE = 256;
 
   private final Operation.Parts parts;
   /** Null = read from leaders. */
@@ -67,7 +70,27 @@ final class ClusterReader {
   }
 
   CompletionStage<@Nullable Entry> get(int family, byte[] key, long version) {
-    return get(family, key.clone(), version, parts.begin());
+    Entry here = getHere(family, key.clone(), version);
+    return isKnown(here) ? CompletableFuture.completedFuture(here) : get(family, key.clone(), version, parts.begin());
+  }
+
+  /** Reads a key from the store of this process, see {@link LocalReader#get}. */
+  @Nullable
+  Entry getHere(int family, byte[] key, long version) {
+    return parts.local() instanceof LocalReader local ? local.get(family, key, version) : LocalReader.UNKNOWN;
+  }
+
+  @SuppressWarnings("ReferenceEquality")
+  static boolean isKnown(@Nullable Entry read) {
+    return read != LocalReader.UNKNOWN;
+  }
+
+  /** Announces keys to the store of this process. Returns false unless it leads all of them. */
+  boolean prefetchHere(int family, List<byte[]> keys) {
+    if (!(parts.local() instanceof LocalReader local)) return false;
+    for (byte[] key : keys) if (!local.leads(key)) return false;
+    local.prefetch(family, keys);
+    return true;
   }
 
   CompletionStage<@Nullable Entry> get(int family, byte[] key, long version, Operation operation) {
@@ -84,7 +107,16 @@ final class ClusterReader {
 
   /** Returns the entries in the order of the keys; null for a missing key. */
   CompletionStage<List<@Nullable Entry>> multiGet(int family, List<byte[]> given, long version) {
-    return multiGet(family, given, version, parts.begin());
+    if (given.size() > MAX_KEYS_HERE || !prefetchHere(family, given)) {
+      return multiGet(family, given, version, parts.begin());
+    }
+    var entries = new ArrayList<@Nullable Entry>(given.size());
+    for (byte[] key : given) {
+      Entry here = getHere(family, key.clone(), version);
+      if (!isKnown(here)) return multiGet(family, given, version, parts.begin());
+      entries.add(here);
+    }
+    return CompletableFuture.completedFuture(entries);
   }
 
   /** Like {@link #multiGet}, but fails earlier, so that there is time left to read the keys one by one. */

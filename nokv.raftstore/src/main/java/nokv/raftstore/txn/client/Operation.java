@@ -4,13 +4,16 @@ import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import nokv.api.UnavailableException;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.LockInfo;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.Timer;
+import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -25,8 +28,12 @@ final class Operation {
   /** Part of a commit's time that is kept for its last steps: the rollback, or the question whether it succeeded. */
   private static final double ENDING = 0.2;
 
-  /** The components that all operations of a client use. */
-  record Parts(Environment environment, Router router, Oracle oracle) {
+  /**
+   * The components that all operations of a client use.
+   *
+   * @param local null = this process has no store
+   */
+  record Parts(Environment environment, Router router, Oracle oracle, @Nullable LocalReader local) {
     Operation begin() {
       return new Operation(this, router.forOperation());
     }
@@ -72,13 +79,15 @@ final class Operation {
     var requested = parts.oracle.next();
     if (requested.toCompletableFuture().isDone()) return requested;
     var result = new CompletableFuture<Long>();
+    // The requests that follow the timestamps of one scope then share a frame.
+    Executor next = LoopScope.isActive() ? router::runOnNetwork : Runnable::run;
     Timer.Cancellable limit = parts.environment.timer().schedule(
         Duration.ofNanos(remaining),
         () -> result.completeExceptionally(new UnavailableException("no timestamp received before the deadline; is the "
             + "timestamp service or a majority of the stores running?")));
     requested.whenComplete((timestamp, error) -> {
       limit.cancel();
-      if (error == null) result.complete(timestamp);
+      if (error == null) next.execute(() -> result.complete(timestamp));
       else result.completeExceptionally(Stages.cause(error));
     });
     return result;

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import nokv.api.Entry;
 import nokv.api.KvStore;
 import nokv.spi.txn.FamilyKey;
@@ -25,7 +26,7 @@ final class PrefetchedReads {
   private final ReadAhead singleReads;
   private final long version;
   private final long maxBytes;
-  private volatile Map<FamilyKey, CompletionStage<@Nullable Entry>> prefetched = Map.of();
+  private volatile Map<FamilyKey, Supplier<CompletionStage<@Nullable Entry>>> prefetched = Map.of();
   /** Empty = the key does not exist. */
   private final Map<FamilyKey, Optional<Entry>> results = new HashMap<>();
   private long resultBytes;
@@ -38,39 +39,49 @@ final class PrefetchedReads {
     singleReads = new ReadAhead(reads, version);
   }
 
+  /** Returns true if all keys were in the last announcement. */
+  boolean wereAnnounced(int family, List<byte[]> keys) {
+    var announced = prefetched;
+    for (byte[] key : keys) if (!announced.containsKey(new FamilyKey(family, key))) return false;
+    return true;
+  }
+
   /** Fetches keys in advance. Invalid keys are ignored here; reading them reports the error. */
   void prefetch(int family, List<byte[]> keys) {
-    List<FamilyKey> distinct = keys.stream().filter(key -> key.length <= KvStore.MAX_KEY_BYTES)
-        .map(key -> new FamilyKey(family, key.clone())).distinct().toList();
-    var coming = new HashMap<FamilyKey, CompletionStage<@Nullable Entry>>();
+    if (reads.prefetchHere(family, keys)) return;
+    var coming = new HashMap<FamilyKey, Supplier<CompletionStage<@Nullable Entry>>>();
     var unread = new ArrayList<FamilyKey>();
-    for (FamilyKey key : distinct) {
-      if (result(key) instanceof Optional<Entry> known)
-        coming.put(key, CompletableFuture.completedFuture(known.orElse(null)));
-      else
-        unread.add(key);
-    }
-    CompletionStage<List<@Nullable Entry>> all = reads.prefetch(family, unread.stream().map(FamilyKey::key).toList(),
-        version).thenApply(entries -> {
-          for (int i = 0; i < unread.size(); i++) keep(unread.get(i), entries.get(i));
-          return entries;
-        });
-    for (int i = 0; i < unread.size(); i++) {
-      int at = i;
-      coming.put(unread.get(i), all.thenApply(entries -> entries.get(at)));
+    var all = new CompletableFuture<List<@Nullable Entry>>();
+    for (byte[] given : keys) {
+      var key = new FamilyKey(family, given.clone());
+      if (given.length > KvStore.MAX_KEY_BYTES || coming.containsKey(key)) continue;
+      if (result(key) instanceof Optional<Entry> known) {
+        coming.put(key, () -> CompletableFuture.completedFuture(copy(known.orElse(null))));
+        continue;
+      }
+      int at = unread.size();
+      unread.add(key);
+      coming.put(key, () -> all.thenApply(entries -> copy(entries.get(at))));
     }
     prefetched = coming;
+    reads.prefetch(family, unread.stream().map(FamilyKey::key).toList(), version).whenComplete((entries, failure) -> {
+      for (int i = 0; failure == null && maxBytes > 0 && i < unread.size(); i++) keep(unread.get(i), entries.get(i));
+      if (failure == null) all.complete(entries);
+      else all.completeExceptionally(failure);
+    });
   }
 
   CompletionStage<@Nullable Entry> get(int family, byte[] given) {
     var key = new FamilyKey(family, given.clone());
+    Entry here = reads.getHere(family, key.key(), version);
+    if (ClusterReader.isKnown(here)) return CompletableFuture.completedFuture(here);
     if (result(key) instanceof Optional<Entry> known)
       return CompletableFuture.completedFuture(copy(known.orElse(null)));
-    CompletionStage<@Nullable Entry> coming = prefetched.get(key);
+    var coming = prefetched.get(key);
     // The combined request fails if one region is unavailable; a separate read of this key may still succeed.
     return coming == null
         ? read(key)
-        : coming.thenApply(PrefetchedReads::copy).exceptionallyCompose(RequestDeadline.inherit(failure -> read(key)));
+        : coming.get().exceptionallyCompose(RequestDeadline.inherit(failure -> read(key)));
   }
 
   private CompletionStage<@Nullable Entry> read(FamilyKey key) {

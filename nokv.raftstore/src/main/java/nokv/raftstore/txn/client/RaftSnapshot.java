@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
@@ -71,6 +72,14 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
       Limits.checkKey(key);
       return prefetchedReads.get(family.id(), key);
     });
+  }
+
+  @Override
+  public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
+    if (keys.isEmpty() || !prefetchedReads.wereAnnounced(family.id(), keys)) return super.multiGet(family, keys);
+    var values = new ArrayList<byte @Nullable []>(keys.size());
+    for (byte[] key : keys) values.add(get(family, key));
+    return values;
   }
 
   @Override

@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -41,6 +42,7 @@ import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.RangeSize;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
@@ -52,6 +54,7 @@ import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.KeyHistory;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.Primary;
 import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.RegionLookup;
 import nokv.spi.txn.RequestDeadline;
@@ -88,6 +91,7 @@ public final class RaftStore extends AbstractAsyncReader
   private final ReadTimestampReporter timestampReporter;
   private final Supplier<BackupTarget> backupTarget;
   private final Feeds feeds;
+  private final @Nullable Primary primary;
   private volatile boolean closed;
 
   /**
@@ -96,22 +100,25 @@ public final class RaftStore extends AbstractAsyncReader
   public RaftStore(Environment environment, Router router, Oracle oracle, long maxTransactionBytes, Duration lease) {
     this(environment, router, oracle, maxTransactionBytes, lease, () -> {
       throw new InvalidArgumentException("this client takes no backups");
-    });
+    }, null, null);
   }
 
   /**
    * @param lease how long placement remembers a client's oldest read timestamp; must be equal in all processes
    * @param backupTarget opens what {@link #backup} writes with
+   * @param local null = this process has no store
+   * @param primary null = that too, or the leaders are spread
    */
   public RaftStore(Environment environment, Router router, Oracle oracle, long maxTransactionBytes, Duration lease,
-      Supplier<BackupTarget> backupTarget) {
-    this(environment, router, oracle, new Operation.Parts(environment, router, oracle), maxTransactionBytes, lease,
-        backupTarget);
+      Supplier<BackupTarget> backupTarget, @Nullable LocalReader local, @Nullable Primary primary) {
+    this(environment, router, oracle, new Operation.Parts(environment, router, oracle, local), maxTransactionBytes,
+        lease, backupTarget, primary);
   }
 
   private RaftStore(Environment environment, Router router, Oracle oracle, Operation.Parts parts,
-      long maxTransactionBytes, Duration lease, Supplier<BackupTarget> backupTarget) {
+      long maxTransactionBytes, Duration lease, Supplier<BackupTarget> backupTarget, @Nullable Primary primary) {
     super(new ClusterReader(parts));
+    this.primary = primary;
     this.environment = environment;
     this.router = router;
     this.oracle = oracle;
@@ -129,6 +136,25 @@ public final class RaftStore extends AbstractAsyncReader
   @Override
   void check() {
     if (closed) throw new ClosedException("the store was closed");
+  }
+
+  @Override
+  public <T> Optional<T> unwrap(Class<T> type) {
+    return type == Primary.class ? Optional.ofNullable(type.cast(primary)) : KvStore.super.unwrap(type);
+  }
+
+  @Override
+  public byte @Nullable [] get(ColumnFamily family, byte[] key) {
+    check();
+    Limits.checkKey(key);
+    Entry here = clusterReader.getHere(family.id(), key, NEWEST);
+    if (!ClusterReader.isKnown(here)) return super.get(family, key);
+    return here == null ? null : here.value();
+  }
+
+  @Override
+  public void prefetch(ColumnFamily family, List<byte[]> keys) {
+    var _ = clusterReader.prefetchHere(family.id(), keys);
   }
 
   @Override

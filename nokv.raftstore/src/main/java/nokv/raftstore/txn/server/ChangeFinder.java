@@ -12,7 +12,6 @@ import java.util.concurrent.Executor;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionRange;
-import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.FindChanges;
 import nokv.raftstore.proto.FindChangesResult;
 import nokv.raftstore.proto.Region;
@@ -62,11 +61,13 @@ final class ChangeFinder {
     var range = new KeyRange(request.getStartKey().toByteArray(), RegionRange.end(request.getEndKey()));
     reader.maxReadTimestamp().raise(request.getVersion());
     if (request.getSince() != 0) reader.recentWrites().want();
+    // A pending write of any family may be a lock.
+    int pendingFamily = request.getFamily() == ColumnFamily.LOCK.id() ? RecentWrites.EVERY_FAMILY : request.getFamily();
     // By region without pending writes: its epoch version.
     var calm = new HashMap<Long, Long>();
     for (Region region : regions.ledRegions()) {
       KeyRange part = RegionRange.clip(range, region);
-      var keys = new MemoryLockTable.Range(request.getFamily(), part.start(), part.end());
+      var keys = new MemoryLockTable.Range(pendingFamily, part.start(), part.end());
       if (reader.memoryLocks().findBlocking(keys, request.getVersion()) == null) {
         calm.put(region.getId(), region.getEpoch().getVersion());
       }
@@ -114,7 +115,8 @@ final class ChangeFinder {
     }
     withoutLocks = unlocked;
     for (Unlocked each : request.getSince() == 0 ? empty(request, range, candidates) : unchanged(request, candidates)) {
-      each.answer.setUnchanged(stillLeads(each.peer));
+      // After a split or a move, locks and writes could have been elsewhere.
+      each.answer.setUnchanged(regions.stillLeads(each.peer.region(), each.peer.term()));
     }
     return result.build();
   }
@@ -155,13 +157,5 @@ final class ChangeFinder {
       }
     }
     return request.getVersion() < reader.safePoint().get() ? List.of() : empty;
-  }
-
-  /** After a split or a move, locks and writes could have been elsewhere. */
-  private boolean stillLeads(RegionAccess.PeerState peer) {
-    Region region = peer.region();
-    var lead = regions.knownLeadership(
-        Context.newBuilder().setRegionId(region.getId()).setEpoch(region.getEpoch()).build());
-    return lead != null && lead.term() == peer.term();
   }
 }

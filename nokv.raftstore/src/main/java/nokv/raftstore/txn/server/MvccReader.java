@@ -97,8 +97,10 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       }
       case SCAN_LOCKS -> {
         // No transaction that locks a key after this can commit at or below the version.
-        maxReadTimestamp.raise(request.getScanLocks().getMaxVersion());
-        yield null;
+        ScanLocks scan = request.getScanLocks();
+        var rest = new MemoryLockTable.Range(MemoryLockTable.Range.EVERY_FAMILY, scan.getStartKey().toByteArray(),
+            null);
+        yield registerRead(List.of(), List.of(rest), scan.getMaxVersion());
       }
       default -> null;
     };
@@ -164,7 +166,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
    *
    * @param version 0 = the newest state, which is never too old
    */
-  private boolean isTooOld(long version) {
+  boolean isTooOld(long version) {
     return version != 0 && version < safePoint.get();
   }
 
@@ -207,7 +209,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
    * Returns the timestamp at which a read of the newest state judges expiry: the later of the store's time and the
    * greatest read timestamp. An expired entry thus never reappears.
    */
-  private long currentTimestamp(long now) {
+  long currentTimestamp(long now) {
     long millis = now != 0 ? now : maxReadTimestamp.tryNow();
     if (millis == 0) throw TimeUnknownException.INSTANCE;
     return Math.max(Timestamp.endOf(millis), maxReadTimestamp.greatest());

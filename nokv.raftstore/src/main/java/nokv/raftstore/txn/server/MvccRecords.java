@@ -95,6 +95,22 @@ final class MvccRecords {
     }
   }
 
+  /** Returns the greatest start version of the outcomes in a range, or 0; null = the range has a lock. */
+  @Nullable
+  Long newestOutcomeWithoutLocks(KeyRange range) {
+    long newest = 0;
+    // At the lowest version, at which no outcome has expired.
+    try (EngineCursor cursor = engine.scan(LOCK_FAMILY, LockKey.range(range.start(), range.end()), Direction.FORWARD,
+        LOCK_VERSION, null)) {
+      while (cursor.next()) {
+        long start = LockKey.decode(cursor.key()).start();
+        if (start == 0) return null;
+        newest = Math.max(newest, start);
+      }
+    }
+    return newest;
+  }
+
   // Writes
 
   static void lock(List<Entry> writes, RegionOrderedKey key, Lock lock) {

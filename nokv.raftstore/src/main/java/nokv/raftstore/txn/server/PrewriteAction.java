@@ -59,10 +59,11 @@ final class PrewriteAction {
     this.memoryLock = pending;
   }
 
-  WriteResult run() {
+  /** @param lockFree true if the keys are known to have no lock, and no outcome of this transaction */
+  WriteResult run(boolean lockFree) {
     for (int i = 0; i < keys.size(); i++) {
       Mutation mutation = request.getMutations(i);
-      long committed = mutation.getOp() == Op.DELETE_RANGE ? checkRange(mutation) : check(i);
+      long committed = mutation.getOp() == Op.DELETE_RANGE ? checkRange(mutation) : check(i, lockFree);
       if (committed != 0) return alreadyCommitted(committed);
     }
     // Below the safe point neither a conflict nor an earlier execution of this request may be detectable.
@@ -101,10 +102,10 @@ final class PrewriteAction {
    * Checks a key and records what prevents its lock. Returns the version at which this transaction has already
    * committed the key, or 0.
    */
-  private long check(int index) {
+  private long check(int index, boolean lockFree) {
     RegionOrderedKey key = keys.get(index);
     long start = request.getStartVersion();
-    Lock lock = records.lock(key);
+    Lock lock = lockFree ? null : records.lock(key);
     if (lock != null && lock.start() == start) {
       alreadyLocked = true;
       result.setMinCommitVersion(Math.max(result.getMinCommitVersion(), lock.minCommitVersion()));
@@ -113,7 +114,7 @@ final class PrewriteAction {
     Version newest = records.hasVersionsAbove(start) ? records.newest(key, nokv.api.Timestamp.MAX) : null;
     long committed = records.commitVersion(key, start, newest);
     if (committed != 0) return committed;
-    OutcomeRecord outcome = records.outcome(key, start);
+    OutcomeRecord outcome = lockFree ? null : records.outcome(key, start);
     if (outcome != null) {
       result.addErrors(rolledBack());
     } else if (lock != null) {

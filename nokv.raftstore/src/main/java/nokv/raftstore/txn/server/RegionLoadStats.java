@@ -50,9 +50,7 @@ public final class RegionLoadStats {
       int number = at / SAMPLING_INTERVAL;
       // The keys of a command may be sorted, so the samples are spread over all positions.
       byte[] key = of.get((int) (Integer.toUnsignedLong(number * 0x9e3779b9) * of.size() >>> 32)).key();
-      keys.set(Math.floorMod(number, SAMPLED_KEYS), key.length <= MAX_KEY_BYTES
-          ? key
-          : Arrays.copyOf(key, MAX_KEY_BYTES));
+      keys.set(Math.floorMod(number, SAMPLED_KEYS), Arrays.copyOf(key, Math.min(key.length, MAX_KEY_BYTES)));
     }
   }
 

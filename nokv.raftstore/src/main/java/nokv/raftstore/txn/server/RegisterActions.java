@@ -15,6 +15,7 @@ import nokv.raftstore.proto.RegisterResult;
 import nokv.raftstore.proto.Response;
 import nokv.spi.EngineBatch.Entry;
 import nokv.spi.Kind;
+import nokv.spi.StorageEngine;
 import nokv.spi.Version;
 
 /**
@@ -54,6 +55,12 @@ public final class RegisterActions {
       result.setDone(true).setValue(access.getNext());
     }
     return new WriteResult(writes, Response.newBuilder().setRegister(result).build());
+  }
+
+  /** Returns a register's value in an engine; 0 = it has none. */
+  public static long valueIn(StorageEngine engine, String name) {
+    Version newest = engine.find(ColumnFamily.REGISTER.id(), name.getBytes(StandardCharsets.UTF_8), Timestamp.MAX);
+    return newest == null || newest.kind() != Kind.PUT ? 0 : decode(newest.value())[0];
   }
 
   /** Returns the entry with a register's initial value, for an engine that has no regions yet. */

@@ -36,13 +36,14 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
 import nokv.spi.StorageEngine;
+import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
  * How a store executes a command
  *
- *   read    confirm leadership ──► evaluate ──► response
+ *   read    confirm leadership ──► evaluate ──► check that the store still leads ──► response
  *   write   acquire latches ──► evaluate ──► propose ──► (applied) ──► response, release latches
  *                                       └── no writes ──► confirm leadership ──► response
  *
@@ -50,7 +51,8 @@ import org.jspecify.annotations.Nullable;
  * does not need it: the engine has applied all entries of earlier terms, the latches delay a command until earlier
  * writes to its keys are applied, and a proposal fails if the term has changed. A response without a proposal reflects
  * the state at evaluation time and is valid only if this store was the leader then, so leadership is confirmed
- * afterwards.
+ * afterwards. A read has no pinned view, and may stall while the region is erased or replaced by a snapshot. Neither
+ * happens to a leader, hence the check after it.
  *
  * While a command holds its latches, the keys it reads cannot change until its own writes are applied. A command is
  * therefore evaluated once, on the leader. The log carries the resulting writes, and the other replicas only apply
@@ -71,6 +73,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TransactionScheduler implements RequestHandler, AutoCloseable {
   private static final int MAX_INLINE_KEYS = 8;
+  /** The longest scan that an event loop of this process evaluates itself. */
+  private static final int MAX_LOOP_ENTRIES = 128;
+  private static final Executor HERE = Runnable::run;
   private final Executor io;
   private final InlineExecutor inlineExecutor;
   private final RegionAccess regions;
@@ -80,6 +85,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private final MemoryLockTable memoryLocks = new MemoryLockTable();
   private final RegionLoadStats loadStats = new RegionLoadStats();
   private final Latches latches = new Latches();
+  private final LockFreeRegions lockFree;
   private final MvccReader mvccReader;
   private final ChangeFinder changeFinder;
   private final TransactionActions transactionActions;
@@ -104,6 +110,8 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     records = new MvccRecords(engine);
     maxReadTimestamp = new MaxReadTimestamp(environment);
     regions.listen(maxReadTimestamp);
+    lockFree = new LockFreeRegions(environment, records);
+    regions.listen(lockFree);
     mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, safePoint, recentWrites);
     changeFinder = new ChangeFinder(io, regions, mvccReader);
     transactionActions = new TransactionActions(records, safePoint);
@@ -126,6 +134,11 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   /** Starts to fetch timestamps from the oracle. Until then the store refuses one-phase and asynchronous commits. */
   public void start(Oracle oracle) {
     maxReadTimestamp.start(oracle);
+  }
+
+  /** Returns the reader for the clients in this process. */
+  public LocalReader localReader() {
+    return new LocalReader(regions, mvccReader, lockFree, loadStats);
   }
 
   /** Returns the load statistics of all regions. */
@@ -271,24 +284,30 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       long now) {
     MemoryLockTable.MemoryLock blocking = mvccReader.registerRead(request);
     if (blocking != null) return blocking.released().thenCompose(ignored -> registerAndRead(request, keys, read, now));
-    return regions.confirmLeadership(request.getContext())
-        .thenCompose(lead -> evaluate(request, lead, keys, read, now));
+    Context context = request.getContext();
+    return (request.hasReadIndex() ? regions.confirmLeadership(context) : regions.confirmByLease(context))
+        .thenCompose(lead -> evaluate(request, lead, keys, read, now).thenApply(response -> {
+          if (regions.stillLeads(lead.region(), lead.term())) return response;
+          throw RegionErrors.busy("the leader or the bounds of region " + lead.region().getId()
+              + " have changed during the read");
+        }));
   }
 
   private CompletionStage<Response> evaluate(
       Request request, RegionAccess.Leadership lead, List<RegionOrderedKey> keys, ReadEvaluator read, long now) {
     checkKeysInRegion(lead.region(), keys);
-    return evaluate(request.hasGet() || request.hasReadIndex(), () -> {
+    boolean brief = request.hasGet() || request.hasReadIndex()
+        || request.hasBatchGet() && keys.size() <= MAX_INLINE_KEYS;
+    boolean bounded = brief || request.hasBatchGet()
+        || request.hasScan() && !request.getScan().getListFamilies()
+            && request.getScan().getLimit() <= MAX_LOOP_ENTRIES;
+    return Stages.on(bounded && LoopScope.isActive() ? HERE : brief ? inlineExecutor : io, () -> {
       try {
         return read.evaluate(lead, now);
       } catch (MvccReader.TimeUnknownException e) {
         return TIME_UNKNOWN;
       }
     });
-  }
-
-  private <T> CompletionStage<T> evaluate(boolean brief, Supplier<T> work) {
-    return Stages.on(brief ? inlineExecutor : io, work);
   }
 
   private CompletionStage<Response> awaitWrite(AwaitWrite request) {
@@ -310,7 +329,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     loadStats.recordWrite(request.getContext().getRegionId(), keys);
     return withLatches(keys, false, () -> leading(request.getContext()).thenCompose(lead -> {
       checkKeysInRegion(lead.region(), keys);
-      return evaluate(keys.size() <= MAX_INLINE_KEYS, () -> write.evaluate(lead))
+      return Stages.on(keys.size() <= MAX_INLINE_KEYS ? inlineExecutor : io, () -> write.evaluate(lead))
           .thenCompose(effect -> propose(request.getContext(), lead, effect));
     }));
   }
@@ -321,9 +340,11 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   }
 
   private CompletionStage<Response> propose(Context context, RegionAccess.Leadership lead, WriteResult effect) {
-    if (!effect.writes().isEmpty())
-      return regions.propose(lead, effect.writes()).thenApply(ignored -> effect.response());
-    return regions.confirmLeadership(context).thenApply(now -> {
+    if (!effect.writes().isEmpty()) {
+      return lockFree.around(lead.region().getId(), effect.writes(), () -> regions.propose(lead, effect.writes()))
+          .thenApply(ignored -> effect.response());
+    }
+    return regions.confirmByLease(context).thenApply(now -> {
       if (now.term() != lead.term())
         throw RegionErrors.busy("leadership was lost and regained during the evaluation; retry");
       return effect.response();
@@ -381,8 +402,9 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       var published = leaderChoosesVersion
           ? memoryLocks.publish(keys, hasRangeDelete ? ranges(prewrite, lead.region()) : List.of())
           : null;
-      var done = evaluate(brief,
-          () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published).run())
+      var done = Stages.on(!hasRangeDelete && LoopScope.isActive() ? HERE : brief ? inlineExecutor : io,
+          () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published)
+              .run(lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size())))
           .thenCompose(effect -> propose(context, lead, effect));
       return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
     }));

@@ -15,9 +15,10 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionError;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
+import nokv.raftstore.store.Lease;
+import nokv.raftstore.store.RecentWrites;
 import nokv.raftstore.store.RegionAccess;
 import nokv.raftstore.store.RegionException;
-import nokv.raftstore.store.RecentWrites;
 import nokv.raftstore.store.SafePoint;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
@@ -46,7 +47,7 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
   final Region region = Region.newBuilder().setId(1).setEndKey(ByteString.copyFromUtf8("z")).build();
   final AtomicLong clock = new AtomicLong(1000);
   private final List<HeldProposal> held = new ArrayList<>();
-  private LeadershipListener leadershipListener;
+  private final List<LeadershipListener> listeners = new ArrayList<>();
   private boolean holding;
 
   private record HeldProposal(Runnable apply, CompletableFuture<Void> done) {}
@@ -92,7 +93,7 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
 
   void lead() {
     commands.start(new CountingOracle());
-    leadershipListener.onLeading(region, 1);
+    listeners.forEach(each -> each.onLeading(region, 1));
   }
 
   long timestamp() {
@@ -113,12 +114,12 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
 
   @Override
   public void listen(LeadershipListener listener) {
-    leadershipListener = listener;
+    listeners.add(listener);
   }
 
   @Override
   public CompletionStage<List<PeerState>> peerStates() {
-    return CompletableFuture.completedFuture(List.of());
+    return CompletableFuture.completedFuture(List.of(new PeerState(region, 1, 1, true, 1, 1)));
   }
 
   @Override
@@ -133,6 +134,16 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
           new RegionException(
               RegionError.newBuilder().setNotLeader(RegionError.NotLeader.getDefaultInstance()).build()));
     return CompletableFuture.completedFuture(new Leadership(region, 1, 1));
+  }
+
+  @Override
+  public CompletionStage<Leadership> confirmByLease(Context context) {
+    return confirmLeadership(context);
+  }
+
+  @Override
+  public @Nullable Lease leaseOf(byte[] key) {
+    return null;
   }
 
   @Override

@@ -6,10 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.util.concurrent.CompletableFuture;
+import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.raftstore.proto.CheckTxnStatus;
 import nokv.raftstore.proto.Commit;
 import nokv.raftstore.proto.Context;
+import nokv.raftstore.proto.FindChanges;
 import nokv.raftstore.proto.Get;
 import nokv.raftstore.proto.GetResult;
 import nokv.raftstore.proto.Key;
@@ -23,6 +25,7 @@ import nokv.raftstore.proto.RegisterResult;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.ResolveLock;
 import nokv.raftstore.proto.Scan;
+import nokv.raftstore.proto.ScanLocks;
 import nokv.raftstore.proto.ScanResult;
 import nokv.raftstore.proto.TxnStatus;
 import org.junit.jupiter.api.AfterEach;
@@ -84,6 +87,24 @@ class TransactionSchedulerTest {
     store.lead();
     assertTrue(put("a", "v") > 0);
     assertEquals("v", value("a", 0));
+  }
+
+  /** The lock could be committed below the safe point that the sweep prepares. */
+  @Test
+  void aSweepForLocksWaitsForAPrewriteThatHasChosenItsVersion() throws InterruptedException {
+    store.lead();
+    store.hold();
+    var locked = store
+        .send(Request.newBuilder().setPrewrite(prewrite(store.timestamp(), "v", "a").setAsyncCommit(true)));
+    store.awaitHeld();
+    long version = store.timestamp();
+    var scan = store.send(Request.newBuilder().setScanLocks(ScanLocks.newBuilder().setMaxVersion(version).setLimit(9)));
+    assertFalse(store.ask(Request.newBuilder()
+        .setFindChanges(FindChanges.newBuilder().setFamily(ColumnFamily.LOCK.id()).setVersion(version)))
+        .getFindChanges().getPeers(0).getUnchanged());
+    store.releaseHeld();
+    assertEquals(0, locked.join().getPrewrite().getErrorsCount());
+    assertEquals(1, scan.join().getScanLocks().getLocksCount());
   }
 
   @Test

@@ -1,0 +1,108 @@
+package nokv.raftstore.admin;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
+import nokv.api.NoKVException;
+import nokv.api.UnavailableException;
+import nokv.raftstore.client.Router;
+import nokv.raftstore.key.PlacementKey;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.TransferLeader;
+import nokv.raftstore.store.PrimaryTracker;
+import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.txn.server.RegisterActions;
+import nokv.spi.Environment;
+import nokv.spi.StorageEngine;
+import nokv.spi.txn.Primary;
+import nokv.spi.txn.RequestDeadline;
+import nokv.spi.txn.Stages;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The {@link Primary} as the process of one store sees it. */
+public final class StorePrimary implements Primary {
+  private static final Logger LOG = LoggerFactory.getLogger(StorePrimary.class);
+  private static final Duration POLL = Duration.ofMillis(5);
+  private static final Duration HAND_OVER_LIMIT = Duration.ofSeconds(5);
+  /** The other stores may be stopping too. */
+  private static final Duration STOP_LIMIT = Duration.ofSeconds(1);
+  /** A transfer that is not done by then is repeated, if possible to another store. */
+  private static final long ATTEMPT_NANOS = 700_000_000;
+
+  private final Environment environment;
+  private final PrimaryTracker tracker;
+  private final RegionAccess regions;
+  private final StorageEngine engine;
+  private final Router router;
+
+  public StorePrimary(Environment environment, PrimaryTracker tracker, RegionAccess regions, StorageEngine engine,
+      Router router) {
+    this.environment = environment;
+    this.tracker = tracker;
+    this.regions = regions;
+    this.engine = engine;
+    this.router = router;
+  }
+
+  @Override
+  public boolean isHere() {
+    return tracker.isHere();
+  }
+
+  @Override
+  public void listen(Runnable listener) {
+    tracker.listen(listener);
+  }
+
+  @Override
+  public long replicaOf(String register) {
+    return RegisterActions.valueIn(engine, register);
+  }
+
+  @Override
+  public CompletionStage<Void> handOver() {
+    return Stages.plain(handOver(tracker.primary(), environment.clock().nanos() + HAND_OVER_LIMIT.toNanos(), 0));
+  }
+
+  private CompletionStage<Void> handOver(long from, long limitNanos, int attempt) {
+    return tracker.successors().thenCompose(others -> {
+      if (from == 0 || others.isEmpty()) {
+        throw new UnavailableException(from == 0
+            ? "this store knows no primary at present; retry"
+            : "no other store can take over from store " + from + "; check that they are running");
+      }
+      var transfer = TransferLeader.newBuilder().setPeer(others.get(attempt % others.size()));
+      long end = Math.min(limitNanos, environment.clock().nanos() + ATTEMPT_NANOS);
+      // Its answer says only that the transfer has begun. A late copy must not undo a later switch.
+      RequestDeadline.run(environment.clock(), Duration.ofNanos(ATTEMPT_NANOS),
+          () -> router.send(PlacementKey.bytes(), Request.newBuilder().setTransferLeader(transfer)));
+      return await(() -> tracker.primary() != from && tracker.primary() != 0, end);
+    }).thenCompose(done -> {
+      if (done) return CompletableFuture.completedFuture(null);
+      if (environment.clock().nanos() - limitNanos < 0) return handOver(from, limitNanos, attempt + 1);
+      throw new UnavailableException("no other store has taken over from store " + from + "; they may lag too far");
+    });
+  }
+
+  /** Completes with false if the condition does not hold in time. */
+  private CompletionStage<Boolean> await(BooleanSupplier condition, long limitNanos) {
+    boolean holds = condition.getAsBoolean();
+    return holds || environment.clock().nanos() - limitNanos >= 0
+        ? CompletableFuture.completedFuture(holds)
+        : environment.timer().completeAfter(POLL).thenCompose(passed -> await(condition, limitNanos));
+  }
+
+  /** Hands all leaders over if this store is the primary, so that its stop costs no election. Blocks for a while. */
+  public void beforeStop() {
+    if (!isHere()) return;
+    long limit = environment.clock().nanos() + STOP_LIMIT.toNanos();
+    try {
+      Stages.await(handOver(tracker.primary(), limit, 0)
+          .thenCompose(done -> await(() -> regions.ledRegions().isEmpty(), limit)));
+    } catch (NoKVException e) {
+      LOG.info("stopping as the primary: {}", e.getMessage());
+    }
+  }
+}

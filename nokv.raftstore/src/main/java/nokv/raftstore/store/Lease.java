@@ -1,0 +1,79 @@
+package nokv.raftstore.store;
+
+import nokv.api.KeyRange;
+import nokv.raftstore.proto.Region;
+
+/*
+ * How any thread reads under a leader's lease
+ *
+ * The store loop publishes the last tick in which no other leader can exist. A reader compares it with the clock, reads
+ * the engine, and then checks that the lease has not ended. No message to the loop is needed.
+ *
+ * Invariants, which RegionPeer keeps:
+ * - A lease exists only after the leader has applied an entry of its own term. Writes are acknowledged after they are
+ *   applied, so the engine has every acknowledged write.
+ * - The tick is withdrawn before the message leaves that could let another peer serve these keys: the one that
+ *   transfers the leadership, a vote, or an entry that splits or merges the region or changes its peers.
+ * - The lease ends before the region's keys are erased or replaced by a snapshot. The check after the read covers a
+ *   reader that has stalled for any time.
+ */
+/** This store's leadership of a region, for one term and one epoch. Thread-safe. */
+public final class Lease {
+  private static final long NONE = -1;
+
+  private final StoreLoop loop;
+  private final Region region;
+  private final long term;
+  private final KeyRange keys;
+  private volatile long lastTick = NONE;
+  private volatile boolean ended;
+  private volatile boolean used;
+
+  Lease(StoreLoop loop, Region region, long term) {
+    this.loop = loop;
+    this.region = region;
+    this.term = term;
+    keys = RegionState.range(region);
+  }
+
+  public Region region() {
+    return region;
+  }
+
+  long term() {
+    return term;
+  }
+
+  KeyRange keys() {
+    return keys;
+  }
+
+  /** Returns true if the engine has every write to the region that was acknowledged before this call. */
+  public boolean isValid() {
+    if (loop.ticks() > lastTick) return false;
+    if (!used) used = true;
+    return true;
+  }
+
+  /** Returns true if the region's keys may be incomplete by now. Call it after a read. */
+  public boolean hasEnded() {
+    return ended;
+  }
+
+  /** @param tick the last value of {@link StoreLoop#ticks} at which the lease is valid; negative = it is not */
+  void setLastTick(long tick) {
+    if (lastTick != tick) lastTick = tick;
+  }
+
+  /** Returns true if a read has used the lease since the last call. */
+  boolean takeUsed() {
+    if (!used) return false;
+    used = false;
+    return true;
+  }
+
+  void end() {
+    lastTick = NONE;
+    ended = true;
+  }
+}

@@ -1,0 +1,117 @@
+package nokv.raftstore.store;
+
+import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import nokv.raftstore.key.PlacementKey;
+import nokv.raftstore.net.KnownStores;
+import nokv.raftstore.proto.Peer;
+import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.StoreMember;
+
+/*
+ * How the leaders stay together
+ *
+ * The primary is the store that leads the region of placement, so it needs no election of its own. Every other store
+ * transfers the regions that it leads there, as soon as it learns of it. A switch is therefore the transfer of one
+ * region, and after a failure the leaders gather within a few ticks of their elections. A region without a voter on the
+ * primary keeps its leader.
+ */
+/** Knows the primary, and transfers this store's leaders to it. Used by the store loop, except for the public methods. */
+public final class PrimaryTracker {
+  private static final byte[] KEY = PlacementKey.bytes();
+  private static final int TRANSFERS_PER_TICK = 32;
+
+  private final StoreLoop loop;
+  private final StoreOptions options;
+  private final PeerRegistry peers;
+  private final StoreLiveness liveness;
+  private final KnownStores stores;
+  private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+  /** The led regions that the current pass has not visited. */
+  private final ArrayDeque<Region> unvisited = new ArrayDeque<>();
+  private volatile long primary;
+  private volatile boolean here;
+  private boolean changed;
+  private long nextPassTick;
+
+  PrimaryTracker(StoreLoop loop, StoreOptions options, PeerRegistry peers, StoreLiveness liveness, KnownStores stores) {
+    this.loop = loop;
+    this.options = options;
+    this.peers = peers;
+    this.liveness = liveness;
+    this.stores = stores;
+    if (options.together()) peers.listen(region -> changed = true);
+  }
+
+  /** Returns the id of the primary; 0 = none is known. */
+  public long primary() {
+    return primary;
+  }
+
+  public boolean isHere() {
+    return here;
+  }
+
+  /** Adds a listener, which runs after the primary has changed. */
+  public void listen(Runnable listener) {
+    listeners.add(listener);
+  }
+
+  /** Returns the stores that could become the primary now, the most up-to-date first. */
+  public CompletionStage<List<Peer>> successors() {
+    var found = new CompletableFuture<List<Peer>>();
+    loop.post(() -> loop.complete(found, peers.holderOf(KEY) instanceof RegionPeer peer
+        ? peer.region().getPeersList().stream().filter(each -> each.getStoreId() != primary && canLead(each))
+            .sorted(Comparator.comparingLong(each -> -peer.node.matchIndex(each.getPeerId()))).toList()
+        : List.of()));
+    return found;
+  }
+
+  private boolean canLead(Peer member) {
+    return !member.getLearner() && liveness.isPresent(member.getStoreId())
+        && !(stores.find(member.getStoreId()) instanceof StoreMember known
+            && known.getState() == StoreMember.State.DRAINING);
+  }
+
+  /** Called at the end of each round. */
+  void publish() {
+    if (!changed) return;
+    changed = false;
+    long now = peers.holderOf(KEY) instanceof RegionPeer peer && peer.leader() instanceof Peer leader
+        ? leader.getStoreId()
+        : 0;
+    if (unvisited.isEmpty()) nextPassTick = Math.min(nextPassTick, loop.ticks() + 1);
+    if (now == primary) return;
+    primary = now;
+    here = now == peers.storeId;
+    loop.completeAll(List.copyOf(listeners), Runnable::run);
+    unvisited.clear();
+    nextPassTick = 0;
+    // Not within this round, whose work is done.
+    loop.post(this::gather);
+  }
+
+  /** Called once per tick. */
+  void gather() {
+    if (here || primary == 0) return;
+    if (unvisited.isEmpty() && loop.ticks() >= nextPassTick) {
+      unvisited.addAll(peers.leadership.regions());
+      nextPassTick = loop.ticks() + options.electionTicks();
+    }
+    for (int i = 0; i < TRANSFERS_PER_TICK && !unvisited.isEmpty(); i++) {
+      if (peers.findActive(unvisited.remove().getId()) instanceof RegionPeer peer && peer.leads()) transfer(peer);
+    }
+  }
+
+  private void transfer(RegionPeer peer) {
+    for (Peer to : peer.region().getPeersList()) {
+      if (to.getStoreId() != primary || !canLead(to)) continue;
+      // The region would refuse writes while it waits for a peer that lags.
+      peer.handle(peer.membership.hasCaughtUp(to) ? () -> peer.transferLeadership(to) : peer.ticker::wake);
+    }
+  }
+}

@@ -1,0 +1,134 @@
+package nokv.raftstore.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.function.IntConsumer;
+import nokv.api.ColumnFamily;
+import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
+import nokv.raftstore.admin.StorePrimary;
+import nokv.raftstore.client.Router;
+import nokv.raftstore.placement.PlacementOptions;
+import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+
+/**
+ * Goal: with {@code raft.leaders = together}, one store leads all regions, also after failures and switches. Method: a
+ * simulated cluster whose file names a different leader for each region.
+ */
+@Execution(ExecutionMode.CONCURRENT)
+final class LeadersTogetherTest {
+  private static final Map<String, String> TOGETHER = Map.of("leaders", "together");
+  private static final String[] BOUNDS = {"c", "f", "i", "r", "u"};
+
+  private static SimulatedCluster start(long seed, Map<String, String> options, String... bounds) {
+    var placement = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1), Duration.ofMinutes(1),
+        Duration.ZERO, Duration.ofHours(1), Duration.ofSeconds(1), Duration.ofMinutes(10), 0);
+    var cluster = new SimulatedCluster(seed, 3, options, placement, bounds);
+    cluster.start();
+    return cluster;
+  }
+
+  /** Waits until one store leads all regions, and all running stores name it. */
+  private static SimulatedStore awaitPrimary(SimulatedCluster cluster, Duration limit) {
+    var found = new ArrayList<SimulatedStore>();
+    cluster.await("one primary", limit, () -> {
+      var up = cluster.stores.stream().filter(SimulatedStore::isUp).toList();
+      up.stream().filter(each -> each.regions.ledRegions().size() == cluster.topology.regions().size()
+          && up.stream().allMatch(other -> other.store.primary().primary() == each.id)).forEach(found::add);
+      return !found.isEmpty();
+    });
+    return found.getFirst();
+  }
+
+  private static StorePrimary primaryAt(SimulatedCluster cluster, SimulatedStore store) {
+    var router = new Router(store.environment, cluster.network.of(90), cluster.topology,
+        Router.Settings.of(cluster.topology));
+    return new StorePrimary(store.environment, store.store.primary(), store.regions, store.engine, router);
+  }
+
+  @ParameterizedTest
+  @Seeds({1, 2, 3, 4})
+  void theLeadersGatherAndStayAfterEachLossOfThePrimary(long seed) {
+    var cluster = start(seed, TOGETHER, BOUNDS);
+    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
+    for (int loss = 0; loss < 3; loss++) {
+      SimulatedStore lost = primary;
+      lost.crash();
+      primary = awaitPrimary(cluster, Duration.ofSeconds(4));
+      lost.start();
+      cluster.pass(Duration.ofSeconds(6));
+      assertSame(primary, awaitPrimary(cluster, Duration.ZERO), "seed " + seed);
+    }
+    cluster.stop();
+  }
+
+  @ParameterizedTest
+  @Seeds({1, 2, 3, 4})
+  void anyStoreHandsAllLeadersOverWithoutAnElectionTimeout(long seed) {
+    var cluster = start(seed, TOGETHER, BOUNDS);
+    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
+    cluster.pass(Duration.ofSeconds(2));
+    for (SimulatedStore asked : cluster.stores) {
+      var done = primaryAt(cluster, asked).handOver().toCompletableFuture();
+      cluster.await("the switch", Duration.ofMillis(50), done::isDone);
+      done.join();
+      SimulatedStore next = awaitPrimary(cluster, Duration.ofMillis(50));
+      assertNotSame(primary, next, "seed " + seed);
+      primary = next;
+      cluster.pass(Duration.ofSeconds(1));
+    }
+    cluster.stop();
+  }
+
+  @Test
+  void aSwitchWithoutAnotherStoreIsRefused() {
+    var cluster = start(1, TOGETHER);
+    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
+    for (SimulatedStore other : cluster.stores) if (other != primary) other.crash();
+    var done = primaryAt(cluster, primary).handOver();
+    assertThrows(UnavailableException.class, () -> cluster.world.await(done));
+    cluster.stop();
+  }
+
+  @Test
+  void aStoreThatWasAwayCatchesUpFromALogThatHasGrownWithTheData() {
+    assertEquals(0, snapshotsAfterAnAbsence("together"));
+    assertNotEquals(0, snapshotsAfterAnAbsence("spread"));
+  }
+
+  private static long snapshotsAfterAnAbsence(String leaders) {
+    var cluster = start(1, Map.of("leaders", leaders, "log_keep", "4KiB", "log_limit", "128KiB"));
+    SimulatedStore leader = cluster.leader(1);
+    var client = leader.localClient(cluster.world.start().environment(), cluster.network.of(90));
+    IntConsumer write = count -> {
+      for (int i = 0; i < count; i++) {
+        var key = new byte[16];
+        var value = new byte[8 << 10];
+        cluster.world.random().nextBytes(key);
+        cluster.world.random().nextBytes(value);
+        cluster.world.await(client.writeAsync(new WriteBatch().put(ColumnFamily.DEFAULT, key, value)));
+      }
+    };
+    write.accept(400);
+    SimulatedStore away = cluster.stores.get((int) leader.id % 3);
+    away.crash();
+    cluster.pass(Duration.ofSeconds(1));
+    write.accept(50);
+    cluster.pass(Duration.ofSeconds(5));
+    cluster.healAndAwaitEqualReplicas();
+    long sent = leader.environment.metrics().counter("transport.snapshots_sent").getCount();
+    cluster.stop();
+    return sent;
+  }
+}
