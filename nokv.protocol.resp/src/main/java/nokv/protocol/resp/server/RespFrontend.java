@@ -81,6 +81,8 @@ import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Timer;
 import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.Primary;
 import nokv.spi.txn.RegionLookup;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -222,9 +224,11 @@ public final class RespFrontend implements ProtocolFrontend {
     final CommitListener expiredFields = changes -> metrics.expiredFields.inc(changes.expiredFields());
     final @Nullable ElementCache elements = shared ? new ElementCache() : null;
     final WriteExecutor writes = new WriteExecutor(environment, blocked, links.turns(),
-        shared ? unguarded().unwrap(RegionLookup.class).orElse(key -> 0) : null, this::newBatch, evictor::lags);
-    final PipelineExecutor executor = new PipelineExecutor(context, direct, RespFrontend.this::newKeyspace, pause,
-        new ReadExecutor(runner, clients.memory), writes, !shared);
+        shared ? unguarded().unwrap(RegionLookup.class).orElse(key -> 0) : null, store instanceof BatchReader,
+        this::newBatch, evictor::lags);
+    final PipelineExecutor executor = new PipelineExecutor(context, store, direct, RespFrontend.this::newKeyspace,
+        pause,
+        new ReadExecutor(runner, clients.memory), writes, !shared, unguarded().unwrap(Primary.class).orElse(null));
 
     private CommandBatch newBatch() {
       return new CommandBatch(context, store,

@@ -38,13 +38,17 @@ public final class Prefetch {
 
   private Prefetch() {}
 
-  /** Announces the records to the reader. Waits for the metadata records of collections and of scripts. */
-  public static void read(List<Request> batch, Reader reader) {
+  /** Announces the metadata records to the reader. Does not block. */
+  public static void announceRecords(List<Request> batch, Reader reader) {
     var records = new ArrayList<byte[]>();
     for (Request request : batch) {
       if (request.access() != Access.BLIND) request.forEachKey((key, db) -> records.add(RedisKey.metadata(key, db)));
     }
     reader.prefetch(ColumnFamily.REDIS, records);
+  }
+
+  /** Announces the elements to the reader. Waits for the metadata records of collections and of scripts. */
+  public static void announceElements(List<Request> batch, Reader reader) {
     batch.stream().filter(Request::runsScript).findFirst().ifPresent(script -> awaitFirstKey(script, reader));
     var elements = new ArrayList<byte[]>();
     for (Request request : batch) addElements(request, reader, elements);

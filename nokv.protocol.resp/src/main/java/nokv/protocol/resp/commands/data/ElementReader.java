@@ -75,6 +75,8 @@ public final class ElementReader implements Reader {
   private long bytes;
   private boolean full;
   private long patienceMillis;
+  /** Null outside {@link #arrivalOf}. */
+  private @Nullable CompletionStage<?> arriving;
 
   ElementReader(Transaction transaction, ElementCache cache) {
     this.transaction = transaction;
@@ -252,7 +254,29 @@ public final class ElementReader implements Reader {
       int prefixLength = prefixLength(family, key);
       if (prefixLength == 0 || touch(key, prefixLength).elements.get(key) == null) unknown.add(key);
     }
-    if (unknown.size() > 1) transaction.prefetch(family, unknown);
+    if (unknown.size() > (arriving == null ? 1 : 0)) transaction.prefetch(family, unknown);
+    if (arriving != null) arriving = arrival(transaction, unknown);
+  }
+
+  /** Returns a stage that completes when the keys that were announced to a reader have arrived or failed. */
+  public static CompletionStage<?> arrival(Reader reader, List<byte[]> announced) {
+    for (byte[] key : announced) {
+      // All arrive together, except those that were at hand.
+      CompletableFuture<?> read = reader.getEntryAsync(Keyspace.REDIS, key).toCompletableFuture();
+      if (!read.isDone()) return read;
+    }
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** Runs an action that announces keys, and returns a stage that completes when they have arrived or failed. */
+  public CompletionStage<?> arrivalOf(Runnable announcement) {
+    arriving = CompletableFuture.completedFuture(null);
+    try {
+      announcement.run();
+      return Objects.requireNonNull(arriving);
+    } finally {
+      arriving = null;
+    }
   }
 
   @Override

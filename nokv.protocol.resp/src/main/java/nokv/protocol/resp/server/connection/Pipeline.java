@@ -36,6 +36,8 @@ public final class Pipeline {
   /** The strongest access of any request. */
   private Access access = Access.NONE;
   private boolean prompt = true;
+  /** True if a request may wait for other gateways, or for the script of another batch. */
+  private boolean waitsOnCluster;
   private int shortRequests;
   private long bytes;
   /** Number of requests whose keys are read together next time. */
@@ -86,6 +88,7 @@ public final class Pipeline {
     if (request.access().compareTo(access) > 0) access = request.access();
     if (request.isShort()) shortRequests++;
     prompt &= request.isPrompt() && shortRequests <= MAX_SHORT_REQUESTS;
+    waitsOnCluster |= request.isTracked() || prompt && request.isShort() && request.runsScript();
   }
 
   // Messages that the commands cause
@@ -190,6 +193,16 @@ public final class Pipeline {
   /** Returns true if an event loop may execute all requests, see {@link Request#isPrompt}. */
   public boolean isPrompt() {
     return prompt;
+  }
+
+  /** Like {@link #isPrompt}, for a gateway. */
+  public boolean isPromptOnCluster() {
+    return prompt && !waitsOnCluster;
+  }
+
+  /** Returns true if a prompt pipeline may read elements of collections. */
+  public boolean readsElements() {
+    return shortRequests > 0;
   }
 
   /** Approximate memory usage of the requests. */

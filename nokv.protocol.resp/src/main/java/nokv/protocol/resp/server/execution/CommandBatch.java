@@ -4,8 +4,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import nokv.api.BusyException;
 import nokv.api.ConflictException;
@@ -61,6 +63,9 @@ import org.jspecify.annotations.Nullable;
  * may do other work, but must not begin another batch. `execute` combines the phases with a blocking wait and
  * all retries; an event loop calls `beginOnLoop` and leaves failed batches to `recover` on another
  * thread. Commands that take too long for an event loop are such a failure.
+ *
+ * On a cluster, an event loop first fetches what the batch will read, without waiting for it (`open`, `fetchRecords`,
+ * `fetchElements`), and calls `runOnLoop`. A command that needs more from another process takes too long.
  *
  * Requests that wait for a key are served directly after the command that wrote it, in the same transaction: see
  * `BlockedClients`.
@@ -139,6 +144,10 @@ public final class CommandBatch {
   /** True if the current batch writes whole databases, and so does not serve blocked requests. */
   private boolean sweeps;
   private boolean limitsTime;
+  /** True if the current batch serves blocked requests. */
+  private boolean serves;
+  /** Of the current batch, until its commit begins. */
+  private @Nullable Transaction transaction;
   private long startNanos;
   /** How long a script may wait for a read. Doubles when that has ended it, so that it succeeds on a slow cluster. */
   private long patienceMillis = 500;
@@ -181,6 +190,12 @@ public final class CommandBatch {
       return e;
     }
     return settle();
+  }
+
+  /** As {@link #recover(List, Throwable)}, with the action of {@link #execute}. */
+  boolean recover(List<PipelineSlice> slices, Throwable first, Consumer<List<ByteString>> beforeRetry) {
+    onConflict = beforeRetry;
+    return recover(slices, first);
   }
 
   /**
@@ -278,6 +293,15 @@ public final class CommandBatch {
   }
 
   private CompletionStage<Long> begin(List<PipelineSlice> slices, boolean onLoop) {
+    TransactionOptions options = plan(slices);
+    if (options == null) return writeBlind(slices);
+    use(store.begin(options));
+    keys.limit.set(onLoop);
+    return runAndCommit(slices, reader != null);
+  }
+
+  /** Returns the options of the transaction that the slices need; null = they only write, and need none. */
+  private @Nullable TransactionOptions plan(List<PipelineSlice> slices) {
     parkedWaiters.clear();
     servedWaiters.clear();
     Access access = Access.NONE;
@@ -291,42 +315,96 @@ public final class CommandBatch {
     }
     sweeps = access == Access.SWEEP;
     limitsTime = access.compareTo(Access.SERIAL) >= 0;
-    boolean serves = !blocked.isEmpty()
-        && (!sharedStore || limitsTime || slices.stream().anyMatch(this::hasAwaitedKey));
-    if (access.compareTo(Access.BLIND) <= 0 && !reads && !serves || sweeps) {
-      var batch = new WriteBatch();
-      keys.useBatch(batch, sharedStore);
-      try {
-        runSlices(slices, false);
-        keys.changes.complete(keys);
-      } finally {
-        keys.useStore();
-      }
-      return batch.isEmpty() ? NOTHING_WRITTEN : store.writeAsync(batch);
-    }
+    serves = !blocked.isEmpty() && (!sharedStore || limitsTime || slices.stream().anyMatch(this::hasAwaitedKey));
+    if (access.compareTo(Access.BLIND) <= 0 && !reads && !serves || sweeps) return null;
     boolean serializable = access.compareTo(Access.SERIAL) >= 0
         || sharedStore && (serves || !slices.stream().allMatch(CommandBatch::hasOneKey));
-    Transaction transaction = store.begin(
-        serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE);
-    boolean performed = false;
+    return serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE;
+  }
+
+  private CompletionStage<Long> writeBlind(List<PipelineSlice> slices) {
+    var batch = new WriteBatch();
+    keys.useBatch(batch, sharedStore);
     try {
-      reader = keys.useTransaction(transaction, elements);
-      keys.limit.set(onLoop);
-      if (reader != null) {
-        List<Request> requests = slices.stream().flatMap(slice -> slice.requests().stream()).toList();
-        Prefetch.read(requests, reader);
-        boolean remote = store.unwrap(BatchReader.class).isPresent();
-        if (remote && requests.stream().anyMatch(Request::runsScript)) reader.setPatience(patienceMillis);
-      }
+      runSlices(slices, false);
+      keys.changes.complete(keys);
+    } finally {
+      keys.useStore();
+    }
+    return batch.isEmpty() ? NOTHING_WRITTEN : store.writeAsync(batch);
+  }
+
+  private void use(Transaction begun) {
+    transaction = begun;
+    reader = keys.useTransaction(begun, elements);
+  }
+
+  private CompletionStage<Long> runAndCommit(List<PipelineSlice> slices, boolean prefetches) {
+    Transaction running = Objects.requireNonNull(transaction);
+    try {
+      if (prefetches) prefetch(requestsOf(slices), Objects.requireNonNull(reader));
       runSlices(slices, serves);
       keys.limit.set(false);
       keys.changes.complete(keys);
-      performed = true;
+      transaction = null;
     } finally {
-      keys.useStore();
-      if (!performed) transaction.rollback();
+      abandon();
     }
-    return reader == null ? transaction.commitAsync() : reader.commit();
+    return reader == null ? running.commitAsync() : reader.commit();
+  }
+
+  private void prefetch(List<Request> requests, ElementReader from) {
+    Prefetch.announceRecords(requests, from);
+    Prefetch.announceElements(requests, from);
+    boolean remote = store.unwrap(BatchReader.class).isPresent();
+    if (remote && requests.stream().anyMatch(Request::runsScript)) from.setPatience(patienceMillis);
+  }
+
+  private static List<Request> requestsOf(List<PipelineSlice> slices) {
+    var requests = new ArrayList<Request>();
+    for (PipelineSlice slice : slices) requests.addAll(slice.requests());
+    return requests;
+  }
+
+  /** Rolls the transaction back, unless its commit has begun. */
+  void abandon() {
+    keys.useStore();
+    if (transaction != null) transaction.rollback();
+    transaction = null;
+  }
+
+  // The steps on the event loop of a gateway. Each follows when the stage of the one before has completed.
+
+  /** Begins the transaction, if the slices need one. */
+  CompletionStage<?> open(List<PipelineSlice> slices) {
+    TransactionOptions options = plan(slices);
+    return options == null ? NOTHING_WRITTEN : store.beginAsync(options).thenAccept(this::use);
+  }
+
+  CompletionStage<?> fetchRecords(List<PipelineSlice> slices) {
+    return fetch(slices, Prefetch::announceRecords);
+  }
+
+  CompletionStage<?> fetchElements(List<PipelineSlice> slices) {
+    return fetch(slices, Prefetch::announceElements);
+  }
+
+  private CompletionStage<?> fetch(List<PipelineSlice> slices, BiConsumer<List<Request>, ElementReader> announce) {
+    if (transaction == null) return NOTHING_WRITTEN;
+    ElementReader from = Objects.requireNonNull(reader);
+    // A read that has failed is repeated by the command that needs it.
+    return from.arrivalOf(() -> announce.accept(requestsOf(slices), from)).handle((read, failure) -> read);
+  }
+
+  /** As {@link #beginOnLoop}. */
+  CompletionStage<Long> runOnLoop(List<PipelineSlice> slices) {
+    keys.limit.set(true);
+    return transaction == null ? writeBlind(slices) : runAndCommit(slices, false);
+  }
+
+  /** Ends the current step, because it would have to wait. */
+  void exceed() {
+    keys.limit.exceed();
   }
 
   /** The batch owns these keys, so no request begins to wait for one of them meanwhile. */
@@ -490,15 +568,15 @@ public final class CommandBatch {
       parkedWaiters.clear();
       servedWaiters.clear();
       if (!blocked.beginRetry(key)) return;
-      try (Transaction transaction = store.begin(TransactionOptions.SERIALIZABLE)) {
-        reader = keys.useTransaction(transaction, elements);
+      try (Transaction serving = store.begin(TransactionOptions.SERIALIZABLE)) {
+        reader = keys.useTransaction(serving, elements);
         keys.changes.recordKeys(true);
         servedChanges = 0;
         servedBytes = 0;
         serveBlocked(key);
         serveBlocked();
         keys.changes.complete(keys);
-        Stages.await(reader == null ? transaction.commitAsync() : reader.commit());
+        Stages.await(reader == null ? serving.commitAsync() : reader.commit());
         keys.changes.committed();
         blocked.resumeServed(servedWaiters);
         return;

@@ -4,14 +4,18 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.spi.txn.LoopScope;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes reads for the connections of one event loop, on that loop: for a few reads this is cheaper than handing them
  * to another thread. Longer pipelines wait until the loop has read from all its sockets; if several wait, a task on
- * another thread helps. Confined to the event loop.
+ * another thread helps. On a cluster, a read that the store of this process cannot answer moves to a task. Confined
+ * to the event loop.
  */
 final class EventLoopReader {
   /** Number of requests from which on a pipeline is queued for help from another thread. */
@@ -21,23 +25,34 @@ final class EventLoopReader {
   private final Supplier<Call> calls;
   private final Executor io;
   private final Call call;
+  /** Null = the store is embedded. */
+  private final @Nullable LoopScope scope;
+  private final Consumer<Pipeline> elsewhere;
   private final Queue<Pipeline> waiting = new ConcurrentLinkedQueue<>();
   /** True if the loop will execute the waiting pipelines. */
   private boolean scheduled;
   private final AtomicBoolean helperRunning = new AtomicBoolean();
 
-  /** @param calls create calls that see the newest state */
-  EventLoopReader(ReadExecutor reads, Supplier<Call> calls, Executor io) {
+  /**
+   * @param calls create calls that see the newest state
+   * @param elsewhere executes the rest of a pipeline whose next request takes too long for an event loop
+   */
+  EventLoopReader(ReadExecutor reads, Supplier<Call> calls, Executor io, boolean cluster,
+      Consumer<Pipeline> elsewhere) {
     this.reads = reads;
     this.calls = calls;
     this.io = io;
     this.call = calls.get();
+    this.scope = cluster ? new LoopScope() : null;
+    if (scope != null) scope.insteadOfWaiting(call.keys.limit::exceed);
+    this.elsewhere = elsewhere;
     call.keys.limit.set(true);
   }
 
   void execute(Pipeline pipeline) {
     if (pipeline.requests.size() < MIN_SHARED_REQUESTS) {
-      if (!reads.execute(pipeline, call)) executeElsewhere(pipeline);
+      if (scope == null) executeShort(pipeline);
+      else scope.run(() -> executeShort(pipeline));
       return;
     }
     waiting.add(pipeline);
@@ -45,9 +60,10 @@ final class EventLoopReader {
       scheduled = true;
       pipeline.connection.eventLoop().execute(() -> {
         scheduled = false;
-        executeWaiting(call);
+        if (scope == null) executeWaiting(call);
+        else scope.run(() -> executeWaiting(call));
       });
-    } else if (helperRunning.compareAndSet(false, true)) {
+    } else if (scope == null && helperRunning.compareAndSet(false, true)) {
       io.execute(() -> {
         executeWaiting(calls.get());
         helperRunning.set(false);
@@ -55,14 +71,13 @@ final class EventLoopReader {
     }
   }
 
-  private void executeWaiting(Call with) {
-    for (Pipeline pipeline; (pipeline = waiting.poll()) != null;) {
-      if (!reads.executeTogether(pipeline, with)) executeElsewhere(pipeline);
-    }
+  private void executeShort(Pipeline pipeline) {
+    if (!reads.execute(pipeline, call)) elsewhere.accept(pipeline);
   }
 
-  /** Executes the rest of a pipeline whose next request reads too many elements for an event loop. */
-  private void executeElsewhere(Pipeline pipeline) {
-    io.execute(() -> reads.execute(pipeline, calls.get()));
+  private void executeWaiting(Call with) {
+    for (Pipeline pipeline; (pipeline = waiting.poll()) != null;) {
+      if (!reads.executeTogether(pipeline, with)) elsewhere.accept(pipeline);
+    }
   }
 }

@@ -1,18 +1,26 @@
 package nokv.protocol.resp.server.execution;
 
+import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.FastThreadLocal;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import nokv.api.KvStore;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.Primary;
 import nokv.spi.txn.RequestDeadline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the thread that executes a pipeline. Units without access to the store run on the calling thread, and so do
- * short reads of a store in this process. Other reads run on a task of their own, writes in an {@link WriteExecutor}.
+ * short reads of a store in this process: an embedded one, or a cluster's primary. Other reads run on a task of their own, writes in an {@link WriteExecutor}.
  * Thread-safe.
  */
 public final class PipelineExecutor {
@@ -22,30 +30,40 @@ public final class PipelineExecutor {
   private final ClientPause pause;
   private final ReadExecutor reads;
   private final WriteExecutor writes;
-  /** True if the store is in this process: an event loop may read it, but must not wait for a network. */
+  /** True if the store is embedded: an event loop may read it, but must not wait for a network. */
   private final boolean local;
+  /** True for a cluster's client without the wrapper of a service, which might block an event loop. */
+  private final boolean unwrapped;
+  private final @Nullable Primary primary;
   private final Executor io;
   private final FastThreadLocal<EventLoopReader> eventLoopReaders = new FastThreadLocal<>() {
     @Override
     protected EventLoopReader initialValue() {
-      return new EventLoopReader(reads, calls, io);
+      return new EventLoopReader(reads, calls, io, !local, PipelineExecutor.this::executeOnTask);
     }
   };
   private final FastThreadLocal<GetBatcher> getBatchers = new FastThreadLocal<>() {
     @Override
     protected GetBatcher initialValue() {
-      return new GetBatcher(reads, calls.get(), PipelineExecutor.this::executeRemotely);
+      return new GetBatcher(reads, calls.get(), PipelineExecutor.this::executeOnTask);
     }
   };
+
+  private final Map<EventLoop, SnapshotBatcher> snapshotBatchers = new ConcurrentHashMap<>();
+  private final Function<EventLoop, SnapshotBatcher> newSnapshotBatcher;
 
   /**
    * @param direct shared by all pipelines that have no access to the store
    * @param keyspaces give views of the newest state
-   * @param local true if the store is in this process
+   * @param local true if the store is embedded
+   * @param primary null = this process is no store of a cluster that has one
    */
-  public PipelineExecutor(CommandContext context, Keyspace direct, Supplier<Keyspace> keyspaces, ClientPause pause,
+  public PipelineExecutor(CommandContext context, KvStore store, Keyspace direct, Supplier<Keyspace> keyspaces,
+      ClientPause pause,
       ReadExecutor reads,
-      WriteExecutor writes, boolean local) {
+      WriteExecutor writes, boolean local, @Nullable Primary primary) {
+    this.unwrapped = store instanceof BatchReader;
+    this.primary = unwrapped ? primary : null;
     this.context = context;
     this.sessionKeyspace = direct;
     this.calls = () -> new Call(context, keyspaces.get());
@@ -54,6 +72,7 @@ public final class PipelineExecutor {
     this.writes = writes;
     this.local = local;
     this.io = context.environment().io();
+    this.newSnapshotBatcher = loop -> new SnapshotBatcher(reads, store, calls.get(), loop, this::executeOnTask);
   }
 
   /**
@@ -66,18 +85,21 @@ public final class PipelineExecutor {
       reads.execute(pipeline, new Call(context, sessionKeyspace));
     } else if (access.compareTo(Access.READ) > 0) {
       writes.submit(pipeline);
-    } else if (local && pipeline.isPrompt() && pipeline.connection.eventLoop().inEventLoop()) {
+    } else if (!pipeline.connection.eventLoop().inEventLoop()) {
+      executeOnTask(pipeline);
+    } else if (local ? pipeline.isPrompt() : primary != null && primary.isHere() && pipeline.isPromptOnCluster()) {
       eventLoopReaders.get().execute(pipeline);
-    } else if (local) {
-      io.execute(() -> reads.execute(pipeline, calls.get()));
-    } else if (GetBatcher.accepts(pipeline) && pipeline.connection.eventLoop().inEventLoop()) {
+    } else if (!local && GetBatcher.accepts(pipeline)) {
       getBatchers.get().add(pipeline);
-    } else {
-      executeRemotely(pipeline);
-    }
+    } else
+      if (!unwrapped
+          || !snapshotBatchers.computeIfAbsent(pipeline.connection.eventLoop(), newSnapshotBatcher).offer(pipeline)) {
+            executeOnTask(pipeline);
+          }
   }
 
-  private void executeRemotely(Pipeline pipeline) {
-    io.execute(() -> RequestDeadline.run(context.clock(), () -> reads.executeRemotely(pipeline, calls.get())));
+  private void executeOnTask(Pipeline pipeline) {
+    if (local) io.execute(() -> reads.execute(pipeline, calls.get()));
+    else io.execute(() -> RequestDeadline.run(context.clock(), () -> reads.executeRemotely(pipeline, calls.get())));
   }
 }

@@ -4,13 +4,16 @@ import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
@@ -41,7 +44,9 @@ import org.slf4j.LoggerFactory;
  * On a cluster, batches on different keys run at the same time, each for its own regions, so that a region without a
  * leader stalls no other. The store's transactions make them atomic. Owning the declared keys only avoids conflicts
  * within this gateway, and `KeyTurns` those with others: a command that uses further keys may be repeated.
- * The time limit of a request includes its wait in the queue.
+ * The time limit of a request includes its wait in the queue. A batch of prompt pipelines runs on an event loop in
+ * steps, none of which waits (`ClusterTurn`). The batches of a wave share their loop, and with it their messages. On the
+ * primary all steps but the commit complete at once.
  *
  * Scripts and EXEC may take long, so they are batched only with each other or with commands on their keys, unless a
  * script was short so far or a transaction has few commands. WATCH and FLUSHALL run alone. Pipelines that only read
@@ -64,15 +69,19 @@ public final class WriteExecutor {
   private final BlockedClients blocked;
   private final KeyTurns turns;
   private final @Nullable RegionLookup regions;
+  private final boolean unwrapped;
   private final Supplier<CommandBatch> batches;
   private final WriteQueue queue;
+  private final Map<EventLoop, LoopSteps> loopSteps = new ConcurrentHashMap<>();
 
   /**
    * @param regions null = the store belongs to this frontend alone
+   * @param unwrapped true for a cluster's client without the wrapper of a service, which might block an event loop
    * @param mustWait returns true while tasks between the commands must make room before more data are written
    */
   public WriteExecutor(Environment environment, BlockedClients blocked, KeyTurns turns, @Nullable RegionLookup regions,
-      Supplier<CommandBatch> batches, BooleanSupplier mustWait) {
+      boolean unwrapped, Supplier<CommandBatch> batches, BooleanSupplier mustWait) {
+    this.unwrapped = unwrapped;
     this.io = environment.io();
     this.clock = environment.clock();
     this.blocked = blocked;
@@ -81,7 +90,7 @@ public final class WriteExecutor {
     CommandBatch only = regions == null ? batches.get() : null;
     this.batches = only == null ? batches : () -> only;
     this.queue = new WriteQueue(environment, mustWait, regions == null ? MAX_NODE_BATCH_BYTES : MAX_CLUSTER_BATCH_BYTES,
-        this::startTask);
+        this::startAnywhere);
   }
 
   /**
@@ -134,8 +143,12 @@ public final class WriteExecutor {
   }
 
   private void start(List<Batch> started, EventLoop loop) {
+    if (regions != null) {
+      startAnywhere(started);
+      return;
+    }
     for (Batch batch : started) {
-      if (regions == null && batch.first().isPrompt() && loop.inEventLoop()) loop.execute(() -> runTurn(batch, loop));
+      if (batch.first().isPrompt() && loop.inEventLoop()) loop.execute(() -> runTurn(batch, loop));
       else startTask(batch);
     }
   }
@@ -185,17 +198,105 @@ public final class WriteExecutor {
     io.execute(() -> run(finish(batch, slices, batches.get().recover(slices, failure), null)));
   }
 
+  // Turns on the event loop of a gateway
+
+  /** Starts batches from any thread: on the event loop of a gateway if they are prompt, otherwise on tasks. */
+  private void startAnywhere(List<Batch> started) {
+    LoopSteps steps = null;
+    for (Batch batch : started) {
+      if (!takesClusterTurn(batch)) {
+        startTask(batch);
+        continue;
+      }
+      if (steps == null) {
+        EventLoop loop = Objects.requireNonNull(batch.first().pipeline).connection.eventLoop();
+        steps = loopSteps.computeIfAbsent(loop, LoopSteps::new);
+      }
+      steps.add(new ClusterTurn(batch, steps)::begin);
+    }
+  }
+
+  private boolean takesClusterTurn(Batch batch) {
+    return unwrapped && batch.first().isPromptOnCluster();
+  }
+
+  /** One attempt at a batch. After any failure, a task continues it. */
+  private final class ClusterTurn {
+    private final Batch batch;
+    private final LoopSteps steps;
+    private final RequestDeadline deadline;
+    private final CommandBatch commands = batches.get();
+    private List<PipelineSlice> slices = List.of();
+
+    ClusterTurn(Batch batch, LoopSteps steps) {
+      this.batch = batch;
+      this.steps = steps;
+      this.deadline = deadlineOf(batch);
+    }
+
+    void begin() {
+      queue.fill(batch, WriteJob::isPromptOnCluster);
+      if (!turns.isQuiet(Objects.requireNonNull(batch.keys))) {
+        startTask(batch);
+        return;
+      }
+      slices = slices(batch);
+      step(commands::open, () -> step(commands::fetchRecords,
+          () -> step(commands::fetchElements, () -> step(commands::runOnLoop, this::end))));
+    }
+
+    private void step(Function<List<PipelineSlice>, CompletionStage<?>> work, Runnable next) {
+      CompletableFuture<?> done;
+      steps.scope.insteadOfWaiting(commands::exceed);
+      try {
+        done = deadline.call(() -> work.apply(slices)).toCompletableFuture();
+      } catch (RuntimeException | Error e) {
+        done = CompletableFuture.failedFuture(e);
+      }
+      steps.scope.insteadOfWaiting(null);
+      if (done.isDone() && !done.isCompletedExceptionally()) next.run();
+      else {
+        var _ = done.whenComplete((result, failure) -> steps.add(failure == null ? next : () -> recover(failure)));
+      }
+    }
+
+    private void end() {
+      if (commands.settle() instanceof Throwable failure) recover(failure);
+      else startAnywhere(finish(batch, slices, true, null));
+    }
+
+    private void recover(Throwable failure) {
+      commands.abandon();
+      io.execute(() -> {
+        boolean executed = deadline.call(() -> {
+          try (KeyTurns.Turn turn = turns.await(Objects.requireNonNull(batch.keys))) {
+            return commands.recover(slices, Stages.cause(failure), turn::onConflict);
+          }
+        });
+        run(finish(batch, slices, executed, deadline.isShortened() ? deadline : null));
+      });
+    }
+  }
+
+  private RequestDeadline deadlineOf(Batch batch) {
+    WriteJob first = batch.first();
+    return first.shortenedDeadline != null ? first.shortenedDeadline : RequestDeadline.since(clock, first.sinceNanos);
+  }
+
   // Batches on a task
 
   private void startTask(Batch batch) {
-    io.execute(() -> run(List.of(batch)));
+    io.execute(() -> run(execute(batch)));
   }
 
-  /** Executes the first batch on this thread, and so the batches that its end starts. */
+  /** Executes the first batch on this thread unless an event loop can, and so the batches that its end starts. */
   private void run(List<Batch> started) {
-    for (List<Batch> next = started; !next.isEmpty(); next = execute(next.getFirst())) {
-      for (int i = 1; i < next.size(); i++) startTask(next.get(i));
+    List<Batch> next = started;
+    while (!next.isEmpty() && !takesClusterTurn(next.getFirst())) {
+      startAnywhere(next.subList(1, next.size()));
+      next = execute(next.getFirst());
     }
+    startAnywhere(next);
   }
 
   private List<Batch> execute(Batch batch) {
@@ -208,7 +309,6 @@ public final class WriteExecutor {
       }
       return queue.finish(batch, List.of(), List.of());
     }
-    queue.awaitReturns(batch);
     queue.fill(batch, job -> true);
     if (regions != null) return executeOnCluster(batch);
     List<PipelineSlice> slices = slices(batch);
@@ -216,10 +316,7 @@ public final class WriteExecutor {
   }
 
   private List<Batch> executeOnCluster(Batch batch) {
-    WriteJob first = batch.first();
-    RequestDeadline deadline = first.shortenedDeadline != null
-        ? first.shortenedDeadline
-        : RequestDeadline.since(clock, first.sinceNanos);
+    RequestDeadline deadline = deadlineOf(batch);
     Set<ByteString> keys = batch.keys == null ? Set.of() : batch.keys;
     var slices = new ArrayList<PipelineSlice>();
     boolean executed = deadline.call(() -> {

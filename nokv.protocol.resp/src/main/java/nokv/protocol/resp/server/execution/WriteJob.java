@@ -84,4 +84,9 @@ final class WriteJob {
   boolean isPrompt() {
     return pipeline != null && pipeline.isPrompt();
   }
+
+  /** Like {@link #isPrompt}, for a gateway. A job that runs alone may be repeated after a failure, and wait. */
+  boolean isPromptOnCluster() {
+    return pipeline != null && pipeline.isPromptOnCluster() && group != null && keys != null;
+  }
 }

@@ -1,5 +1,6 @@
 package nokv.protocol.resp.server.execution;
 
+import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -9,15 +10,16 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
+import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -31,9 +33,7 @@ import org.jspecify.annotations.Nullable;
  * Jobs that share a key wait for each other anyway, so they share a batch even if their groups differ. Such a batch
  * takes no jobs on other keys, which would then depend on further regions or on a script.
  *
- * Clients that wait for their replies would settle into parts that alternate, and each part would pay for a whole
- * commit. So on a cluster the clients of a large batch get half the time that it has taken to come back. A batch of the
- * same group that starts meanwhile waits for them (`awaitReturns`).
+ * On a cluster, the batches of different groups start together (`Wave`).
  *
  * A job that has to wait reserves its keys against later ones, so a command on several busy keys gets its turn.
  *
@@ -45,12 +45,10 @@ import org.jspecify.annotations.Nullable;
 final class WriteQueue {
   /** Far above the time of a commit: batches that overtake each other are smaller, which makes all of them slower. */
   private static final Duration GATHER = Duration.ofMillis(50);
-  private static final long MAX_PATIENCE_NANOS = 5_000_000;
+  private static final long TIMER_SLACK_NANOS = 100_000;
   private static final Duration ROOM_CHECK = Duration.ofMillis(5);
   /** A batch has the deadline of its first job. Jobs that came this much later wait for the next one. */
   private static final long MAX_SPREAD_NANOS = 1_000_000_000;
-  /** Fewer clients gain too little by sharing a commit to wait for each other. */
-  private static final int MIN_AWAITED = 4;
 
   /** Jobs that run together, with their keys; null = all keys. */
   static final class Batch {
@@ -59,6 +57,7 @@ final class WriteQueue {
     /** The group that gathers behind this batch, and since when; null = none does. */
     private @Nullable Object group;
     private long startNanos;
+    private @Nullable Wave wave;
 
     private Batch(@Nullable Set<ByteString> keys) {
       this.keys = keys;
@@ -69,12 +68,9 @@ final class WriteQueue {
     }
   }
 
-  /** @param over completes when the missing clients have come back, or their time is up */
-  private record Returns(AtomicInteger missing, CompletableFuture<@Nullable Void> over) {}
-
   private final Environment environment;
   private final Clock clock;
-  private final Consumer<Batch> execute;
+  private final Consumer<List<Batch>> execute;
   private final BooleanSupplier mustWait;
   private final long maxBatchBytes;
   private final ArrayDeque<WriteJob> waiting = new ArrayDeque<>();
@@ -83,18 +79,22 @@ final class WriteQueue {
   private final Set<ByteString> reserved = new HashSet<>();
   /** The last running batch of each group. */
   private final Map<Object, Batch> newest = new HashMap<>();
-  /** By group: the clients of its last batch, while they are expected. */
-  private final Map<Object, Returns> returning = new ConcurrentHashMap<>();
+  /** The last one; null = there was none. */
+  private @Nullable Wave wave;
   private int running;
   private boolean allOwned;
-  private boolean timerSet;
+  /** The next look at the queue, and its time; null = none is planned. */
+  private Timer.@Nullable Cancellable timer;
+  private long timerNanos;
+  /** The event loop of a gateway's last job; null = there was none. */
+  private @Nullable EventLoop loop;
 
   /**
    * @param mustWait returns true while room must be made before more data are written
    * @param maxBatchBytes a batch takes no further jobs beyond this size
    * @param execute takes the batches that start because time has passed; must not block
    */
-  WriteQueue(Environment environment, BooleanSupplier mustWait, long maxBatchBytes, Consumer<Batch> execute) {
+  WriteQueue(Environment environment, BooleanSupplier mustWait, long maxBatchBytes, Consumer<List<Batch>> execute) {
     this.environment = environment;
     this.clock = environment.clock();
     this.execute = execute;
@@ -105,8 +105,8 @@ final class WriteQueue {
   /** Adds a job, and returns the batches that start now. */
   synchronized List<Batch> add(WriteJob job) {
     waiting.add(job);
-    Returns returns = job.group == null || returning.isEmpty() ? null : returning.get(job.group);
-    if (returns != null && returns.missing.decrementAndGet() == 0) returns.over.complete(null);
+    if (job.keys != null && job.pipeline != null) loop = job.pipeline.connection.eventLoop();
+    if (job.group != null && wave != null && wave.onJob()) return start();
     boolean waits = allOwned || job.keys != null && !isFree(job.keys, Set.of()) || isGathering(job);
     return waits ? List.of() : start();
   }
@@ -125,22 +125,12 @@ final class WriteQueue {
     for (int i = unexecuted.size() - 1; i >= 0; i--) waiting.addFirst(unexecuted.get(i));
     waiting.addAll(following);
     int answered = batch.jobs.size() - unexecuted.size() - following.size();
-    if (batch.group != null && answered >= MIN_AWAITED) expect(batch.group, answered, clock.nanos() - batch.startNanos);
-    return start();
-  }
-
-  private void expect(Object group, int clients, long batchNanos) {
-    var patience = Duration.ofNanos(Math.min(MAX_PATIENCE_NANOS, batchNanos / 2));
-    var returns = new Returns(new AtomicInteger(clients),
-        environment.timer().completeAfter(patience).exceptionally(closed -> null).toCompletableFuture());
-    returning.put(group, returns);
-    var _ = returns.over.thenRun(() -> returning.remove(group, returns));
-  }
-
-  /** Waits for the clients that a new batch expects. Call it on the thread that executes it, before {@link #fill}. */
-  void awaitReturns(Batch batch) {
-    Returns returns = batch.group == null ? null : returning.get(batch.group);
-    if (returns != null) returns.over.join();
+    if (batch.wave != null) batch.wave.onBatchEnded(answered, clock.nanos());
+    long holdNanos = batch.wave == null || wave == null ? 0 : wave.holdNanos(clock.nanos());
+    if (holdNanos <= 0) return start();
+    // A pass over the queue for each batch of a wave would be in vain.
+    if (!waiting.isEmpty()) startLater(holdNanos);
+    return List.of();
   }
 
   synchronized int size() {
@@ -148,17 +138,30 @@ final class WriteQueue {
   }
 
   /** Looks at the queue again after a delay, because a job may be able to start by then. */
-  private void startLater(Duration delay) {
-    if (timerSet) return;
-    timerSet = true;
-    environment.timer().completeAfter(delay).thenRun(() -> {
-      List<Batch> started;
-      synchronized (this) {
-        timerSet = false;
-        started = start();
-      }
-      started.forEach(execute);
-    });
+  private void startLater(long delayNanos) {
+    long due = clock.nanos() + delayNanos;
+    if (timer != null && due - timerNanos > -TIMER_SLACK_NANOS) return;
+    if (timer != null) timer.cancel();
+    timerNanos = due;
+    Runnable look = () -> execute.accept(onTimer());
+    try {
+      timer = loop == null
+          ? environment.timer().schedule(Duration.ofNanos(delayNanos), look)
+          : on(loop, delayNanos, look);
+    } catch (RejectedExecutionException e) { // the server has stopped
+      timer = null;
+    }
+  }
+
+  /** The timer of an event loop wakes no other thread. */
+  private static Timer.Cancellable on(EventLoop loop, long delayNanos, Runnable work) {
+    Future<?> scheduled = loop.schedule(work, delayNanos, TimeUnit.NANOSECONDS);
+    return () -> scheduled.cancel(false);
+  }
+
+  private synchronized List<Batch> onTimer() {
+    timer = null;
+    return start();
   }
 
   /** Returns the batches that start now, each with its first job. */
@@ -166,7 +169,7 @@ final class WriteQueue {
     if (allOwned || waiting.isEmpty()) return List.of();
     boolean paused = mustWait.getAsBoolean();
     if (!paused && waiting.getFirst().keys == null) return running > 0 ? List.of() : List.of(begin(waiting.remove()));
-    if (paused) startLater(ROOM_CHECK);
+    if (paused) startLater(ROOM_CHECK.toNanos());
     var started = new ArrayList<Batch>();
     boolean behindSweep = false;
     for (int left = waiting.size(); left > 0; left--) {
@@ -195,6 +198,9 @@ final class WriteQueue {
       batch.group = job.group;
       batch.startNanos = clock.nanos();
       newest.put(job.group, batch);
+      if (wave == null || !wave.isOpen()) wave = new Wave();
+      wave.addBatch();
+      batch.wave = wave;
     }
     join(batch, job);
     return batch;
@@ -204,6 +210,7 @@ final class WriteQueue {
   synchronized void fill(Batch batch, Predicate<WriteJob> admits) {
     Object group = batch.first().group;
     Set<ByteString> keys = batch.keys;
+    if (batch.wave != null) batch.wave.onExecuting(running, clock.nanos(), GATHER.toNanos());
     if (group == null) return;
     if (keys != null) take(batch, job -> job.keys != null && !Collections.disjoint(keys, job.keys) && admits.test(job));
     for (WriteJob job : batch.jobs) if (!group.equals(job.group)) return;
@@ -244,9 +251,11 @@ final class WriteQueue {
   }
 
   private boolean isGathering(WriteJob job) {
-    Batch last = job.group == null ? null : newest.get(job.group);
-    boolean gathers = last != null && clock.nanos() - last.startNanos < GATHER.toNanos();
-    if (gathers) startLater(GATHER);
-    return gathers;
+    if (job.group == null || wave == null) return false;
+    long now = clock.nanos();
+    long nanos = wave.holdNanos(now);
+    if (nanos <= 0 && newest.get(job.group) instanceof Batch last) nanos = last.startNanos + GATHER.toNanos() - now;
+    if (nanos > 0) startLater(nanos);
+    return nanos > 0;
   }
 }

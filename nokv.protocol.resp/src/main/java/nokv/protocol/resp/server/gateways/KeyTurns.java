@@ -81,6 +81,16 @@ public final class KeyTurns {
     return turn;
   }
 
+  /** Returns true if {@link #await} would neither wait for these keys nor claim them. */
+  public boolean isQuiet(Collection<ByteString> keys) {
+    for (ByteString key : keys) {
+      if (!contended.isEmpty() && isContended(key)) return false;
+      if (claims.isEmpty()) continue;
+      for (Claim claim : claims.values()) if (claim.hashes.contains(key.hashCode())) return false;
+    }
+    return true;
+  }
+
   private boolean isContended(ByteString key) {
     Long waitedNanos = contended.get(key.hashCode());
     if (waitedNanos == null) return false;

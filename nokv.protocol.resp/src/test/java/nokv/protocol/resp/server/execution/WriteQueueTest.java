@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class WriteQueueTest {
   private final ManualClock clock = new ManualClock();
   private final List<Batch> running = new CopyOnWriteArrayList<>();
-  private final WriteQueue queue = new WriteQueue(clock.environment(), () -> false, Long.MAX_VALUE, running::add);
+  private final WriteQueue queue = new WriteQueue(clock.environment(), () -> false, Long.MAX_VALUE, running::addAll);
 
   /** @param keys none = the job takes all */
   private WriteJob add(Object group, int... keys) {
@@ -80,11 +80,11 @@ final class WriteQueueTest {
   }
 
   /**
-   * Runs a batch of five jobs for four milliseconds, and returns the thread that waits for the next batch.
+   * Runs a batch of five jobs for four milliseconds, and adds the first job of the next one.
    *
-   * @param early true = the first job of that batch comes during the commit, false = after it
+   * @param early true = that job comes during the commit, false = after it
    */
-  private Thread awaitAfterFiveJobs(boolean early) {
+  private void addAfterFiveJobs(boolean early) {
     for (int i = 0; i < 5; i++) add("group", 1);
     Batch first = running.getFirst();
     queue.fill(first, job -> true);
@@ -92,26 +92,64 @@ final class WriteQueueTest {
     clock.advance(Duration.ofMillis(4));
     finish(first);
     if (!early) add("group", 1);
-    Thread next = Thread.ofPlatform().daemon().start(() -> queue.awaitReturns(running.getFirst()));
-    Await.until("the batch waits", () -> next.getState() == Thread.State.WAITING);
-    return next;
   }
 
   @ParameterizedTest
   @CsvSource({"true, 5", "false, 4"})
   void aBatchWaitsForTheClientsOfTheLastOne(boolean early, int missing) {
-    Thread next = awaitAfterFiveJobs(early);
+    addAfterFiveJobs(early);
     var returned = new ArrayList<WriteJob>();
-    for (int i = 0; i < missing; i++) returned.add(add("group", 1));
-    Await.until("the batch goes on", () -> !next.isAlive());
+    for (int i = 0; i < missing; i++) {
+      assertEquals(List.of(), running);
+      returned.add(add("group", 1));
+    }
     queue.fill(running.getFirst(), job -> true);
     assertEquals(returned, running.getFirst().jobs.subList(1, 1 + missing));
   }
 
   @Test
   void aBatchWaitsHalfAsLongAsTheLastOneTook() {
-    Thread next = awaitAfterFiveJobs(true);
-    clock.advance(Duration.ofMillis(2));
-    Await.until("the batch goes on", () -> !next.isAlive());
+    addAfterFiveJobs(true);
+    clock.advance(Duration.ofMillis(1));
+    assertEquals(List.of(), running);
+    clock.advance(Duration.ofMillis(1));
+    Await.until("the batch goes on", () -> running.size() == 1);
+  }
+
+  /** Starts a wave of batches in the regions 0 to 7, and lets the jobs of the regions 10 to 13 gather behind it. */
+  private List<Batch> startWave() {
+    for (int region = 0; region < 8; region++) add(region, region);
+    List<Batch> wave = List.copyOf(running);
+    for (Batch batch : wave) queue.fill(batch, job -> true);
+    for (int region = 10; region < 14; region++) add(region, region);
+    assertEquals(wave, running);
+    clock.advance(Duration.ofMillis(4));
+    return wave;
+  }
+
+  @Test
+  void theBatchesOfDifferentRegionsStartTogether() {
+    startWave().forEach(this::finish);
+    for (int region = 0; region < 8; region++) {
+      assertEquals(List.of(), running);
+      add(region, region);
+    }
+    assertEquals(12, running.size());
+  }
+
+  @Test
+  void aRegionThatHangsHoldsTheNextWaveOnlyAsLongAsTheOthersTook() {
+    startWave().subList(1, 8).forEach(this::finish);
+    clock.advance(Duration.ofMillis(4));
+    Await.until("the next wave", () -> running.size() == 1 + 4);
+  }
+
+  @Test
+  void aFewClientsDoNotWaitForEachOther() {
+    for (int region = 0; region < 4; region++) {
+      add(region, region);
+      assertEquals(region + 1, running.size());
+      queue.fill(running.getLast(), job -> true);
+    }
   }
 }
