@@ -14,6 +14,7 @@
     <dependency><groupId>nokv</groupId><artifactId>nokv.vfs</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.vlog</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.engine.lsm</artifactId></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.testkit</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.launcher</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId></dependency>
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId></dependency>

@@ -18,7 +18,8 @@ import picocli.CommandLine.Option;
  * Compares clusters of three servers on this machine. All of them are started and warmed up first. Short slices
  * alternate, so that both clusters see the same disturbances. The ratio is the median of the ratios within a round.
  */
-@Command(name = "cluster", mixinStandardHelpOptions = true, sortOptions = false, subcommands = GatewayBench.class,
+@Command(name = "cluster", mixinStandardHelpOptions = true, sortOptions = false,
+    subcommands = {GatewayBench.class, ReplicasBench.class},
     description = "Compares a cluster of three stores with etcd: durable puts and linearizable reads of 100 B. A "
         + "miss or a "
         + "wrong value fails the run.")

@@ -6,8 +6,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -17,7 +20,7 @@ import picocli.CommandLine.Option;
  * All run during all rows, and short slices alternate.
  */
 @Command(name = "redis", mixinStandardHelpOptions = true, sortOptions = false,
-    description = "Compares a gateway of three stores with one node and with redis-server: redis-benchmark with 50 "
+    description = "Compares three stores with one node and with redis-server: redis-benchmark with 50 "
         + "clients and 100,000 keys, every write synced. Needs redis-server and redis-benchmark.")
 final class GatewayBench implements Callable<Integer> {
   private static final List<String> ENGINES = List.of("cluster", "node", "redis");
@@ -30,10 +33,23 @@ final class GatewayBench implements Callable<Integer> {
       + "ARGV[1]) redis.call('ZADD', KEYS[3], id, id) return redis.call('ZPOPMIN', KEYS[3])";
 
   @Option(names = "--rows", split = ",",
-      defaultValue = "set,get,incr,hset,set:16,hot-incr,hot-lpush,hot-zadd,hot-xadd,job," + TWO_GATEWAYS,
-      description = "hot-* = on one key; job = a script of four commands on three keys; " + TWO_GATEWAYS
+      defaultValue = "set,get,incr,hset,set:16,mget,mset,hot-incr,hot-lpush,hot-zadd,hot-xadd,job," + TWO_GATEWAYS,
+      description = "mget, mset = of 10 keys; hot-* = on one key; job = a script of four commands on three keys; "
+          + TWO_GATEWAYS
           + " = hot-incr at two gateways, compared with one (default: ${DEFAULT-VALUE})")
   private List<String> rows = List.of();
+
+  @Option(names = "--form", defaultValue = "gateway", description = "gateway = one region behind a gateway; regions = "
+      + "over 100 regions of 2 MiB behind a gateway; primary = three equal processes, at their primary (default: "
+      + "${DEFAULT-VALUE})")
+  private Form form = Form.gateway;
+
+  @Option(names = "--gigabytes", defaultValue = "0",
+      description = "other data that the cluster gets first, in values of 1,000 B (default: ${DEFAULT-VALUE})")
+  private int gigabytes;
+
+  /** Names as on the command line. */
+  private enum Form { gateway, regions, primary }
 
   @Option(names = "--rounds", defaultValue = "5", description = "rounds of a second (default: ${DEFAULT-VALUE})")
   private int rounds;
@@ -46,18 +62,29 @@ final class GatewayBench implements Callable<Integer> {
   private final ServerBenchOptions runs = new ServerBenchOptions();
 
   @Option(names = "--port", defaultValue = "21200",
-      description = "the first of twelve ports to use (default: ${DEFAULT-VALUE})")
+      description = "the first of twenty ports to use (default: ${DEFAULT-VALUE})")
   private int port;
 
   /** The last rate by port and row. */
   private final Map<String, Double> rates = new LinkedHashMap<>();
 
   private static List<String> arguments(String row) {
+    return Stream.concat(Stream.of("-r", "100000", "-P", Integer.toString(depth(row))), command(row).stream()).toList();
+  }
+
+  /** Returns the number of commands in a pipeline. */
+  static int depth(String row) {
+    return row.equals("set:16") ? 16 : 1;
+  }
+
+  /** Returns the command of a row, in which {@code __rand_int__} stands for one of 100,000 numbers. */
+  static List<String> command(String row) {
     if (row.equals("job")) return List.of("eval", JOB, "3", "{q}id", "{q}jobs", "{q}wait", "v");
-    return List.of(("-r 100000 " + switch (row) {
-      case "set" -> "set k:__rand_int__ v";
-      case "set:16" -> "-P 16 set k:__rand_int__ v";
+    return List.of((switch (row) {
+      case "set", "set:16" -> "set k:__rand_int__ v";
       case "get" -> "get k:__rand_int__";
+      case "mget" -> "mget" + " k:__rand_int__".repeat(10);
+      case "mset" -> "mset" + " k:__rand_int__ v".repeat(10);
       case "incr" -> "incr n:__rand_int__";
       case "hset" -> "hset h:__rand_int__ f v";
       case "hot-incr" -> "incr hot";
@@ -74,35 +101,77 @@ final class GatewayBench implements Callable<Integer> {
   }
 
   private void measure(Path work, Report report) throws Exception {
-    List<String> compared = rows.stream().filter(row -> !row.equals(TWO_GATEWAYS)).toList();
-    try (var cluster = new NoKvCluster(runs.home.toAbsolutePath(), work.resolve("cluster"), port + 4, 1, false, "");
-        var _ = RedisServers.start("nokv", "always", runs.home, runs.redis, port + 1, work.resolve("node"));
-        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("redis"))) {
-      cluster.startGateway(port);
-      for (int round = 0; round < warmUp; round++) {
-        for (String row : compared) {
-          slice(port, row, 1.5);
-          if (round < NODE_WARM_UP_ROUNDS) slice(port + 1, row, 1);
+    Path home = runs.home.toAbsolutePath();
+    try (var _ = RedisServers.start("nokv", "always", home, runs.redis, port + 1, work.resolve("node"));
+        var _ = RedisServers.start("redis", "always", home, runs.redis, port + 2, work.resolve("redis"))) {
+      if (form == Form.primary) {
+        try (var cluster = new EqualStores(home, work.resolve("cluster"), port + 4, false)) {
+          compare(cluster.primaryPort(), cluster.servers, report);
         }
+        return;
       }
-      for (String row : compared) {
-        for (int round = 0; round < rounds; round++) {
-          for (String engine : round % 2 == 0 ? ENGINES : ENGINES.reversed()) {
-            RedisBenchmark result = slice(port + ENGINES.indexOf(engine), row, 1);
-            report.add(row, engine,
-                Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros", result.p99Micros()));
-          }
-        }
-        System.out.println(report.text(row));
+      try (var cluster = new NoKvCluster(home, work.resolve("cluster"), port + 4, 1, false,
+          form == Form.regions ? "raft.region_max_size = 2MiB\n" : "")) {
+        cluster.startGateway(port);
+        if (form == Form.regions) for (String kind : List.of("k", "n", "h")) fill(port, kind, 100_000, 100_000, 600);
+        compare(port, cluster.servers(), report);
+        if (rows.contains(TWO_GATEWAYS)) measureTwoGateways(cluster, report);
       }
-      if (rows.contains(TWO_GATEWAYS)) measureTwoGateways(cluster, report);
     }
   }
 
+  /** Writes random values whose keys lie among those of one kind, of which there are {@code keys}. */
+  private static void fill(int server, String kind, int keys, long values, int bytes) throws IOException {
+    var random = new SplittableRandom(kind.hashCode());
+    var value = new byte[bytes];
+    try (var client = new RespClient(server)) {
+      for (long i = 0; i < values; i++) {
+        random.nextBytes(value);
+        client.send("SET", String.format(Locale.ROOT, "%s:%012d:%d", kind, i * keys / values, i), value);
+        if (i % 1024 == 1023 || i == values - 1) client.await();
+      }
+    }
+  }
+
+  private void compare(int cluster, ServerProcesses processes, Report report) throws Exception {
+    List<String> compared = rows.stream().filter(row -> !row.equals(TWO_GATEWAYS)).toList();
+    fill(cluster, "k", 100_000, gigabytes * 1_000_000L, 1000);
+    for (int round = 0; round < warmUp; round++) {
+      for (String row : compared) {
+        slice(cluster, row, 1.5);
+        if (round < NODE_WARM_UP_ROUNDS) slice(port + 1, row, 1);
+      }
+    }
+    for (String row : compared) {
+      var seconds = new LinkedHashMap<String, Double>();
+      long commands = 0;
+      for (int round = 0; round < rounds; round++) {
+        for (String engine : round % 2 == 0 ? ENGINES : ENGINES.reversed()) {
+          boolean counted = engine.equals(ENGINES.getFirst());
+          if (counted) commands += requests(cluster, row, 1);
+          if (counted) processes.cpuSecondsByName().forEach((name, used) -> seconds.merge(name, -used, Double::sum));
+          RedisBenchmark result = slice(counted ? cluster : port + ENGINES.indexOf(engine), row, 1);
+          if (counted) processes.cpuSecondsByName().forEach((name, used) -> seconds.merge(name, used, Double::sum));
+          report.add(row, engine,
+              Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros", result.p99Micros()));
+        }
+      }
+      var costs = new StringJoiner(", ", " ".repeat(19) + "processor time per command, us: ", "");
+      for (var each : seconds.entrySet()) {
+        double micros = 1e6 * each.getValue() / commands;
+        report.add(row, ENGINES.getFirst(), Map.of("cpuMicrosPerOp:" + each.getKey(), micros));
+        costs.add(String.format(Locale.ROOT, "%s %.1f", each.getKey(), micros));
+      }
+      System.out.println(report.text(row) + System.lineSeparator() + costs);
+    }
+  }
+
+  private long requests(int server, String row, double seconds) {
+    return Math.max(1, (long) (rates.getOrDefault(server + row, 0.0) * seconds / LEAST_REQUESTS)) * LEAST_REQUESTS;
+  }
+
   private RedisBenchmark slice(int server, String row, double seconds) throws IOException, InterruptedException {
-    long requests = Math.max(1, (long) (rates.getOrDefault(server + row, 0.0) * seconds / LEAST_REQUESTS))
-        * LEAST_REQUESTS;
-    RedisBenchmark result = RedisBenchmark.run(server, CLIENTS, requests, arguments(row));
+    RedisBenchmark result = RedisBenchmark.run(server, CLIENTS, requests(server, row, seconds), arguments(row));
     rates.put(server + row, result.rate());
     return result;
   }

@@ -96,18 +96,33 @@ final class ServerProcesses implements AutoCloseable {
 
   /** Returns the part of {@link #cpuSeconds} that the JIT compilers have taken. */
   double compilerSeconds() {
+    return processes.values().stream().mapToDouble(this::compilerSeconds).sum();
+  }
+
+  private double compilerSeconds(Process process) {
     double ticks = 0;
-    for (Process process : processes.values()) {
-      try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(process.pid()), "task"))) {
-        for (Path thread : threads.toList()) {
+    try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(process.pid()), "task"))) {
+      for (Path thread : threads.toList()) {
+        try {
           String stat = Files.readString(thread.resolve("stat"));
           if (COMPILER.matcher(stat).find()) ticks += sumStatFields(stat, USER_TIME, USER_TIME + 1);
+        } catch (IOException e) {
+          // the thread has ended
         }
-      } catch (IOException e) {
-        throw new IllegalStateException("a server has ended; see its log in " + directory, e);
       }
+    } catch (IOException e) {
+      throw new IllegalStateException("a server has ended; see its log in " + directory, e);
     }
     return ticks / TICKS_PER_SECOND;
+  }
+
+  /** Returns the CPU time of each server without that of its JIT compilers, and theirs as {@code compilers}. */
+  Map<String, Double> cpuSecondsByName() {
+    var seconds = new LinkedHashMap<String, Double>();
+    processes.forEach((name, process) -> seconds.put(name,
+        process.info().totalCpuDuration().orElseThrow().toNanos() / 1e9 - compilerSeconds(process)));
+    seconds.put("compilers", compilerSeconds());
+    return seconds;
   }
 
   double residentBytes() {

@@ -1,0 +1,68 @@
+package nokv.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import nokv.testkit.FaultyProxy;
+
+/** Three stores that serve Redis clients themselves and keep their leaders together. */
+final class EqualStores implements AutoCloseable {
+  /** The number of ports that it takes. */
+  static final int PORTS = 5 * NoKvCluster.STORES;
+
+  final ServerProcesses servers;
+  /** The direction of all data between the stores, if they have proxies. */
+  final FaultyProxy.Direction links = new FaultyProxy.Direction();
+  private final List<FaultyProxy> proxies = new ArrayList<>();
+  private final int firstPort;
+
+  /** @param proxied true = the stores reach each other through proxies, which {@link #links} can delay */
+  EqualStores(Path home, Path directory, int firstPort, boolean proxied) throws IOException, InterruptedException {
+    this.firstPort = firstPort;
+    servers = new ServerProcesses(directory);
+    int count = NoKvCluster.STORES;
+    var config = new StringBuilder(
+        "resp.in_stores = true\nraft.leaders = together\nmetrics.listen_addr = \"127.0.0.1:0\"\n"
+            + "tso.standby_port_offset = " + count + "\nstores = [\n");
+    try {
+      for (int i = 0; i < count; i++) {
+        int own = firstPort + count + i;
+        int proxy = own + 2 * count;
+        config.append("{store_id = %s, listen_addr = \"127.0.0.1:%s\", addr = \"127.0.0.1:%s\"}\n".formatted(i + 1, own,
+            proxied ? proxy : own));
+        if (!proxied) continue;
+        proxies.add(new FaultyProxy(proxy, own, links, links));
+        proxies.add(new FaultyProxy(proxy + count, own + count, links, links));
+      }
+      Path file = Files.writeString(Files.createDirectories(directory).resolve("cluster.conf"), config + "]\n");
+      for (int id = 1; id <= count; id++) {
+        var store = new ProcessBuilder(home.resolve("bin/nokv-launcher").toAbsolutePath().toString(), "serve",
+            "--config",
+            file.toString(), "--store-id", Integer.toString(id), "--workdir",
+            directory.resolve("store-" + id).toString(),
+            "-Dresp.listen_addr=127.0.0.1:" + (firstPort + id - 1));
+        store.environment().merge("JAVA_OPTS", "-Xmx1g", (given, added) -> added + " " + given);
+        servers.start("store-" + id, store);
+      }
+      for (int id = 1; id <= count; id++) servers.await("store-" + id, "nokv: ready");
+    } catch (Throwable e) {
+      close();
+      throw e;
+    }
+  }
+
+  /** Returns the Redis port of the primary. */
+  int primaryPort() throws IOException {
+    try (var client = new RespClient(firstPort)) {
+      return Integer.parseInt(client.strings("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").getLast());
+    }
+  }
+
+  @Override
+  public void close() throws IOException {
+    servers.close();
+    for (FaultyProxy proxy : proxies) proxy.close();
+  }
+}

@@ -1,0 +1,132 @@
+package nokv.bench;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+import org.HdrHistogram.ConcurrentHistogram;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/**
+ * Compares three equal stores with three Redis whose clients wait for a replica's sync. The load is this program's own,
+ * because redis-benchmark cannot follow a write with WAITAOF.
+ */
+@Command(name = "replicas", mixinStandardHelpOptions = true, sortOptions = false,
+    description = "Compares the primary of three equal stores with a Redis that has two replicas, appendfsync always, "
+        + "and WAITAOF 1 1 after each write. Needs redis-server 7.2 or later.")
+final class ReplicasBench implements Callable<Integer> {
+  private static final List<String> ENGINES = List.of("nokv", "redis");
+  private static final String DELAY = "delay";
+  private static final int CLIENTS = 50;
+  private static final int DELAYED_CLIENTS = 200;
+  private static final String RANDOM = "__rand_int__";
+
+  @Option(names = "--rows", split = ",", defaultValue = "set,get,incr,hset,set:16,mget,mset,hot-incr,job," + DELAY,
+      description = "as for cluster redis; " + DELAY + " = set by 200 clients, with 1 ms in each direction between the "
+          + "stores and without (default: ${DEFAULT-VALUE})")
+  private List<String> rows = List.of();
+
+  @Option(names = "--rounds", defaultValue = "3", description = "rounds of a second (default: ${DEFAULT-VALUE})")
+  private int rounds;
+
+  @Option(names = "--warm-up", defaultValue = "10",
+      description = "rounds of all rows before the first measurement (default: ${DEFAULT-VALUE})")
+  private int warmUp;
+
+  @Mixin
+  private final ServerBenchOptions runs = new ServerBenchOptions();
+
+  @Option(names = "--port", defaultValue = "21200",
+      description = "the first of twenty ports to use (default: ${DEFAULT-VALUE})")
+  private int port;
+
+  @Override
+  public Integer call() throws Exception {
+    return runs.run(ENGINES, (work, report) -> {
+      List<String> compared = rows.stream().filter(row -> !row.equals(DELAY)).toList();
+      if (!compared.isEmpty()) compare(compared, work, report);
+      if (rows.contains(DELAY)) measureDelay(work, report);
+    });
+  }
+
+  private void compare(List<String> compared, Path work, Report report) throws Exception {
+    try (var cluster = new EqualStores(runs.home, work.resolve("cluster"), port + 3, false);
+        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port, work.resolve("primary"));
+        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 1, work.resolve("replica-1"));
+        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("replica-2"))) {
+      for (int replica = port + 1; replica <= port + 2; replica++) {
+        try (var client = new RespClient(replica)) {
+          client.send("REPLICAOF", "127.0.0.1", port);
+          client.await();
+        }
+      }
+      int primary = cluster.primaryPort();
+      for (int round = 0; round < warmUp; round++) for (String row : compared) load(primary, row, CLIENTS, false);
+      load(port, "set", CLIENTS, true);
+      for (String row : compared) {
+        for (int round = 0; round < rounds; round++) {
+          for (String engine : round % 2 == 0 ? ENGINES : ENGINES.reversed()) {
+            boolean redis = engine.equals("redis");
+            report.add(row, engine, load(redis ? port : primary, row, CLIENTS, redis && !row.endsWith("get")));
+          }
+        }
+        System.out.println(report.text(row));
+      }
+    }
+  }
+
+  private void measureDelay(Path work, Report report) throws Exception {
+    try (var cluster = new EqualStores(runs.home, work.resolve("delayed"), port + 3, true)) {
+      int primary = cluster.primaryPort();
+      for (int round = -3 * warmUp; round < rounds; round++) {
+        cluster.links.repair();
+        double near = load(primary, "set", DELAYED_CLIENTS, false).getOrDefault(Report.RATE, 0.0);
+        cluster.links.delay(Duration.ofMillis(1));
+        double far = load(primary, "set", DELAYED_CLIENTS, false).getOrDefault(Report.RATE, 0.0);
+        if (round >= 0) report.add(DELAY, "nokv", Map.of(Report.RATE, far, "ofUndelayed", far / near));
+      }
+    }
+    System.out.printf(Locale.ROOT, "%-17s  %.0f/s, %.2f of the rate without it%n", DELAY,
+        report.median(DELAY, "nokv", Report.RATE), report.median(DELAY, "nokv", "ofUndelayed"));
+  }
+
+  /** Runs a row for a second. The latencies show whether a server waits for a timer. */
+  private static Map<String, Double> load(int server, String row, int clients, boolean waits) throws Exception {
+    List<String> words = GatewayBench.command(row);
+    int depth = GatewayBench.depth(row);
+    var micros = new ConcurrentHistogram(2);
+    long began = System.nanoTime();
+    Callable<Void> client = () -> {
+      try (var connection = new RespClient(server)) {
+        for (long sent; (sent = System.nanoTime()) - began < 1_000_000_000;) {
+          for (int i = 0; i < depth; i++) connection.send(withRandomKeys(words));
+          if (waits) connection.send("WAITAOF", 1, 1, 0);
+          connection.await();
+          micros.recordValue((System.nanoTime() - sent) / 1000);
+        }
+      }
+      return null;
+    };
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (var done : threads.invokeAll(Collections.nCopies(clients, client))) done.get();
+    }
+    return Map.of(Report.RATE, micros.getTotalCount() * depth / Figures.secondsSince(began), "p50Micros",
+        (double) micros.getValueAtPercentile(50), "p99Micros", (double) micros.getValueAtPercentile(99));
+  }
+
+  private static Object[] withRandomKeys(List<String> words) {
+    Object[] request = words.toArray();
+    for (int i = 0; i < request.length; i++) {
+      if (!words.get(i).endsWith(RANDOM)) continue;
+      request[i] = words.get(i).replace(RANDOM, Integer.toString(ThreadLocalRandom.current().nextInt(100_000)));
+    }
+    return request;
+  }
+}
