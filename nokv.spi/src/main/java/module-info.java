@@ -7,11 +7,12 @@ module nokv.spi {
 
   exports nokv.api;
   exports nokv.spi;
-  exports nokv.spi.assembly to nokv.service;
+  exports nokv.spi.assembly to nokv.launcher, nokv.service;
   exports nokv.spi.feed;
   exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.service;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
+  exports nokv.spi.text to nokv.config, nokv.launcher, nokv.net, nokv.vfs.encrypted;
   exports nokv.spi.txn;
 
   uses nokv.api.MapProvider;

@@ -377,6 +377,11 @@ public final class HoconTopologyReader implements TopologyReader {
       if (option != null && option.secret() && raw instanceof String text && text.isBlank()) {
         errors.warn(errors.position(value, block + "." + key) + " is empty, which is the same as unset");
       }
+      if (option != null && option.secret() && raw instanceof String text && text.startsWith("\uFEFF")) {
+        errors
+            .warn(errors.position(value, block + "." + key) + " begins with a byte order mark, which counts as a part "
+                + "of a password; save the file from which it was read as UTF-8 without one");
+      }
       String where = errors.source() + ": " + block;
       try {
         Options.parse(where, declared, Map.of(key, raw));

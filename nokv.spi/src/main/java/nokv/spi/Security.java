@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
+import nokv.spi.text.TextInput;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +44,8 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
           "token_file", Option.Type.TEXT, "",
           "File whose first line is the token that clients and stores send with every call and servers require; needs "
               + "TLS. Unset = no token."));
+
+  private static final int MAX_TOKEN_FILE_BYTES = 1 << 20;
 
   /** Neither TLS nor a token. */
   public static final Security NONE = new Security(null, null, null, false, null);
@@ -84,13 +87,13 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
   private static @Nullable String token(String where, Options options) {
     Path file = path(options, "token_file");
     if (file == null) return null;
-    try {
-      var lines = Files.readAllLines(file);
-      if (lines.isEmpty() || !lines.getFirst().matches("[!-~]+"))
+    try (var in = Files.newInputStream(file)) {
+      String token = TextInput.decode(in.readNBytes(MAX_TOKEN_FILE_BYTES)).lines().findFirst().orElse("").strip();
+      if (!token.matches("[!-~]+"))
         throw new ConfigException(
             where + ".token_file = " + file
                 + " contains no token; expected one line of printable characters without spaces");
-      return lines.getFirst();
+      return token;
     } catch (IOException e) {
       throw new ConfigException(where + ".token_file = " + file + " cannot be read: " + e, e);
     }

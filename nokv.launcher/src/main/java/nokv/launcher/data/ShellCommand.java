@@ -2,9 +2,9 @@ package nokv.launcher.data;
 
 import java.io.PrintWriter;
 import java.util.concurrent.Callable;
-import nokv.config.TextInput;
 import nokv.launcher.cli.NodeOptions;
 import nokv.spi.PluginRegistry;
+import nokv.spi.text.TextInput;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;

@@ -1,7 +1,6 @@
 package nokv.net.tls;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_16;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -21,12 +20,13 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import nokv.api.ConfigException;
+import nokv.spi.text.TextInput;
 
 /**
  * The content of a PEM file (RFC 7468). Text around its blocks, and blocks of other kinds, are ignored.
  *
  * @param option names the file in messages, such as {@code resp.tls_key}
- * @param text one character for each byte
+ * @param text of a binary file, one character for each byte
  */
 record PemFile(String option, Path path, String text) {
   private static final int MAX_BYTES = 16 << 20;
@@ -42,9 +42,8 @@ record PemFile(String option, Path path, String text) {
   static PemFile read(String option, Path path) {
     try (InputStream in = Files.newInputStream(path)) {
       byte[] bytes = in.readNBytes(MAX_BYTES);
-      String text = new String(bytes, ISO_8859_1);
-      boolean wide = text.startsWith("\377\376") || text.startsWith("\376\377"); // the byte order marks of UTF-16
-      var file = new PemFile(option, path, wide ? new String(bytes, UTF_16) : text);
+      String text = TextInput.decode(bytes);
+      var file = new PemFile(option, path, text.contains(BEGIN) ? text : new String(bytes, ISO_8859_1));
       if (bytes.length == MAX_BYTES) throw file.error("is too large; expected a PEM file");
       return file;
     } catch (IOException e) {

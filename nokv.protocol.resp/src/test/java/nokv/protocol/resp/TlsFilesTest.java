@@ -1,6 +1,8 @@
 package nokv.protocol.resp;
 
 import static java.nio.charset.StandardCharsets.UTF_16;
+import static java.nio.charset.StandardCharsets.UTF_16BE;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -8,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,6 +23,7 @@ import nokv.api.ConfigException;
 import nokv.net.tls.TlsFiles;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
+import nokv.spi.Security;
 import nokv.testkit.Await;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
@@ -79,6 +83,19 @@ final class TlsFilesTest {
     Path wide = Files.writeString(directory.resolve("wide"), sample("ec.pem"), UTF_16);
     Path der = Files.write(directory.resolve("der"), TlsFiles.certificates("ca", wide).getFirst().getEncoded());
     assertEquals(TlsFiles.certificates("ca", wide), TlsFiles.certificates("ca", der));
+  }
+
+  @Test
+  void certificatesAndKeysAreReadAsWindowsSavesThem() throws IOException {
+    var expected = TlsFiles.certificates("ca", SAMPLES.resolve("ec.pem"));
+    for (Charset charset : List.of(UTF_8, UTF_16LE, UTF_16BE)) {
+      for (String mark : List.of("", "\uFEFF")) {
+        String text = mark + (sample("ec.pem") + sample("ec.key")).replace("\n", "\r\n");
+        Path file = Files.writeString(directory.resolve("both"), text, charset);
+        assertEquals(expected, TlsFiles.certificates("ca", file), charset.name());
+        TlsFiles.of(new Security(file, file, file, false, null));
+      }
+    }
   }
 
   @Test

@@ -1,7 +1,5 @@
 package nokv.vfs.encrypted;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -13,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.text.TextInput;
 
 /**
  * Where the master keys come from.
@@ -67,7 +66,7 @@ record KeySource(Option option, String value) {
       if (isCommand()) return new MasterKeys(runCommand(), "the output of " + this);
       if (option.equals(TEXT)) return new MasterKeys(value, toString());
       try (InputStream file = Files.newInputStream(Path.of(value))) {
-        return new MasterKeys(new String(file.readNBytes(MAX_BYTES), ISO_8859_1), toString());
+        return new MasterKeys(TextInput.decode(file.readNBytes(MAX_BYTES)), toString());
       }
     } catch (NoSuchFileException e) {
       throw missing("does not exist");
@@ -88,7 +87,7 @@ record KeySource(Option option, String value) {
       }
       if (process.exitValue() != 0) throw missing("has ended with exit code " + process.exitValue());
       // Not up to the end of the pipe, which an agent that the command has started may keep open.
-      return new String(output.readNBytes(Math.min(output.available(), MAX_BYTES)), ISO_8859_1);
+      return TextInput.decode(output.readNBytes(Math.min(output.available(), MAX_BYTES)));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw missing("was interrupted");

@@ -33,7 +33,8 @@ final class MasterKeys {
    */
   MasterKeys(String text, String origin) {
     this.origin = origin;
-    for (String word : text.split("[\\s,]+")) {
+    // A variable that was read from a file has its byte order mark, and so have files that were concatenated.
+    for (String word : text.split("[\\s,\\uFEFF]+")) {
       if (word.isEmpty()) continue;
       if (!isKey(word)) throw invalid("text that is no key");
       byte[] key = HEX.matcher(word).matches() ? HexFormat.of().parseHex(word) : Base64.getDecoder().decode(word);

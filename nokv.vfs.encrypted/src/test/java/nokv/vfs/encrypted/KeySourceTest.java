@@ -1,11 +1,15 @@
 package nokv.vfs.encrypted;
 
+import static java.nio.charset.StandardCharsets.UTF_16BE;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -47,6 +51,21 @@ final class KeySourceTest {
       MasterKeys keys = read(options);
       assertEquals(new MasterKeys(KEY, "").currentId(), keys.currentId(), options.toString());
       assertTrue(keys.has(new MasterKeys(EARLIER, "").currentId()), options.toString());
+    }
+  }
+
+  @Test
+  void aKeyIsReadAsWindowsSavesIt() throws IOException {
+    long id = new MasterKeys(KEY, "").currentId();
+    for (Charset charset : List.of(UTF_8, UTF_16LE, UTF_16BE)) {
+      for (String mark : List.of("", "\uFEFF")) {
+        String text = mark + KEY + " \r\n" + mark + EARLIER + "\r\n";
+        Path file = Files.writeString(folder.resolve("key"), text, charset);
+        for (var options : List.of(Map.of("key_file", file.toString()), Map.of("key_command", "cat '" + file + "'"),
+            Map.of("master_key", text))) {
+          assertEquals(id, read(options).currentId(), charset + " " + options);
+        }
+      }
     }
   }
 

@@ -1,4 +1,4 @@
-package nokv.config;
+package nokv.spi.text;
 
 import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.SequenceInputStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
@@ -33,6 +34,20 @@ public final class TextInput {
     reader.mark(1);
     if (reader.read() != '\uFEFF') reader.reset();
     return reader;
+  }
+
+  /**
+   * Decodes a whole text, like {@link #open}.
+   *
+   * @param bytes the content of a file
+   * @return the text without the byte order mark
+   */
+  public static String decode(byte[] bytes) {
+    try (var reader = open(new ByteArrayInputStream(bytes))) {
+      return reader.readAllAsString();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   private static Charset charset(byte[] start) {
