@@ -47,6 +47,8 @@ public final class GrpcTransport implements Executor, AutoCloseable {
   /** The minimum that gRPC allows. */
   private static final long KEEPALIVE_SECONDS = 10;
   private static final long KEEPALIVE_TIMEOUT_SECONDS = 5;
+  /** A ping waits behind up to {@link #WINDOW_BYTES}, which takes this long at 200 KB/s. */
+  private static final long LARGE_KEEPALIVE_TIMEOUT_SECONDS = 20;
   private static final long CLOSE_SECONDS = 5;
   private static final long IDLE_SECONDS = 10;
 
@@ -127,7 +129,9 @@ public final class GrpcTransport implements Executor, AutoCloseable {
 
   /** Opens a connection for large messages, which is closed while there are none. The caller has to shut it down. */
   ManagedChannel largeConnectionTo(String address, EventLoop loop) {
-    return opened(builder(address, loop).idleTimeout(IDLE_SECONDS, TimeUnit.SECONDS));
+    return opened(builder(address, loop).idleTimeout(IDLE_SECONDS, TimeUnit.SECONDS)
+        .keepAliveTime(KEEPALIVE_SECONDS, TimeUnit.SECONDS)
+        .keepAliveTimeout(LARGE_KEEPALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS));
   }
 
   /** Opens a connection for the transfer of one snapshot. */

@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Everything behind a large message has to wait for it: at 8 MB/s, 40 MB would hold up heartbeats for five seconds.
  * Therefore large messages have a connection of their own to the same store. gRPC opens it when it is needed and closes
- * it after some idle seconds. {@code StoreConnection} detects with small messages whether the store is alive.
+ * it after some idle seconds. {@code StoreConnection} detects with small messages whether the store is alive. If
+ * only this connection falls silent, gRPC's keepalive replaces it.
  *
  * A request has its own stream, which is cancelled at the deadline; the rest of the request is not sent then. If it was
  * not written completely, the store certainly has not received it.

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import nokv.api.InvalidArgumentException;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.RaftMessage;
@@ -17,6 +18,7 @@ import nokv.raftstore.raft.LogEntry;
 import nokv.raftstore.raft.Message;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -128,5 +130,15 @@ class LargeMessageTest extends LinkedStores<EchoEndpoint> {
     assertInstanceOf(UnavailableException.class,
         failure(client.callAlone(1, EchoEndpoint.get("x".repeat(LARGE)), LONG)));
     assertTrue(millisSince(began) < LONG.toMillis() / 2, "gave up after " + millisSince(began) + " ms");
+  }
+
+  /** Method: small messages still arrive, and a waiting request keeps the connection from being idle. Takes 30 s. */
+  @Test
+  @Tag("slow")
+  void aConnectionForLargeMessagesThatFallsSilentIsReplaced() throws Exception {
+    wire.silenceNewest();
+    assertInstanceOf(OutcomeUnknownException.class,
+        failure(client.callAlone(1, EchoEndpoint.get("lost"), Duration.ofHours(1))));
+    assertEquals("b", EchoEndpoint.value(get(client.callAlone(1, EchoEndpoint.get("b"), LONG))));
   }
 }

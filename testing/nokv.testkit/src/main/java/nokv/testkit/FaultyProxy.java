@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 
 /** A TCP proxy in front of a local port that can block, slow down, silence and break its connections. Thread-safe. */
 public final class FaultyProxy implements AutoCloseable {
@@ -99,6 +100,7 @@ public final class FaultyProxy implements AutoCloseable {
   private final ReentrantLock transmission = new ReentrantLock(true);
   private volatile long bytesPerSecond = Long.MAX_VALUE;
   private volatile boolean refusing;
+  private volatile @Nullable Connection newest;
 
   /** Listens on a free port and forwards connections to the port {@code target}. */
   public FaultyProxy(int target) throws IOException {
@@ -149,6 +151,7 @@ public final class FaultyProxy implements AutoCloseable {
       client.setTcpNoDelay(true);
       connection.server.setTcpNoDelay(true);
       connections.add(connection);
+      newest = connection;
       if (refusing || listener.isClosed()) connection.reset();
       Thread.startVirtualThread(() -> copy(connection, client, connection.server, requests));
       copy(connection, connection.server, client, responses);
@@ -201,6 +204,11 @@ public final class FaultyProxy implements AutoCloseable {
   /** Silences the current connections for ever: they stay open. New ones work. */
   public void silence() {
     for (var connection : connections) connection.silent = true;
+  }
+
+  /** Silences only the connection that was opened last. */
+  public void silenceNewest() {
+    if (newest instanceof Connection connection) connection.silent = true;
   }
 
   /** Resets all connections and refuses new ones until {@link #repair}, as if the server were killed. */
