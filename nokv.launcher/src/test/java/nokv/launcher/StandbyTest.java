@@ -30,7 +30,9 @@ import nokv.service.host.ClusterProbe;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.Await;
+import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -93,6 +95,20 @@ final class StandbyTest {
       try (var standby = new RunningNode(standbyOf(source))) {
         assertRefused(standbyOf(standby).withDirectory(path("second")), "it is a standby itself");
       }
+    }
+  }
+
+  /** Method: its connection stays open without an answer, as after a NAT has forgotten it. Takes 10 s. */
+  @Test
+  @Tag("slow")
+  void aStandbyReplacesASilentConnection() throws Exception {
+    try (var source = new RunningNode(node("source"));
+        var link = new FaultyProxy(Integer.parseInt(source.address().replaceFirst(".*:", "")));
+        var standby = new RunningNode(node("standby").with("standby", "source", link.address()))) {
+      await(standby, "/health", "\"ok\"");
+      link.silence();
+      source.store().put(KEY, KEY);
+      Await.until("the standby has the key", () -> standby.store().get(KEY) != null);
     }
   }
 

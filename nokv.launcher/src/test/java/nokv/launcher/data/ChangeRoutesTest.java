@@ -76,11 +76,13 @@ final class ChangeRoutesTest {
     Config change = answer.getConfigList("changes").getFirst();
     assertEquals("put b 2", change.getString("op") + " " + change.getString("key") + " " + change.getString("after"));
     assertTrue(answer.getLong("resolved") >= change.getLong("version"));
-    assertTrue(node.ask("/data/changes?next=" + next).startsWith("410 these changes were returned already"));
+    assertEquals(answer, ask("/data/changes?next=" + next), "a request whose response was lost is repeated");
+    String first = next;
     next = answer.getString("next");
     node.store().delete("b".getBytes());
     change = ask("/data/changes?next=" + next).getConfigList("changes").getFirst();
     assertEquals("delete 2", change.getString("op") + " " + change.getString("before"));
+    assertTrue(node.ask("/data/changes?next=" + first).startsWith("410 these changes were returned already"));
     ask("/data/changes/close?next=" + next, "");
     assertTrue(node.ask("/data/changes?next=" + next).startsWith("409 the node has ended this stream"));
   }

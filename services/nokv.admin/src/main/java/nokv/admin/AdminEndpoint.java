@@ -175,11 +175,14 @@ final class AdminEndpoint implements AutoCloseable {
   }
 
   private void handle(HttpExchange exchange) {
+    var heartbeats = new Heartbeats(exchange);
     try (exchange) {
-      AdminResponse response = respond(exchange);
+      HEADERS.forEach(exchange.getResponseHeaders()::set);
+      exchange.getResponseHeaders().set(AdminClient.HEARTBEAT, "supported");
+      AdminResponse response = respond(exchange, heartbeats);
+      if (heartbeats.stop(response)) return;
       boolean head = exchange.getRequestMethod().equals("HEAD");
       exchange.getResponseHeaders().set("Content-Type", response.contentType());
-      HEADERS.forEach(exchange.getResponseHeaders()::set);
       if (response.status() == HttpURLConnection.HTTP_UNAUTHORIZED) {
         exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"NoKV\", charset=\"UTF-8\"");
       }
@@ -187,12 +190,14 @@ final class AdminEndpoint implements AutoCloseable {
       if (!head) exchange.getResponseBody().write(response.body());
     } catch (IOException e) {
       LOG.debug("a client of the admin endpoint disconnected", e);
+    } finally {
+      heartbeats.cancel();
     }
   }
 
-  private AdminResponse respond(HttpExchange exchange) throws IOException {
+  private AdminResponse respond(HttpExchange exchange, Heartbeats heartbeats) throws IOException {
     try {
-      return dispatch(exchange);
+      return dispatch(exchange, heartbeats);
     } catch (InvalidArgumentException | ConfigException e) {
       return AdminResponse.text(400, e.getMessage() + "\n");
     } catch (NoKVException e) {
@@ -203,7 +208,7 @@ final class AdminEndpoint implements AutoCloseable {
     }
   }
 
-  private AdminResponse dispatch(HttpExchange exchange) throws IOException {
+  private AdminResponse dispatch(HttpExchange exchange, Heartbeats heartbeats) throws IOException {
     String method = exchange.getRequestMethod().equals("HEAD") ? "GET" : exchange.getRequestMethod();
     String path = exchange.getRequestURI().getPath();
     AdminRoute entry = routes.get(method + " " + path) instanceof AdminRoute fixed
@@ -225,6 +230,7 @@ final class AdminEndpoint implements AutoCloseable {
     if (entry.access() == Access.DATA && !host.isReady()) return notReady();
     var request = new AdminRequest(method, path, exchange.getRequestURI().getRawQuery(), body);
     boolean hidesKeys = path.equals("/stats") && control.hidesKeys(from, exchange.getRequestHeaders());
+    heartbeats.start(threads);
     return hidesKeys ? node.statsWithoutKeys(request) : entry.handler().apply(request);
   }
 

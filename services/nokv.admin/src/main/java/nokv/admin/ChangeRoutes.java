@@ -1,6 +1,7 @@
 package nokv.admin;
 
 import java.lang.foreign.MemorySegment;
+import java.lang.ref.SoftReference;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -66,6 +67,8 @@ final class ChangeRoutes implements AutoCloseable {
     final KeySpace space;
     final ChangeStream changes;
     long batch;
+    /** The response with the batch before that. Soft, because abandoned streams would hold megabytes each. */
+    SoftReference<@Nullable Map<String, Object>> last = new SoftReference<>(null);
 
     OpenStream(KeySpace space, ChangeStream changes) {
       this.space = space;
@@ -172,13 +175,14 @@ final class ChangeRoutes implements AutoCloseable {
   private Map<String, Object> next(DataParameters parameters) {
     Next next = Next.of(parameters);
     OpenStream stream = stream(next);
-    ChangeBatch batch;
     // A client repeats a request whose response was lost. The repetition must not get the batch behind that.
     synchronized (stream) {
+      if (stream.batch == next.batch + 1 && stream.last.get() instanceof Map<String, Object> last) return last;
       if (stream.batch != next.batch) {
         throw new SnapshotTooOldException("these changes were returned already, and the response was lost; begin again "
             + "after the last resolved version, or open the feed again");
       }
+      ChangeBatch batch;
       try {
         var wait = Duration.ofMillis(parameters.number("wait", MAX_WAIT_MILLIS, MAX_WAIT_MILLIS));
         batch = Stages.await(stream.changes.nextAsync(wait));
@@ -186,9 +190,16 @@ final class ChangeRoutes implements AutoCloseable {
         throw ended();
       }
       stream.batch++;
+      stream.last.clear();
+      Map<String, Object> result = describe(stream.space, batch, next);
+      stream.last = new SoftReference<>(result);
+      return result;
     }
+  }
+
+  private static Map<String, Object> describe(KeySpace space, ChangeBatch batch, Next next) {
     var result = new LinkedHashMap<String, Object>();
-    result.put("changes", describe(stream.space, batch.changes()));
+    result.put("changes", describe(space, batch.changes()));
     result.put("resolved", batch.resolved() == 0 ? null : String.valueOf(batch.resolved()));
     result.put("position", Base64.getEncoder().encodeToString(batch.position()));
     result.put("next", new Next(next.stream, next.batch + 1).toString());

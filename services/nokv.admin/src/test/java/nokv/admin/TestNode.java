@@ -19,9 +19,9 @@ import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 
 /** A node in memory with the admin endpoint and further services. */
-final class TestNode implements AutoCloseable {
+public final class TestNode implements AutoCloseable {
   private final Environment.Owned threads = Environment.system(1, 64 << 20, new MetricRegistry());
-  final ServiceHost host;
+  public final ServiceHost host;
 
   /** A provider of this name and stage. */
   record Of(String name, Stage stage, Function<ServiceContext, Service> opener) implements ServiceProvider {
@@ -52,7 +52,7 @@ final class TestNode implements AutoCloseable {
   }
 
   /** Returns an open node with one further service. */
-  static TestNode with(Service service) {
+  public static TestNode with(Service service) {
     return new TestNode(new Of("job", ServiceProvider.Stage.CLIENT, context -> service)).open();
   }
 
@@ -61,7 +61,7 @@ final class TestNode implements AutoCloseable {
     return this;
   }
 
-  String address() {
+  public String address() {
     return ((AdminService) host.services().get("admin")).address();
   }
 

@@ -21,7 +21,7 @@ import nokv.spi.standby.StandbyRecord;
 
 /** A node or gateway, reached through its {@link SourceRoutes}. */
 final class AdminSource implements Source {
-  /** Long enough for a page behind many deleted keys. */
+  /** For a source without heartbeats: long enough for a page behind many deleted keys. */
   private static final Duration READ_TIMEOUT = Duration.ofMinutes(2);
 
   private final AdminClient client;

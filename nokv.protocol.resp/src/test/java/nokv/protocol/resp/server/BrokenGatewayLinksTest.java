@@ -4,13 +4,17 @@ import static nokv.protocol.resp.server.GatewayLinksTest.awaitBlocked;
 import static nokv.protocol.resp.server.GatewayLinksTest.links;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import io.netty.util.concurrent.FastThreadLocalThread;
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
@@ -69,5 +73,28 @@ final class BrokenGatewayLinksTest {
       assertEquals("*2\r\n$8\r\nunlinked\r\n$1\r\nx\r\n", waiting.reply());
     }
     Await.until("no link is missing", () -> links(gateway).isComplete());
+  }
+
+  /** Method: a read blocks the only event loop of a gateway, so its links stay open without an answer. Takes 6 s. */
+  @Test
+  @Tag("slow")
+  void aSilentLinkIsGivenUpAndOpenedAgain() throws IOException {
+    var gate = new AtomicReference<>(CompletableFuture.completedFuture(true));
+    var store = new InterceptedStore(NoKV.options().vfs("mem").open(), (target, method, family, key) -> {
+      if (Thread.currentThread() instanceof FastThreadLocalThread) gate.get().join();
+    });
+    try (var silent = TestServer.gateway(store, "io_threads", "1");
+        var other = silent.startAnother();
+        var client = silent.client()) {
+      Await.until("the gateways are linked", () -> links(other).isComplete() && links(silent).isComplete());
+      gate.set(new CompletableFuture<>());
+      try {
+        client.send("BLPOP k 0\r\n");
+        Await.until("the link is given up", () -> !links(other).isComplete());
+      } finally {
+        gate.get().complete(true);
+      }
+      Await.until("the gateways are linked again", () -> links(other).isComplete());
+    }
   }
 }

@@ -112,7 +112,7 @@ final class AdminChangeStream implements Feed {
   @Override
   public void acknowledge(ChangeBatch batch) {
     try {
-      client.request("POST", "/data/changes/acknowledge?next=" + next,
+      client.postRepeatably("/data/changes/acknowledge?next=" + next,
           JsonTrees.write(Map.of("position", Base64.getEncoder().encodeToString(batch.position()))));
     } catch (ConflictException e) {
       throw ended(e);
@@ -142,7 +142,7 @@ final class AdminChangeStream implements Feed {
     if (closed) return;
     closed = true;
     try {
-      client.request("POST", "/data/changes/close?next=" + next, null);
+      client.postRepeatably("/data/changes/close?next=" + next, null);
     } catch (NoKVException e) {
       // The node ends the stream by itself after some minutes, or has stopped.
     }

@@ -5,14 +5,18 @@ import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.function.BiFunction;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import nokv.admin.text.JsonFields;
 import nokv.api.ConflictException;
 import nokv.api.FeedEndedException;
@@ -28,6 +32,14 @@ import nokv.service.JsonTrees;
 import nokv.spi.NodeConfig;
 import org.jspecify.annotations.Nullable;
 
+/*
+ * How a silent connection is noticed
+ *
+ * A request may take minutes, so a time limit alone would either end slow requests or wait long on a connection whose
+ * packets are dropped. The endpoint therefore sends heartbeats while it works. Once a response has shown that the node
+ * does so (those of earlier releases do not), a request that can be repeated gives its connection up after five missed
+ * heartbeats, and takes a new one. Other requests keep waiting: the link may come back, and their outcome with it.
+ */
 /**
  * Client of the admin endpoint of a node that runs in another process. Thread-safe.
  *
@@ -36,6 +48,13 @@ import org.jspecify.annotations.Nullable;
 public final class AdminClient {
   /** The limit for the body of a request. */
   public static final int MAX_BODY_BYTES = 8 << 20;
+  /** Header of a request: the milliseconds between heartbeats. In a response it says that the node can send them. */
+  public static final String HEARTBEAT = "NoKV-Heartbeat";
+  /** Content type of a response with heartbeats, then a line with its real status and content type, then its body. */
+  public static final String LATE_RESPONSE = "application/x-nokv-late";
+  private static final int HEARTBEAT_MILLIS = 2_000;
+  private static final int MISSED_HEARTBEATS = 5;
+  private static final Pattern LATE_HEAD = Pattern.compile("\n*+(\\d{3}) (.*)\n");
   private static final String ANSWER = "its answer";
   private static final int CONNECT_TIMEOUT_MILLIS = 10_000;
   /** Long enough for a checkpoint, which waits for a flush. */
@@ -44,8 +63,19 @@ public final class AdminClient {
   private final String address;
   private final String password;
   private final String reason;
-  /** 0 = no limit. */
   private final int readTimeoutMillis;
+  private final int heartbeatMillis;
+  private volatile boolean hasHeartbeats;
+
+  /** How long a request waits for the next byte of its response. */
+  private enum Patience {
+    /** Gives up a silent connection soon, because the request can be repeated. */
+    REPEATABLE,
+    /** Up to the read timeout. */
+    ONCE,
+    /** Like {@link #ONCE}, but without a limit at a node that sends no heartbeats. */
+    COMMAND
+  }
 
   /** Creates a client of the node that listens on {@code metrics.listen_addr}. */
   public AdminClient(NodeConfig config) {
@@ -58,15 +88,16 @@ public final class AdminClient {
    * @param reason begins the message if no node responds: why one is needed, such as {@code "D is in use, but "}
    */
   public AdminClient(NodeConfig config, String reason) {
-    this(MetricsOptions.of(config).text("listen_addr"), password(config), reason,
-        READ_TIMEOUT_MILLIS);
+    this(MetricsOptions.of(config).text("listen_addr"), password(config), reason, READ_TIMEOUT_MILLIS,
+        HEARTBEAT_MILLIS);
   }
 
-  private AdminClient(String address, String password, String reason, int readTimeoutMillis) {
+  AdminClient(String address, String password, String reason, int readTimeoutMillis, int heartbeatMillis) {
     this.address = address;
     this.password = password;
     this.reason = reason;
     this.readTimeoutMillis = readTimeoutMillis;
+    this.heartbeatMillis = heartbeatMillis;
   }
 
   /**
@@ -75,7 +106,7 @@ public final class AdminClient {
    * @param password empty = none
    */
   public static AdminClient of(String address, String password, Duration readTimeout) {
-    return new AdminClient(address, password, "", Math.toIntExact(readTimeout.toMillis()));
+    return new AdminClient(address, password, "", Math.toIntExact(readTimeout.toMillis()), HEARTBEAT_MILLIS);
   }
 
   /**
@@ -135,7 +166,7 @@ public final class AdminClient {
   }
 
   public Map<String, Object> stats() {
-    return tree("GET", "/stats", null);
+    return tree("GET", "/stats", null, Patience.REPEATABLE);
   }
 
   /** Makes the node create a checkpoint, and returns its directory. */
@@ -153,11 +184,12 @@ public final class AdminClient {
     JsonFields command = request("GET", "/commands", null).objects("commands").stream()
         .filter(each -> each.text("path").equals(path)).findFirst().orElse(null);
     if (command == null) return null;
-    var patient = new AdminClient(address, password, reason, 0);
-    if (!Boolean.parseBoolean(command.text("read_only"))) return patient.tree("POST", path, JsonTrees.write(arguments));
+    if (!Boolean.parseBoolean(command.text("read_only"))) {
+      return tree("POST", path, JsonTrees.write(arguments), Patience.COMMAND);
+    }
     var query = new StringJoiner("&", "?", "");
     arguments.forEach((option, value) -> query.add(option + "=" + AdminReader.encode(value.toString())));
-    return patient.tree("GET", path + query, null);
+    return tree("GET", path + query, null, Patience.COMMAND);
   }
 
   /** Makes the node delete a checkpoint that it created. */
@@ -184,9 +216,14 @@ public final class AdminClient {
     return required(page, find(method, page, body));
   }
 
+  /** Like {@link #request}, for a POST that may take effect twice. */
+  JsonFields postRepeatably(String page, @Nullable String body) {
+    return required(page, send("POST", page, body, Patience.REPEATABLE, JsonFields::parse));
+  }
+
   /** Like {@link #request}, for a response that is passed on as it is. */
-  private Map<String, Object> tree(String method, String page, @Nullable String body) {
-    return required(page, send(method, page, body, JsonTrees::readObject));
+  private Map<String, Object> tree(String method, String page, @Nullable String body, Patience patience) {
+    return required(page, send(method, page, body, patience, JsonTrees::readObject));
   }
 
   private <T> T required(String page, @Nullable T answer) {
@@ -197,17 +234,25 @@ public final class AdminClient {
   /** Like {@link #request}, but returns null if the node does not have what was asked for. */
   @Nullable
   JsonFields find(String method, String page, @Nullable String body) {
-    return send(method, page, body, JsonFields::parse);
+    return send(method, page, body, method.equals("GET") ? Patience.REPEATABLE : Patience.ONCE, JsonFields::parse);
   }
 
   /** @param parser gets a name for the response, and its text */
-  private <T> @Nullable T send(String method, String page, @Nullable String body,
+  private <T> @Nullable T send(String method, String page, @Nullable String body, Patience patience,
       BiFunction<String, String, T> parser) {
     boolean sent = false;
     try {
-      HttpURLConnection connection = connect(method, page, body != null);
-      sent = body != null;
-      AdminResponse answer = exchange(connection, body);
+      AdminResponse answer = null;
+      for (int silences = 0; answer == null; silences++) {
+        try {
+          HttpURLConnection connection = connect(method, page, body != null, patience);
+          sent = body != null;
+          answer = exchange(connection, body);
+        } catch (SocketTimeoutException e) {
+          boolean hasTime = (silences + 1L) * MISSED_HEARTBEATS * heartbeatMillis < readTimeoutMillis;
+          if (patience != Patience.REPEATABLE || !hasHeartbeats || !hasTime) throw e;
+        }
+      }
       String text = new String(answer.body(), StandardCharsets.UTF_8);
       if (answer.status() < HttpURLConnection.HTTP_BAD_REQUEST) return parse(text, parser);
       if (answer.status() == HttpURLConnection.HTTP_NOT_FOUND && !text.startsWith("unknown path")) return null;
@@ -231,16 +276,22 @@ public final class AdminClient {
     }
   }
 
-  /** Sends JSON, and returns the response as it is. */
+  /** Sends JSON, and returns the response as it is. Fails soon on a silent connection: the caller repeats. */
   public AdminResponse post(String page, String body) throws IOException {
-    return exchange(connect("POST", page, true), body);
+    return exchange(connect("POST", page, true, Patience.REPEATABLE), body);
   }
 
-  private HttpURLConnection connect(String method, String page, boolean hasBody) throws IOException {
+  private HttpURLConnection connect(String method, String page, boolean hasBody, Patience patience)
+      throws IOException {
     var connection = (HttpURLConnection) URI.create("http://" + address + page).toURL().openConnection();
     connection.setRequestMethod(method);
     connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
-    connection.setReadTimeout(readTimeoutMillis);
+    connection.setReadTimeout(switch (patience) {
+      case REPEATABLE -> hasHeartbeats ? MISSED_HEARTBEATS * heartbeatMillis : readTimeoutMillis;
+      case ONCE -> readTimeoutMillis;
+      case COMMAND -> hasHeartbeats ? readTimeoutMillis : 0;
+    });
+    connection.setRequestProperty(HEARTBEAT, String.valueOf(heartbeatMillis));
     if (!password.isEmpty()) { // Basic, because a header does not keep every character
       connection.setRequestProperty("Authorization",
           "Basic " + Base64.getEncoder().encodeToString(("nokv:" + password).getBytes(StandardCharsets.UTF_8)));
@@ -251,14 +302,23 @@ public final class AdminClient {
     return connection;
   }
 
-  private static AdminResponse exchange(HttpURLConnection connection, @Nullable String body) throws IOException {
+  private AdminResponse exchange(HttpURLConnection connection, @Nullable String body) throws IOException {
     if (body != null) connection.getOutputStream().write(body.getBytes(StandardCharsets.UTF_8));
     int status = connection.getResponseCode();
+    hasHeartbeats = connection.getHeaderField(HEARTBEAT) != null;
     boolean good = status < HttpURLConnection.HTTP_BAD_REQUEST;
     try (InputStream answer = good ? connection.getInputStream() : connection.getErrorStream()) {
-      return new AdminResponse(status, String.valueOf(connection.getContentType()),
-          answer == null ? new byte[0] : answer.readAllBytes());
+      byte[] bytes = answer == null ? new byte[0] : answer.readAllBytes();
+      String type = String.valueOf(connection.getContentType());
+      return type.equals(LATE_RESPONSE) ? afterHeartbeats(bytes) : new AdminResponse(status, type, bytes);
     }
+  }
+
+  private static AdminResponse afterHeartbeats(byte[] bytes) throws IOException {
+    Matcher head = LATE_HEAD.matcher(new String(bytes, StandardCharsets.ISO_8859_1));
+    if (!head.lookingAt()) throw new IOException("the response has ended after its heartbeats");
+    return new AdminResponse(Integer.parseInt(head.group(1)), head.group(2),
+        Arrays.copyOfRange(bytes, head.end(), bytes.length));
   }
 
   private NoKVException failure(int status, String page, String text) {

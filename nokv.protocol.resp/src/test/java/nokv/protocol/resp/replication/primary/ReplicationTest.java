@@ -314,6 +314,15 @@ final class ReplicationTest {
   }
 
   @Test
+  void aSilentReplicaIsDisconnectedAfterTheTimeout() throws IOException {
+    try (var client = primary.client(); var replica = new TestReplica(primary)) {
+      replica.synchronize();
+      client.call("CONFIG SET repl-timeout 1");
+      Await.until("the replica is gone", () -> client.call("INFO replication").contains("connected_slaves:0"));
+    }
+  }
+
+  @Test
   void aReplicaThatReadsTooSlowlyIsDisconnected() throws IOException {
     try (var client = primary.client(); var replica = new TestReplica(primary)) {
       client.call("CONFIG SET client-output-buffer-limit \"replica 2mb 0 0\"");
