@@ -107,8 +107,9 @@ public final class Node implements AutoCloseable {
 
   /**
    * Opens the engine for an operation that fills the directory, also if an earlier run of it was interrupted. A new
-   * store is marked before it is created. An existing one is locked first, and the caller marks it before the first
-   * change. Preview: this method may change in any release.
+   * store is marked before it is created. An existing one is locked first. The caller sets the mark before its first
+   * change; if it does not, or cancels the mark, closing the node deletes a new store again. Preview: this method may
+   * change in any release.
    *
    * @param operation the operation
    * @return its mark
@@ -116,9 +117,10 @@ public final class Node implements AutoCloseable {
    */
   public synchronized UnfinishedMark openFor(UnfinishedMark.Operation operation) {
     var mark = new UnfinishedMark(vfs(), config.directory(), operation);
-    if (operation.createsStore()) mark.setIfEmpty();
+    mark.setIfEmpty();
     filling = true;
-    engine();
+    closeWithNode(mark::deleteUnusedStore); // after the engine is closed
+    if (engine().maxVersion() == 0) mark.confirmEmpty();
     return mark;
   }
 

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class UnfinishedMark {
   private static final String PREFIX = "UNFINISHED-";
+  private static final String LOCK = "LOCK";
 
   /** What fills a directory. */
   public enum Operation {
@@ -52,10 +53,6 @@ public final class UnfinishedMark {
     String fileName() {
       return PREFIX + name().toLowerCase(Locale.ROOT);
     }
-
-    boolean createsStore() {
-      return this == RESTORE || this == IMPORT || this == INGEST;
-    }
   }
 
   private final Vfs vfs;
@@ -65,6 +62,12 @@ public final class UnfinishedMark {
   /** True if the directory was incomplete before the operation's first change: marked, or without a store. */
   private boolean incomplete;
   private boolean set;
+  /** True if the store in the directory was created for this run. */
+  private boolean newStore;
+  /** True if this run may have changed the directory. */
+  private boolean changing;
+  /** The directories that were created for the mark, the innermost first. */
+  private final List<String> created = new ArrayList<>();
 
   /**
    * Prepares the mark of an operation. Changes nothing.
@@ -118,7 +121,7 @@ public final class UnfinishedMark {
   }
 
   private static boolean isLocked(Vfs vfs, String directory) {
-    try (AutoCloseable _ = vfs.lockForReading(directory + "/LOCK")) {
+    try (AutoCloseable _ = vfs.lockForReading(directory + "/" + LOCK)) {
       return false;
     } catch (Exception e) {
       return e instanceof VfsException failure && failure.kind() == VfsException.Cause.LOCKED;
@@ -146,8 +149,9 @@ public final class UnfinishedMark {
 
   /** Marks the directory durably, and creates it if it is missing. Has no effect if it is marked. */
   public void set() {
+    changing = true;
     if (set) return;
-    var created = new ArrayList<String>();
+    created.clear();
     for (String each = directory; !each.equals(parent(each)) && !vfs.exists(each); each = parent(each)) {
       created.add(each);
     }
@@ -162,9 +166,34 @@ public final class UnfinishedMark {
 
   /** Marks a directory without content, so that the empty store of an interrupted operation does not pass. */
   void setIfEmpty() {
-    if (vfs.exists(directory) && !List.of("LOCK").containsAll(VfsFiles.listContent(vfs, directory))) return;
+    if (!isEmpty(vfs, directory)) return;
     incomplete = true;
     set();
+    changing = false;
+  }
+
+  static boolean isEmpty(Vfs vfs, String directory) {
+    return !vfs.exists(directory) || List.of(LOCK).containsAll(VfsFiles.listContent(vfs, directory));
+  }
+
+  /** Call it if the store has no data while it is locked: another process may have filled it before. */
+  void confirmEmpty() {
+    newStore = incomplete && !inherited;
+  }
+
+  /** Leaves the directory as it was before a run that has created a store and changed nothing. Close that first. */
+  void deleteUnusedStore() throws Exception {
+    if (!newStore || changing) return;
+    try (AutoCloseable _ = vfs.lock(directory + "/" + LOCK)) {
+      if (!vfs.exists(path())) return; // Another run has finished since the store was closed.
+      for (String name : VfsFiles.listContent(vfs, directory)) {
+        if (!name.equals(LOCK) && !isMark(name)) VfsFiles.deleteFileOrTree(vfs, directory + "/" + name);
+      }
+      vfs.syncDirectory(directory);
+      vfs.delete(directory + "/" + LOCK);
+    }
+    clear();
+    for (String each : created) if (vfs.list(each).isEmpty()) vfs.delete(each);
   }
 
   /** Removes the mark durably. Call it when all changes are durable. */
@@ -192,11 +221,13 @@ public final class UnfinishedMark {
   }
 
   /**
-   * Removes the mark after a failure that has changed nothing, unless the directory was incomplete before.
+   * Removes the mark after a failure that has changed nothing, unless the directory was incomplete before. A store
+   * that {@link Node#openFor} has created is deleted when the node closes.
    *
    * @param failure receives a failure of the removal as suppressed
    */
   public void cancel(RuntimeException failure) {
+    changing = false;
     try {
       if (!incomplete) clear();
     } catch (VfsException e) {

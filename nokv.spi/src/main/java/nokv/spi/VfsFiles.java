@@ -109,12 +109,13 @@ public final class VfsFiles {
    * @param directory the directory
    */
   public static void deleteTree(Vfs vfs, String directory) {
-    for (String name : vfs.list(directory)) {
-      String path = directory + "/" + name;
-      if (isDirectory(vfs, path)) deleteTree(vfs, path);
-      else vfs.delete(path);
-    }
+    for (String name : vfs.list(directory)) deleteFileOrTree(vfs, directory + "/" + name);
     vfs.delete(directory);
+  }
+
+  static void deleteFileOrTree(Vfs vfs, String path) {
+    if (isDirectory(vfs, path)) deleteTree(vfs, path);
+    else vfs.delete(path);
   }
 
   private static boolean isDirectory(Vfs vfs, String path) {

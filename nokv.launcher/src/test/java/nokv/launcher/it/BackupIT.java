@@ -80,7 +80,7 @@ final class BackupIT {
     assertEquals(2, InProcessLauncher.call("restore", later, "--workdir", directory.resolve("wrong").toString()).code(),
         "the full one is missing");
     String refusal = InProcessLauncher.call("check", "--workdir", directory.resolve("wrong").toString()).errors();
-    assertTrue(refusal.contains("is incomplete"), "the empty store must not pass for the backup: " + refusal);
+    assertTrue(refusal.contains("holds no NoKV store"), "no empty store may pass for the backup: " + refusal);
     InProcessLauncher.run("restore", full, later, "--workdir", directory.resolve("wrong").toString());
     for (String copy : new String[] {"wrong", "data/checkpoints/before-lunch"}) {
       try (var server = ServerProcess.start(directory.resolve(copy)); Jedis client = RedisClients.connect(server)) {

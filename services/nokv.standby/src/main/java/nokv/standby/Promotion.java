@@ -9,6 +9,7 @@ import nokv.spi.Command;
 import nokv.spi.Node;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.VfsFiles;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 
@@ -54,6 +55,12 @@ final class Promotion {
   }
 
   private static void requireStandby(Node node) {
+    String directory = node.config().directory();
+    // Opening the store would create one.
+    if (node.config().topology().embedded()
+        && (!node.vfs().exists(directory) || VfsFiles.listContent(node.vfs(), directory).isEmpty())) {
+      throw noStandby(node);
+    }
     StandbyStore store = node.store().unwrap(StandbyStore.class).orElse(null);
     if (store == null) {
       // A client opens as an ordinary one if its cluster does not answer.

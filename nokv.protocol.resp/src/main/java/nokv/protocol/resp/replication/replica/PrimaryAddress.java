@@ -45,7 +45,7 @@ public record PrimaryAddress(String host, int port, String user, String password
   private static InvalidArgumentException invalid() {
     return new InvalidArgumentException(
         "--from is not an address such as redis://host:6379 or redis://user:password@host:6379/0; write special "
-            + "characters of the password as in a URL, such as %40 for @");
+            + "characters of the password as in a URL, such as %40 for @. For a file, use --rdb");
   }
 
   /** Returns the database that an address selects, or -1. */
