@@ -1,6 +1,7 @@
 package nokv.launcher;
 
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,10 +12,12 @@ import nokv.config.HoconTopologyReader;
 import nokv.launcher.cli.ExitCode;
 import nokv.launcher.cli.NodeOptions;
 import nokv.launcher.cli.ResultPrinter;
+import nokv.service.host.ServiceHost;
 import nokv.spi.Keys;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
+import nokv.spi.assembly.UnusedOptions;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
@@ -87,9 +90,14 @@ final class ConfigCommand {
     result.put("ok", problems.isEmpty());
     result.put("file", file.toString());
     if (problems.isEmpty()) {
-      List<String> warnings = reader.warnings(file, options.overrides(), plugins);
+      NodeConfig config = options.read(plugins);
+      var warnings = new ArrayList<>(reader.warnings(file, options.overrides(), plugins));
+      warnings.addAll(PluginLoader.missingFolders());
+      for (var unused : UnusedOptions.of(config, plugins, ServiceHost.servicesOfServer(config, plugins))) {
+        warnings.add(config.source() + ": " + unused.message());
+      }
       if (!warnings.isEmpty()) result.put("warnings", warnings);
-      result.putAll(summary(options.read(plugins)));
+      result.putAll(summary(config));
     } else {
       result.put("problems", problems);
     }

@@ -10,6 +10,7 @@ import nokv.api.KvStore;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.service.host.ClusterProbe;
 import nokv.service.host.ServiceHost;
+import nokv.spi.EventLog;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
@@ -60,6 +61,9 @@ final class NodeServices {
       CompilerPriority.lower();
     }
     var threads = process.register(ProcessEnvironment.ofServer(config, plugins, new MetricRegistry()));
+    for (String warning : PluginLoader.missingFolders()) {
+      threads.environment().events().report(EventLog.Level.WARNING, "option-unused", warning);
+    }
     return process.register(new ServiceHost(Node.assemble(config, threads.environment(), plugins),
         ServiceHost.servicesOfServer(config, plugins)));
   }

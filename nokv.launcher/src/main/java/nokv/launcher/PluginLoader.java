@@ -21,6 +21,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.spi.PluginRegistry;
 import org.jspecify.annotations.Nullable;
@@ -50,11 +51,21 @@ final class PluginLoader {
     String home = System.getProperty("nokv.home");
     if (home != null) folders.add(Path.of(home, "plugins"));
     for (String name : listed.split(File.pathSeparator)) {
-      if (name.isEmpty()) continue;
-      if (Files.isDirectory(Path.of(name))) folders.add(Path.of(name));
-      else err.println("nokv: " + name + " is no folder, so no plugin is loaded from it; correct NOKV_PLUGINS");
+      if (!name.isEmpty() && Files.isDirectory(Path.of(name))) folders.add(Path.of(name));
     }
+    for (String warning : missingFolders(listed)) err.println("nokv: " + warning);
     return folders;
+  }
+
+  /** Returns a warning for each entry of {@code NOKV_PLUGINS} that is no folder. */
+  static List<String> missingFolders() {
+    return missingFolders(System.getenv().getOrDefault("NOKV_PLUGINS", ""));
+  }
+
+  private static List<String> missingFolders(String listed) {
+    return Stream.of(listed.split(File.pathSeparator))
+        .filter(name -> !name.isEmpty() && !Files.isDirectory(Path.of(name)))
+        .map(name -> name + " is no folder, so no plugin is loaded from it; correct NOKV_PLUGINS").toList();
   }
 
   /** @throws ConfigException if a jar is not modular, or requires a missing module; the message names it */

@@ -200,7 +200,7 @@ class ApiMistakesTest {
   @Test
   void optionsOfAServiceThatIsNotNamedCauseOneWarning() {
     var warnings = new ArrayList<String>();
-    Logger log = Logger.getLogger("nokv.spi.assembly.StoreAssembler");
+    Logger log = Logger.getLogger("nokv.events");
     log.setFilter(line -> !warnings.add(line.getMessage()));
     try {
       var options = NoKV.options().vfs("mem").set("engine.sync", "none").set("metrics.log_interval", "1h");
@@ -208,8 +208,10 @@ class ApiMistakesTest {
       assertEquals(List.of(), warnings);
       options.set("backup_series.directory", "series").open().close();
       options.services().open().close();
-      assertEquals(List.of("backup_series backup-series", "metrics admin", "backup_series backup-series"),
-          warnings.stream().map(line -> line.replaceFirst(".* of (\\S+) have .* service (\\S+) .*", "$1 $2")).toList());
+      assertEquals(
+          List.of("backup_series.directory [metrics, backup-series]", "backup_series.directory [backup-series]",
+              "metrics.log_interval [admin]"),
+          warnings.stream().map(line -> line.replaceFirst("options: (\\S+) .* plugins.services =", "$1")).toList());
     } finally {
       log.setFilter(null);
     }

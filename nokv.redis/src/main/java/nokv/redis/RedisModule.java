@@ -2,8 +2,10 @@ package nokv.redis;
 
 import java.util.List;
 import nokv.spi.Environment;
+import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.Provider;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A plugin that adds commands and types to the Redis front. Every Redis server of a process loads all installed
@@ -65,5 +67,11 @@ public interface RedisModule extends Provider {
    */
   default String listedName() {
     return name();
+  }
+
+  /** A module runs in each Redis front. */
+  @Override
+  default @Nullable String missingSetting(NodeConfig config) {
+    return config.plugins().frontends().contains("resp") ? null : "plugins.frontends = [resp]";
   }
 }

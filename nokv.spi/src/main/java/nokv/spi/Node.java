@@ -10,9 +10,11 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.spi.assembly.UnusedOptions;
 import nokv.spi.history.UnfinishedImports;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
@@ -94,7 +96,10 @@ public final class Node implements AutoCloseable {
       var engineProvider = plugins.get(StorageEngineProvider.class, config.plugins().engine());
       var engineOptions = config.options(engineProvider);
       Vfs files = vfs();
-      if (!filling) UnfinishedMark.requireNone(files, config.directory());
+      if (!filling) {
+        UnfinishedMark.requireNone(files, config.directory());
+        refusePlainStoreBesideKey();
+      }
       gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> files.freeBytes(config.directory())));
       var valueStore = closeWithNode(
           valueProvider.open(environment, config.options(valueProvider), files, config.directory(), config.readOnly()));
@@ -117,11 +122,22 @@ public final class Node implements AutoCloseable {
    */
   public synchronized UnfinishedMark openFor(UnfinishedMark.Operation operation) {
     var mark = new UnfinishedMark(vfs(), config.directory(), operation);
+    refusePlainStoreBesideKey();
     mark.setIfEmpty();
     filling = true;
     closeWithNode(mark::deleteUnusedStore); // after the engine is closed
     if (engine().maxVersion() == 0) mark.confirmEmpty();
     return mark;
+  }
+
+  /** An existing store opens all the same, with a warning, as it does in earlier releases. */
+  private void refusePlainStoreBesideKey() {
+    if (config.readOnly() || !(UnusedOptions.keyOf(config, plugins) instanceof UnusedOptions key)) return;
+    boolean storesPlain = vfs().unencrypted() == null && !config.plugins().vfs().equals("mem");
+    if (storesPlain && UnfinishedMark.isEmpty(vfs(), config.directory())) {
+      throw new ConfigException(config.source() + ": no store is created in " + config.directory()
+          + ", which would not be encrypted: " + key.message() + ". For a plain store, remove the key");
+    }
   }
 
   /**

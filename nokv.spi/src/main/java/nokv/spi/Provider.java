@@ -1,6 +1,7 @@
 package nokv.spi;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Common part of all plugin providers. {@link java.util.ServiceLoader} finds them, so a provider has a public
@@ -43,6 +44,28 @@ public interface Provider {
    * @throws nokv.api.ConfigException if opening would fail
    */
   default void validate(Options options, NodeConfig config, MemoryBudget memory) {}
+
+  /**
+   * Returns the setting without which this plugin does not run, for the warning that its options have no effect.
+   * Implement it in a kind of plugin of your own, or for a plugin that needs more than its name in the block
+   * {@code plugins}. Preview.
+   *
+   * @param config the node's configuration
+   * @return a line of the config file, such as {@code metrics.reporters = [graphite]}; null = nothing is missing
+   */
+  default @Nullable String missingSetting(NodeConfig config) {
+    return null;
+  }
+
+  /**
+   * Returns the options that protect the data, such as a key or the target of backups. If one is set and the plugin
+   * does not run, {@code /health} warns. If the plugin is a file system, no new store is created either. Preview.
+   *
+   * @return names of declared options; by default none
+   */
+  default List<String> protectingOptions() {
+    return List.of();
+  }
 
   /**
    * Returns the operator commands, which the launcher offers under their names.

@@ -35,6 +35,10 @@ final class ChildProcess {
     builder.environment().put(ProcessSupervisor.EXIT_WITH_PARENT_VARIABLE, "1");
     // Without an AOT cache, the start script would begin to create one, which would outlive the drill.
     if (!HAS_AOT_CACHE) builder.environment().put("NOKV_AOT", "");
+    // The drill's files select no file system, and no plain store is created beside a key.
+    if (builder.environment().getOrDefault("NOKV_PLUGINS_VFS", "").isEmpty()) {
+      builder.environment().keySet().removeIf(variable -> variable.startsWith("NOKV_ENCRYPTED_"));
+    }
     process = builder.start();
     // A virtual thread would occupy a carrier while it waits for the pipe.
     Thread.ofPlatform().daemon().start(this::readOutput);

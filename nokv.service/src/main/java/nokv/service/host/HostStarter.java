@@ -1,8 +1,6 @@
 package nokv.service.host;
 
 import java.util.List;
-import java.util.Map;
-import java.util.stream.Collectors;
 import nokv.service.ServiceProvider;
 import nokv.spi.Node;
 import nokv.spi.PluginRegistry;
@@ -24,8 +22,8 @@ public final class HostStarter implements ServiceStarter {
   }
 
   @Override
-  public Map<String, String> blocks(PluginRegistry plugins) {
-    return plugins.all(ServiceProvider.class).stream().collect(Collectors.toMap(Provider::name, Provider::block));
+  public boolean isService(Provider provider) {
+    return provider instanceof ServiceProvider;
   }
 
   @Override

@@ -35,6 +35,7 @@ import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Role;
 import nokv.spi.assembly.ServiceStarter;
+import nokv.spi.assembly.UnusedOptions;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
 
   private final Node node;
   private final List<ServiceProvider> providers = new ArrayList<>();
+  private final List<UnusedOptions> unused;
   private final Deque<AutoCloseable> parts = new ArrayDeque<>();
   private volatile Map<String, Service> services = Map.of();
   private volatile Map<String, ProtocolFrontend> frontends = Map.of();
@@ -87,6 +89,9 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
       if (provider.runsIn(node.config()) || provider.runsIn(asGateway)) providers.add(provider);
     }
     providers.sort(Comparator.comparingInt(ServiceProvider::priority).reversed());
+    // The servers of a cluster share their file with its clients.
+    unused = UnusedOptions.of(node.config(), node.plugins(),
+        isCluster() ? servicesOfServer(node.config(), node.plugins()) : names);
   }
 
   /** Returns the services of a server: those with a priority above 0, then those that the configuration names. */
@@ -209,6 +214,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   }
 
   private void announceStart() {
+    for (UnusedOptions each : unused) each.report(node);
     for (Service service : services.values()) {
       service.started();
       add(service::stopping);
@@ -274,6 +280,15 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
       }
     });
     stats.putAll(role == null ? nodeStats() : roleStats());
+    if (!unused.isEmpty()) stats.put("config", configStats());
+    return stats;
+  }
+
+  private Map<String, Object> configStats() {
+    var stats = new LinkedHashMap<String, Object>();
+    stats.put("unused_options", unused.stream().map(UnusedOptions::message).toList());
+    List<String> risks = unused.stream().filter(UnusedOptions::protectsData).map(UnusedOptions::message).toList();
+    if (!risks.isEmpty()) stats.put("warning", String.join("; ", risks));
     return stats;
   }
 

@@ -7,7 +7,6 @@ import nokv.api.KvStore;
 import nokv.spi.Nearest;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
-import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Provider;
 
@@ -25,8 +24,8 @@ public interface ServiceStarter extends Provider {
    */
   record Started(KvStore store, Map<String, ProtocolFrontend> frontends, Runnable stop) {}
 
-  /** Returns the block of options of each installed service, by the service's name. */
-  Map<String, String> blocks(PluginRegistry plugins);
+  /** Returns true if a provider is that of a service. */
+  boolean isService(Provider provider);
 
   /**
    * Opens the store, the services that the configuration names, and frontends.

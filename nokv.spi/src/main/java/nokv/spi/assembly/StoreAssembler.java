@@ -3,13 +3,11 @@ package nokv.spi.assembly;
 import com.codahale.metrics.MetricRegistry;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.BiFunction;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
@@ -29,7 +27,6 @@ import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.TopologyReader;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /**
  * Builds the configuration of a node and opens the node as a {@link KvStore}. Each opened store has its own threads for
@@ -225,12 +222,14 @@ public final class StoreAssembler {
 
   private static <T> T open(NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics,
       @Nullable MemoryBudget memory, List<String> frontends, BiFunction<KvStore, List<ProtocolFrontend>, T> opened) {
-    // The servers of a cluster share their file with its clients.
-    if (config.topology().embedded() && !config.blocks().isEmpty()) warnOfUnnamedServices(config, plugins);
     var threads = startThreads(config, plugins, metrics, memory);
     Node node = Node.assemble(config, threads.environment(), plugins);
     try {
       if (config.services().isEmpty()) {
+        // The servers of a cluster share their file with its clients, and warn themselves.
+        if (config.topology().embedded()) {
+          for (UnusedOptions unused : UnusedOptions.of(config, plugins, List.of())) unused.report(node);
+        }
         return opened.apply(new NodeOwningStore(node.store(), node, node::close, threads),
             frontends.stream().map(node::frontend).toList());
       }
@@ -241,23 +240,6 @@ public final class StoreAssembler {
       try (threads; node) {
         throw e;
       }
-    }
-  }
-
-  /** Only warns, because an application may open the file of a stopped server. */
-  private static void warnOfUnnamedServices(NodeConfig config, PluginRegistry plugins) {
-    // These blocks are valid without the artifacts of their services.
-    var blocks = new TreeMap<>(Map.of("admin", "metrics", "standby", "standby", "backup-series", "backup_series"));
-    for (ServiceStarter starter : plugins.all(ServiceStarter.class)) blocks.putAll(starter.blocks(plugins));
-    var handled = new HashSet<@Nullable String>();
-    handled.add("backup_upload"); // Every writer of backups reads it.
-    for (String name : config.services()) handled.add(blocks.get(name));
-    for (var service : blocks.entrySet()) {
-      String block = service.getValue();
-      if (config.blocks().getOrDefault(block, Map.of()).isEmpty() || !handled.add(block)) continue;
-      LoggerFactory.getLogger(StoreAssembler.class).warn("{}: the options of {} have no effect, because the service {} "
-          + "does not run; name it in plugins.services or OpenOptions.services", config.source(), block,
-          service.getKey());
     }
   }
 

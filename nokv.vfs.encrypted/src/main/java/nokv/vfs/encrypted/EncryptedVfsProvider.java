@@ -32,6 +32,11 @@ public final class EncryptedVfsProvider implements VfsProvider {
   }
 
   @Override
+  public List<String> protectingOptions() {
+    return KeySource.OPTIONS.stream().map(Option::name).toList();
+  }
+
+  @Override
   public List<Command> commands() {
     return new EncryptionCommands(this).all();
   }

@@ -10,6 +10,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Option.Type;
 import nokv.spi.Options;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps a {@link BackupSeries} from within a server or an application; in a cluster, from one at a time. Preview. */
 public final class SeriesProvider implements ServiceProvider {
@@ -44,6 +45,16 @@ public final class SeriesProvider implements ServiceProvider {
   @Override
   public boolean runsIn(NodeConfig config) {
     return config.storeId() == null && (config.options(this).has(DIRECTORY) || config.services().contains(name()));
+  }
+
+  @Override
+  public @Nullable String missingSetting(NodeConfig config) {
+    return config.options(this).has(DIRECTORY) ? null : block() + "." + DIRECTORY + " = DIR";
+  }
+
+  @Override
+  public List<String> protectingOptions() {
+    return List.of(DIRECTORY);
   }
 
   @Override

@@ -3,8 +3,10 @@ package nokv.metrics;
 import com.codahale.metrics.MetricFilter;
 import com.codahale.metrics.MetricRegistry;
 import com.codahale.metrics.ScheduledReporter;
+import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.Provider;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A reporter that {@code metrics.reporters} can name, with options in a block of its own.
@@ -23,4 +25,9 @@ public interface ReporterProvider extends Provider {
    * @throws nokv.api.ConfigException if an option is missing
    */
   ScheduledReporter create(MetricRegistry registry, MetricFilter filter, Options options, String process);
+
+  @Override
+  default @Nullable String missingSetting(NodeConfig config) {
+    return MetricsOptions.of(config).list("reporters").contains(name()) ? null : "metrics.reporters = [" + name() + "]";
+  }
 }

@@ -49,6 +49,11 @@ public final class StandbyProvider implements ServiceProvider {
   }
 
   @Override
+  public List<String> protectingOptions() {
+    return List.of("source");
+  }
+
+  @Override
   public void validate(Options options, NodeConfig config, MemoryBudget memory) {
     String source = StandbyOptions.of(config).source();
     if (source.isEmpty() || !(StandbyOptions.sourceFile(source) instanceof Path file)) return;

@@ -179,6 +179,11 @@ function memory() {
   );
 }
 
+function unusedOptions() {
+  const lines = stat('config.unused_options');
+  return lines && panel('Options without effect', {class: 'wide'}, lines.map(line => h('p', {}, line)));
+}
+
 /** Shows this section; returns the function that ends it. */
 export function overview(content) {
   const figures = h('div');
@@ -193,6 +198,7 @@ export function overview(content) {
     showServices();
     refresh(
       details,
+      unusedOptions(),
       h('div', {class: 'charts'}, charts()),
       h('div', {class: 'panels'}, levels(), disk(), memory(), GROUPS.map(group))
     );

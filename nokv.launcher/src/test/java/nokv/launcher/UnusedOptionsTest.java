@@ -1,0 +1,174 @@
+package nokv.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import nokv.api.ConfigException;
+import nokv.api.NoKV;
+import nokv.config.HoconTopologyReader;
+import nokv.service.Service;
+import nokv.service.ServiceContext;
+import nokv.service.ServiceProvider;
+import nokv.service.host.ServiceHost;
+import nokv.spi.Environment;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.Option;
+import nokv.spi.Options;
+import nokv.spi.PluginRegistry;
+import nokv.spi.Vfs;
+import nokv.spi.VfsProvider;
+import nokv.spi.assembly.UnusedOptions;
+import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Goal: a setting takes effect, or the user hears of it. Method: set options of each kind of plugin without it. */
+final class UnusedOptionsTest {
+  private static final String KEY = "5a".repeat(32);
+  private static final String CLUSTER = """
+      stores = [{ store_id = 1, listen_addr = "127.0.0.1:1" }, { store_id = 2, listen_addr = "127.0.0.1:2" },
+        { store_id = 3, listen_addr = "127.0.0.1:3" }]
+      """;
+  private static final List<Option> OPTIONS = List.of(Option.of("key", Option.Type.TEXT, "", ""));
+  private static final PluginRegistry PLUGINS = PluginRegistry.installed().with(VfsProvider.class, new Vault())
+      .with(ServiceProvider.class, new Job());
+
+  /** The encrypting file system of a third party. */
+  private record Vault(String name, List<Option> options, List<String> protectingOptions) implements VfsProvider {
+    Vault() {
+      this("vault", OPTIONS, List.of("key"));
+    }
+
+    @Override
+    public Vfs open(Environment environment, Options given, PluginRegistry registry) {
+      throw new AssertionError("it is not selected");
+    }
+  }
+
+  private record Job(String name, List<Option> options) implements ServiceProvider {
+    Job() {
+      this("job", OPTIONS);
+    }
+
+    @Override
+    public Service open(ServiceContext context) {
+      throw new AssertionError("it is not named");
+    }
+  }
+
+  @TempDir
+  Path folder;
+
+  private Path file(String text) throws IOException {
+    return Files.writeString(folder.resolve("nokv.conf"), text.replace("CLUSTER", CLUSTER).replace(";", "\n"));
+  }
+
+  private List<UnusedOptions> unused(String text) throws IOException {
+    NodeConfig config = new HoconTopologyReader().read(file(text), Map.of(), PLUGINS);
+    return UnusedOptions.of(config, PLUGINS, ServiceHost.servicesOfServer(config, PLUGINS));
+  }
+
+  @ParameterizedTest
+  @CsvSource(delimiter = '|', textBlock = """
+      encrypted.key_file = k          | plugins.vfs = encrypted       | true
+      encrypted.key_command = k       | plugins.vfs = encrypted       | true
+      encrypted.master_key = k        | plugins.vfs = encrypted       | true
+      encrypted.inner = os            | plugins.vfs = encrypted       | false
+      vault.key = k                   | plugins.vfs = vault           | true
+      fault.seed = 1                  | plugins.vfs = fault           | false
+      raft.replicas = 3               | plugins.replicator = raft     | false
+      CLUSTER txn.keep_versions = 1h  | plugins.replicator = local    | false
+      tso.lease = 2s                  | plugins.oracle = tso          | false
+      CLUSTER oracle.window = 1s      | plugins.oracle = local        | false
+      plugins.frontends = []; resp.requirepass = p | plugins.frontends = [resp] | false
+      job.key = k                     | plugins.services = [job]      | false
+      backup_series.keep = 14d        | backup_series.directory = DIR | false
+      graphite.prefix = p             | metrics.reporters = [graphite] | false
+      """)
+  void anUnusedOptionIsNamedWithTheLineThatStartsItsPlugin(String text, String line, boolean protectsData)
+      throws IOException {
+    List<UnusedOptions> found = unused(text);
+    assertEquals(List.of(line + protectsData),
+        found.stream().map(each -> each.setting() + each.protectsData()).toList());
+    assertTrue(text.contains(found.getFirst().keys().getFirst()), found::toString);
+    assertEquals(List.of(), unused(text + "\n" + line));
+  }
+
+  @Test
+  void optionsThatSomeProcessReadsAreNotNamed() throws IOException {
+    for (String text : List.of("plugins.vfs = fault; fault.inner = encrypted; encrypted.key_file = k",
+        "encrypted.master_key = \"\"", "plugins.value_store = inline; vlog.threshold = 1KiB; engine.sync = none",
+        "backup_series.directory = b; backup_s3.region = r; backup_upload.staging_directory = s; standby.source = s",
+        "CLUSTER resp.requirepass = p; backup_series.directory = b; security.tls_ca = c; metrics.jmx = true")) {
+      assertEquals(List.of(), unused(text), text);
+    }
+  }
+
+  @Test
+  void validationNamesThemAndAcceptsTheFile() throws IOException {
+    String output = InProcessLauncher.run("config", "validate",
+        file("encrypted.master_key = \"" + KEY + "\"; security.tls_ca = ca.pem").toString());
+    assertTrue(output.contains("encrypted.master_key has no effect") && output.contains("plugins.vfs = encrypted"),
+        output);
+    assertTrue(output.contains("security.tls_ca has no effect") && !output.contains(KEY), output);
+  }
+
+  @Test
+  void aServerStartsOnItsPlainStoreAndWarnsAtHealthOnlyOfTheKey() throws Exception {
+    NoKV.open(folder).close();
+    var config = NodeConfig.embedded(folder.toString()).with("metrics", "listen_addr", "127.0.0.1:0")
+        .with("encrypted", "master_key", KEY).with("fault", "seed", 1);
+    try (var node = new RunningNode(config)) {
+      String health = node.ask("/health");
+      assertTrue(health.startsWith("200") && health.contains("plugins.vfs = encrypted"), health);
+      assertFalse(health.contains("fault.seed"), health);
+      for (String page : List.of("/events", "/stats")) {
+        String text = node.ask(page);
+        assertTrue(text.contains("encrypted.master_key has no effect") && text.contains("fault.seed has no effect"),
+            text);
+        assertFalse(text.contains(KEY), text);
+      }
+    }
+  }
+
+  @Test
+  void noNewStoreIsCreatedUnencryptedBesideAKey() throws IOException {
+    String old = folder.resolve("old").toString();
+    String key = "-Dencrypted.master_key=" + KEY;
+    InProcessLauncher.run("put", "k", "v", "--workdir", old);
+    InProcessLauncher.run("put", "k", "v", "--workdir", old, key);
+    assertTrue(InProcessLauncher.call("backup", "--to", folder + "/backup", "--workdir", old, key).errors()
+        .contains("the backup is not encrypted"));
+    Path target = folder.resolve("new");
+    Path rdb = Files.writeString(folder.resolve("dump.rdb"), "REDIS0010");
+    for (String line : List.of("put k v", "restore @/backup", "ingest --from @/backup", "import --rdb " + rdb)) {
+      String[] words = (line.replace("@", folder.toString()) + " --workdir " + target + " " + key).split(" ");
+      assertTrue(InProcessLauncher.fail(2, words).contains("plugins.vfs = encrypted"), line);
+    }
+    assertThrows(ConfigException.class, NoKV.options().directory(target).set("encrypted.key_file", "k")::open);
+    var config = NodeConfig.embedded(target.toString()).with("metrics", "listen_addr", "127.0.0.1:0");
+    assertThrows(ConfigException.class, () -> new RunningNode(config.with("encrypted", "key_command", "k")));
+    try (var node = Node.assemble(config.with("vault", "key", "k"), new ManualClock().environment(), PLUGINS)) {
+      assertTrue(assertThrows(ConfigException.class, node::engine).getMessage().contains("plugins.vfs = vault"));
+    }
+    assertFalse(Files.exists(target));
+    NoKV.options().vfs("mem").set("encrypted.master_key", KEY).open().close();
+  }
+
+  @Test
+  void aByteOrderMarkInAPasswordIsNamed() throws IOException {
+    String output = InProcessLauncher.run("config", "validate", file("workdir = d").toString(),
+        "-Dresp.requirepass=\uFEFFs3cret\r");
+    assertTrue(output.contains("begins with a byte order mark") && !output.contains("s3cret"), output);
+  }
+}
