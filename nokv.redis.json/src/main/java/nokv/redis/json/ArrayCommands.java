@@ -98,7 +98,7 @@ final class ArrayCommands {
       Item element = containers.at(array, nearest(index, containers.size(array)));
       if (element == null) return null;
       Json popped = containers.text(element.value());
-      return new Edit(containers.remove(array, element), popped);
+      return new Edit(containers.removeElements(array, List.of(element)), popped);
     }), format::write);
   }
 

@@ -1,7 +1,13 @@
 package nokv.redis.json;
 
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import nokv.redis.json.Json.Kind;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +29,10 @@ final class Containers {
   static final int MAX_TEXT_BYTES = 4096;
   private static final int FIRST_SEARCHED_ITEMS = 256;
   private static final int SEARCH_GROWTH = 16;
+  /** Visiting so many items takes about as long as finding one. */
+  private static final int ITEMS_PER_LOOKUP = 32;
+  /** About the memory of an entry in a map. */
+  private static final int ENTRY_BYTES = 64;
 
   final Strings strings;
   final Budget budget;
@@ -90,6 +100,31 @@ final class Containers {
     return null;
   }
 
+  /** Returns for each of these different members or elements the item with its name or position, or null. */
+  List<@Nullable Item> findAll(Json value, List<Item> wanted) {
+    List<@Nullable Item> found = Arrays.<@Nullable Item>asList(new Item[wanted.size()]);
+    if (!value.isContainer()) return found;
+    if (wanted.size() < 2 || wanted.size() < size(value) / ITEMS_PER_LOOKUP) {
+      for (int i = 0; i < wanted.size(); i++) {
+        Item item = wanted.get(i);
+        if (item.isMember()) found.set(i, member(value, item.name()));
+        else if (value.kind() == Kind.ARRAY) found.set(i, at(value, item.position()));
+      }
+      return found;
+    }
+    budget.spend((long) ENTRY_BYTES * wanted.size());
+    var indexes = HashMap.<Object, Integer>newHashMap(wanted.size());
+    for (int i = 0; i < wanted.size(); i++) indexes.put(key(wanted.get(i)), i);
+    forEach(value, item -> {
+      if (indexes.get(key(item)) instanceof Integer index) found.set(index, item);
+    });
+    return found;
+  }
+
+  private static Object key(Item item) {
+    return item.isMember() ? item.name() : item.position();
+  }
+
   private MemberIndex index(Reference object) {
     return new MemberIndex(parts, object.extra());
   }
@@ -118,46 +153,105 @@ final class Containers {
 
   // ---- changes
 
-  /** Gives an item another value. The caller deletes the old one. */
-  Json replace(Json container, Item item, Json value) {
-    return setItem(container, item.position(), item.position() + 1, item.name(), value);
+  /** Gives different items other values. The caller deletes the old ones. */
+  Json replace(Json container, List<Item> items) {
+    var splices = new ArrayList<Splice>(items.size());
+    for (Item item : items) splices.add(new Splice(item.position(), item.position() + 1, join(List.of(item)), 1));
+    return splice(container, splices, items);
   }
 
-  /** Appends a member whose name the object does not have. */
-  Json add(Json object, Json name, Json value) {
+  /**
+   * Adds, replaces and deletes different members, one after the other. As in Redis, the last member takes the place of
+   * a deleted one. The caller deletes the old values.
+   *
+   * @param changes each has the position of the member in this object, or {@link Item#NEW}; an empty value deletes it
+   */
+  Json changeMembers(Json object, List<Item> changes) {
+    budget.spend(2L * ENTRY_BYTES * changes.size());
     int size = size(object);
-    if (object.isReference()) index(Reference.of(object)).add(name, size);
-    return setItem(object, size, size, name, value);
+    // Only the members from here on can move.
+    int base = size - (int) changes.stream().filter(change -> change.value().length() == 0).count();
+    var tail = new ArrayList<Item>();
+    visit(object, base, size, tail::add);
+    if (tail.size() != size - base) throw Parts.damaged();
+    LongStream.Builder removed = LongStream.builder();
+    for (Item member : tail) removed.add(MemberIndex.entry(member.name(), member.position()));
+    var front = new HashMap<Integer, Item>();
+    var moved = new HashMap<Integer, Integer>();
+    for (Item change : changes) {
+      if (change.position() == Item.NEW) {
+        tail.add(change);
+        continue;
+      }
+      int at = moved.getOrDefault(change.position(), change.position());
+      Item next = change;
+      if (change.value().length() == 0) {
+        if (change.position() < base) removed.add(MemberIndex.entry(change.name(), change.position()));
+        next = tail.removeLast();
+        if (at == base + tail.size()) continue;
+        moved.put(next.position(), at);
+      }
+      if (at < base) front.put(at, next);
+      else tail.set(at - base, next);
+    }
+    var splices = new ArrayList<Splice>();
+    LongStream.Builder added = LongStream.builder();
+    front.forEach((at, member) -> {
+      splices.add(new Splice(at, at + 1, join(List.of(member)), 1));
+      if (member.position() != at) added.add(MemberIndex.entry(member.name(), at));
+    });
+    for (int i = 0; i < tail.size(); i++) added.add(MemberIndex.entry(tail.get(i).name(), base + i));
+    if (base < size || !tail.isEmpty()) splices.add(new Splice(base, size, join(tail), tail.size()));
+    if (object.isReference()) {
+      index(Reference.of(object)).change(size, removed.build().toArray(), added.build().toArray());
+    }
+    return splice(object, splices, changes);
   }
 
-  private Json setItem(Json container, int from, int to, Json name, Json value) {
-    var item = new TextBuffer(budget, name.length() + 1L + value.length());
-    Json changed = splice(container, from, to, writeName(name, item).add(value).text(), 1);
-    return value.isReference() && !changed.isReference() ? store(changed) : changed;
+  private Json join(List<Item> items) {
+    if (items.size() == 1 && !items.getFirst().isMember()) return items.getFirst().value();
+    long bytes = 0;
+    for (Item item : items) bytes += item.name().length() + 2L + item.value().length();
+    var out = new TextBuffer(budget, bytes);
+    for (Item item : items) writeName(item.name(), out.separate()).add(item.value());
+    return out.text();
   }
 
   /** Inserts so many elements, none of which is a reference. */
   Json insert(Json array, int position, Json elements, int count) {
-    return splice(array, position, position, elements, count);
+    return splice(array, new ArrayList<>(List.of(new Splice(position, position, elements, count))), List.of());
   }
 
   /** Deletes the elements from {@code from} to before {@code to}. */
   Json removeRange(Json array, int from, int to) {
     if (from >= to) return array;
     if (array.isReference()) deleteValues(array, from, to);
-    return splice(array, from, to, Json.NOTHING, 0);
+    return splice(array, new ArrayList<>(List.of(Splice.removal(from, to))), List.of());
   }
 
-  /** Deletes an item. As in Redis, the last member of an object takes the place of a deleted one. */
-  Json remove(Json container, Item item) {
-    if (!item.isMember()) return removeRange(container, item.position(), item.position() + 1);
-    Item last = at(container, size(container) - 1);
-    if (last == null) throw Parts.damaged();
-    delete(item.value());
-    if (container.isReference()) index(Reference.of(container)).remove(item, last);
-    Json shorter = splice(container, last.position(), last.position() + 1, Json.NOTHING, 0);
-    if (last.position() == item.position()) return shorter;
-    return setItem(shorter, item.position(), item.position() + 1, last.name(), last.value());
+  /**
+   * Deletes elements, from the last to the first. As in Redis, a position that is given again deletes the element that
+   * has moved there.
+   *
+   * @param elements in descending order
+   */
+  Json removeElements(Json array, List<Item> elements) {
+    int size = size(array);
+    var splices = new ArrayList<Splice>();
+    for (Item element : elements) {
+      int from = element.position();
+      int to = from + 1;
+      if (!splices.isEmpty() && splices.getLast().from() == from) {
+        int next = splices.removeLast().to();
+        to = Math.min(next + 1, size);
+        deleteValues(array, next, to);
+      } else {
+        delete(element.value());
+      }
+      if (!splices.isEmpty() && splices.getLast().from() == to) to = splices.removeLast().to();
+      splices.add(Splice.removal(from, to));
+    }
+    return splice(array, splices, List.of());
   }
 
   /** Deletes the parts of a value. */
@@ -170,7 +264,7 @@ final class Containers {
     }
     deleteValues(value, 0, stored.size());
     if (stored.kind() == Kind.OBJECT) index(stored).delete(stored.size());
-    pages.splice(stored, 0, stored.size(), Json.NOTHING, 0);
+    pages.splice(stored, List.of(Splice.removal(0, stored.size())));
   }
 
   private void deleteValues(Json container, int from, int to) {
@@ -180,16 +274,31 @@ final class Containers {
     });
   }
 
-  private Json splice(Json container, int from, int to, Json items, int count) {
+  /**
+   * @param splices in any order; the list is changed
+   * @param changes the new items that may be references
+   */
+  private Json splice(Json container, List<Splice> splices, List<Item> changes) {
+    if (splices.isEmpty()) return container;
+    splices.sort(Comparator.comparingInt(Splice::from));
     boolean object = container.kind() == Kind.OBJECT;
     if (!container.isReference()) {
-      var out = new TextBuffer(budget, container.length() + 1L + items.length()).add(object ? '{' : '[');
-      return fit(Items.splice(container.inner(), from, to, items, budget, out).add(object ? '}' : ']').text());
+      long bytes = container.length();
+      for (Splice splice : splices) bytes += 1L + splice.items().length();
+      var out = new TextBuffer(budget, bytes).add(object ? '{' : '[');
+      Json text = Items.splice(container.inner(), 0, splices, budget, out).add(object ? '}' : ']').text();
+      for (Item item : changes) if (item.value().length() > 0 && item.value().isReference()) return store(text);
+      return fit(text);
     }
     Reference old = Reference.of(container);
-    long root = pages.splice(old, from, to, fitValues(items, object), count);
+    int size = old.size();
+    for (Splice splice : splices) size += splice.growth(0, old.size());
+    splices.replaceAll(splice -> splice.items().length() <= MAX_TEXT_BYTES
+        ? splice
+        : new Splice(splice.from(), splice.to(), fitValues(splice.items(), object), splice.count()));
+    long root = pages.splice(old, splices);
     if (root == 0) return object ? Json.EMPTY_OBJECT : Json.EMPTY_ARRAY;
-    return new Reference(old.kind(), root, old.size() - (to - from) + count, old.extra()).toText();
+    return new Reference(old.kind(), root, size, old.extra()).toText();
   }
 
   // ---- large values
@@ -213,7 +322,7 @@ final class Containers {
         entries[item.position()] = MemberIndex.entry(item.name(), item.position());
         return true;
       });
-      index(stored).create(entries);
+      index(stored).change(0, new long[0], entries);
     }
     return stored.toText();
   }

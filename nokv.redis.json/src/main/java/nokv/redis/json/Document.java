@@ -1,7 +1,8 @@
 package nokv.redis.json;
 
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
-import java.util.function.Function;
 import nokv.redis.CommandException;
 import nokv.redis.RedisValue;
 import nokv.redis.ValueBuilder;
@@ -18,11 +19,20 @@ final class Document {
   /** The levels of arrays and objects; it bounds all recursion. */
   static final int MAX_DEPTH = 384;
 
+  /** Gets the index of a match and its current value, and returns the new one; null = it stays. */
+  interface Change {
+    @Nullable
+    Json apply(int index, Json value);
+  }
+
   final Containers containers;
   private final Parts parts;
   private final long oldBytes;
   private Json root;
   private boolean changed;
+  /** What the running {@link #update} or {@link #remove} has changed, and the bytes that it has added. */
+  private int count;
+  private long growth;
 
   /** Creates a new document. */
   Document(Json root, Budget budget) {
@@ -84,37 +94,61 @@ final class Document {
   }
 
   /**
-   * Replaces the value at the place of a match, which earlier changes may have removed or changed.
+   * Replaces the values at the places of matches, which earlier changes may have removed or changed.
    *
-   * @param change gets the current value and returns the new one; null = it stays
-   * @return false if the document has stayed as it was
+   * @param innerFirst see {@link MatchEditor}
+   * @return the number of matches that have got a new value
    */
-  boolean update(Match match, Function<Json, @Nullable Json> change) {
-    Json updated = update(root, match.steps(), 0, change);
-    if (updated == null) return false;
-    root = containers.fit(updated);
-    changed = true;
-    return true;
+  int update(List<Match> matches, boolean innerFirst, Change change) {
+    return edit(matches, innerFirst, (indexes, old) -> {
+      Json updated = null;
+      for (int index : indexes) {
+        Json current = updated == null ? old : updated;
+        if (!(change.apply(index, current) instanceof Json value)) continue;
+        allowGrowth(Math.max(0, value.length() - current.length()));
+        updated = containers.fit(value);
+        count++;
+      }
+      return updated;
+    });
   }
 
-  private @Nullable Json update(Json value, List<Item> steps, int level, Function<Json, @Nullable Json> change) {
-    if (level == steps.size()) return change.apply(value);
-    Item item = find(value, steps.get(level));
-    if (item == null) return null;
-    Json updated = update(item.value(), steps, level + 1, change);
-    if (updated == null) return null;
-    return updated.equals(item.value()) ? value : containers.replace(value, item, updated);
+  /** The work of a command may grow with what it writes, up to the size of a document. */
+  private void allowGrowth(int bytes) {
+    growth += bytes;
+    if (growth > MAX_BYTES) throw tooLarge();
+    parts.budget.allow(bytes);
   }
 
-  /** Deletes the value at the place of a match other than the root. Returns false if there is none. */
-  boolean remove(Match match) {
-    return match.parent() instanceof Match parent && update(parent,
-        container -> find(container, match.item()) instanceof Item item ? containers.remove(container, item) : null);
+  /**
+   * Deletes values of the unchanged document, and returns their number.
+   *
+   * @param matches none is the root, or lies in another
+   */
+  int remove(List<Match> matches) {
+    return edit(matches.stream().map(Match::container).toList(), true, (indexes, container) -> {
+      boolean object = container.kind() == Kind.OBJECT;
+      var items = new ArrayList<Item>(indexes.length);
+      for (Match.Turn turn : Arrays.stream(indexes).mapToObj(i -> new Match.Turn(matches.get(i).item())).sorted()
+          .toList()) {
+        if (object && !items.isEmpty() && items.getLast().position() == turn.item.position()) continue;
+        if (object) containers.delete(turn.item.value());
+        items.add(object ? turn.item.with(Json.NOTHING) : turn.item);
+      }
+      Json rest = object ? containers.changeMembers(container, items) : containers.removeElements(container, items);
+      count += containers.size(container) - containers.size(rest);
+      return rest;
+    });
   }
 
-  private @Nullable Item find(Json value, Item step) {
-    if (step.isMember()) return containers.member(value, step.name());
-    return value.kind() == Kind.ARRAY ? containers.at(value, step.position()) : null;
+  private int edit(List<Match> matches, boolean innerFirst, MatchEditor.Change change) {
+    count = 0;
+    growth = 0;
+    if (new MatchEditor(containers, matches, innerFirst, change).run(root, !changed) instanceof Json edited) {
+      root = edited;
+      changed = true;
+    }
+    return count;
   }
 
   /** Refuses the changes if the document has grown beyond its limit. */

@@ -7,7 +7,14 @@ package nokv.redis.json;
  * @param name with its quotes; empty for an element
  */
 record Item(int position, Json name, Json value) {
+  /** The position of a member that is to be added. */
+  static final int NEW = -1;
+
   boolean isMember() {
     return name.length() > 0;
+  }
+
+  Item with(Json other) {
+    return new Item(position, name, other);
   }
 }

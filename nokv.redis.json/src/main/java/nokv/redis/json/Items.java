@@ -1,5 +1,6 @@
 package nokv.redis.json;
 
+import java.util.List;
 import java.util.function.Predicate;
 
 /** Operations on items with commas between them: the inside of a small container, or a leaf of a {@link PageTree}. */
@@ -47,12 +48,22 @@ final class Items {
     return at;
   }
 
-  /** Writes the items, with others in the place of those from {@code from} to before {@code to}. */
-  static TextBuffer splice(Json items, int from, int to, Json inserted, Budget budget, TextBuffer out) {
-    int start = skip(items, items.from, from, budget);
-    int end = skip(items, start, to - from, budget);
-    if (start > items.from) out.add(items.slice(items.from, start - 1));
-    if (inserted.length() > 0) out.separate().add(inserted);
-    return end < items.to ? out.separate().add(items.slice(end, items.to)) : out;
+  /**
+   * Writes the items with changes. A splice that begins before the first item only removes.
+   *
+   * @param first the position of the first item
+   */
+  static TextBuffer splice(Json items, int first, List<Splice> splices, Budget budget, TextBuffer out) {
+    int at = items.from;
+    int position = first;
+    for (Splice splice : splices) {
+      int from = Math.max(splice.from(), first);
+      int start = skip(items, at, from - position, budget);
+      if (start > at) out.separate().add(items.slice(at, start - 1));
+      if (splice.count() > 0 && splice.from() >= first) out.separate().add(splice.items());
+      at = skip(items, start, splice.to() - from, budget);
+      position = splice.to();
+    }
+    return at < items.to ? out.separate().add(items.slice(at, items.to)) : out;
   }
 }

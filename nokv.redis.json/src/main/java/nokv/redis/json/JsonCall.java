@@ -5,7 +5,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import nokv.redis.CommandException;
 import nokv.redis.RedisCall;
 import nokv.redis.RedisValue;
@@ -143,16 +142,16 @@ final class JsonCall {
   List<@Nullable Json> edit(List<Match> matches, Kind kind, boolean single, boolean moves,
       Function<Json, @Nullable Edit> change) {
     List<@Nullable Json> results = new ArrayList<>(Collections.<@Nullable Json>nCopies(matches.size(), null));
+    key().document().update(matches, moves, (index, value) -> {
+      Edit edit = value.kind() == kind ? change.apply(value) : null;
+      if (edit == null) return null;
+      results.set(index, edit.result);
+      return edit.value;
+    });
     int last = -1;
-    for (int i : moves ? Match.orderOfChanges(matches, budget) : IntStream.range(0, matches.size()).boxed().toList()) {
+    for (int i = 0; single && i < matches.size(); i++) {
       if (matches.get(i).value().kind() != kind) continue;
-      last = i;
-      key().document().update(matches.get(i), value -> {
-        Edit edit = value.kind() == kind ? change.apply(value) : null;
-        if (edit == null) return null;
-        results.set(i, edit.result);
-        return edit.value;
-      });
+      if (last < 0 || !moves || Match.compareTurns(matches.get(last), matches.get(i), budget) <= 0) last = i;
     }
     if (single && last < 0) throw noSuchPathOr(kind);
     return single ? results.subList(last, last + 1) : results;

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,62 +28,87 @@ record Match(@Nullable Match parent, Item item, int depth) {
     return item.value();
   }
 
-  /** Returns the items that lead from the root to the value. */
-  List<Item> steps() {
-    var steps = new Item[depth];
-    for (Match at = this; at.parent != null; at = at.parent) steps[at.depth - 1] = at.item;
-    return Arrays.asList(steps);
+  /** Returns the value around this one that has a depth, or this one. */
+  Match ancestor(int level) {
+    Match at = this;
+    while (at.depth > level) at = at.container();
+    return at;
+  }
+
+  /** Returns the parent of a match other than the root. */
+  Match container() {
+    return Objects.requireNonNull(parent);
+  }
+
+  /** Returns true if both were found by one visit of a container. */
+  @SuppressWarnings("ReferenceEquality") // equals would compare whole values
+  boolean isBeside(Match other) {
+    return parent == other.parent;
+  }
+
+  /** Returns the matches that lie in no other, in any order. */
+  static List<Match> outermost(List<Match> matches, Budget budget) {
+    if (matches.stream().allMatch(match -> match.depth == matches.getFirst().depth)) return matches;
+    var sorted = new ArrayList<>(matches);
+    sorted.sort((a, b) -> {
+      int order = comparePlaces(a, b, Comparator.comparingInt(Item::position), budget);
+      return order != 0 ? order : Integer.compare(a.depth, b.depth);
+    });
+    var kept = new ArrayList<Match>();
+    for (Match match : sorted) {
+      boolean inside = !kept.isEmpty() && match.depth > kept.getLast().depth
+          && comparePlaces(match, kept.getLast(), Comparator.comparingInt(Item::position), budget) == 0;
+      if (!inside) kept.add(match);
+    }
+    return kept;
+  }
+
+  /** Compares by the order in which Redis changes arrays: a value before its container, and items by their turns. */
+  static int compareTurns(Match a, Match b, Budget budget) {
+    int order = comparePlaces(a, b, (x, y) -> {
+      budget.spendTime((long) x.name().length() + y.name().length());
+      return new Turn(x).compareTo(new Turn(y));
+    }, budget);
+    return order != 0 ? order : Integer.compare(b.depth, a.depth);
+  }
+
+  /** Compares the first items in which the ways to two matches differ; 0 = one match is or contains the other. */
+  private static int comparePlaces(Match a, Match b, Comparator<Item> order, Budget budget) {
+    int level = Math.min(a.depth, b.depth);
+    Match left = a.ancestor(level);
+    Match right = b.ancestor(level);
+    Item x = left.item;
+    Item y = right.item;
+    while (!left.isBeside(right)) {
+      left = left.container();
+      right = right.container();
+      if (left.item.position() == right.item.position()) continue;
+      x = left.item;
+      y = right.item;
+    }
+    budget.spendTime(1L + a.depth + b.depth - 2L * left.depth);
+    return x.position() == y.position() ? 0 : order.compare(x, y);
   }
 
   /**
-   * Returns the indexes of matches in the order in which Redis changes them, so that no change moves a later match: a
-   * value before its container, and later elements first. The order of names decides that of the remaining members.
+   * When Redis changes an item among those of its container: later elements first, and members by their names, which
+   * decides the order of those that remain. It takes names of digits for indexes: they come last, and descend.
    */
-  static List<Integer> orderOfChanges(List<Match> matches, Budget budget) {
-    var order = new ArrayList<Integer>();
-    for (int i = 0; i < matches.size(); i++) order.add(i);
-    order.sort(Comparator.comparing(matches::get, (a, b) -> compare(a, b, budget)));
-    return order;
-  }
+  static final class Turn implements Comparable<Turn> {
+    final Item item;
+    private final byte[] name;
+    private final long number;
 
-  /** Returns the matches that lie in no other, in the {@link #orderOfChanges}. */
-  static List<Match> outermost(List<Match> matches, Budget budget) {
-    if (matches.size() < 2) return matches;
-    var kept = new ArrayList<Match>();
-    for (int index : orderOfChanges(matches, budget).reversed()) {
-      if (kept.isEmpty() || !matches.get(index).isInside(kept.getLast())) kept.add(matches.get(index));
+    Turn(Item item) {
+      this.item = item;
+      this.name = item.isMember() ? item.name().unquote() : Json.NOTHING.bytes;
+      this.number = item.isMember() ? number(name) : -item.position();
     }
-    return kept.reversed();
-  }
 
-  private boolean isInside(Match other) {
-    if (depth <= other.depth) return false;
-    List<Item> steps = steps();
-    for (Match at = other; at.parent != null; at = at.parent) {
-      if (steps.get(at.depth - 1).position() != at.item.position()) return false;
+    @Override
+    public int compareTo(Turn other) {
+      return number != other.number ? Long.compare(number, other.number) : Arrays.compareUnsigned(name, other.name);
     }
-    return true;
-  }
-
-  private static int compare(Match a, Match b, Budget budget) {
-    budget.spendTime(4L * (a.depth + b.depth));
-    List<Item> left = a.steps();
-    List<Item> right = b.steps();
-    for (int i = 0; i < Math.min(a.depth, b.depth); i++) {
-      Item x = left.get(i);
-      Item y = right.get(i);
-      if (x.position() == y.position()) continue;
-      if (!x.isMember()) return Integer.compare(y.position(), x.position());
-      budget.spendTime((long) x.name().length() + y.name().length());
-      return compareNames(x.name().unquote(), y.name().unquote());
-    }
-    return Integer.compare(b.depth, a.depth);
-  }
-
-  /** Redis takes names of digits for indexes: they come last, and descend. */
-  private static int compareNames(byte[] a, byte[] b) {
-    int order = Long.compare(number(a), number(b));
-    return order != 0 ? order : Arrays.compareUnsigned(a, b);
   }
 
   /** Returns the negated number that a name stands for, or the least value if there is none. */

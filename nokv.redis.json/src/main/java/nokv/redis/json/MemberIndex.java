@@ -2,6 +2,8 @@ package nokv.redis.json;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
+import java.util.TreeMap;
 import java.util.stream.LongStream;
 import nokv.redis.json.Parts.Name;
 
@@ -28,16 +30,6 @@ record MemberIndex(Parts parts, long id) {
     return bucket < buckets ? bucket : bucket - half;
   }
 
-  /** Writes the index of a new object, with an {@link #entry} for each member. */
-  void create(long[] entries) {
-    int buckets = buckets(entries.length);
-    int[] sizes = new int[buckets];
-    for (long entry : entries) sizes[bucket(entry, buckets)] += Long.BYTES;
-    var contents = Arrays.stream(sizes).mapToObj(ByteBuffer::allocate).toList();
-    for (long entry : entries) contents.get(bucket(entry, buckets)).putLong(entry);
-    for (int i = 0; i < buckets; i++) parts.put(new Name(id, i), contents.get(i).array());
-  }
-
   /** Returns the positions of the members whose names have the hash of this one. */
   int[] candidates(Json name, int members) {
     long wanted = entry(name, 0);
@@ -51,45 +43,42 @@ record MemberIndex(Parts parts, long id) {
     return positions;
   }
 
-  /** Adds the member that follows so many. */
-  void add(Json name, int members) {
-    resize(buckets(members), buckets(members + 1));
-    add(entry(name, members), buckets(members + 1));
+  /**
+   * Removes and adds {@link #entry entries}, and rewrites each bucket at most once.
+   *
+   * @param members their number before; 0 = the index is new
+   */
+  void change(int members, long[] removed, long[] added) {
+    int before = buckets(members);
+    int after = buckets(members - removed.length + added.length);
+    var contents = new TreeMap<Integer, LongStream.Builder>();
+    LongStream.Builder touched = LongStream.builder();
+    for (long entry : removed) touched.add(bucket(entry, before));
+    for (long entry : added) touched.add(bucket(entry, after));
+    for (long high = Math.min(before, after); high < Math.max(before, after); high++) {
+      touched.add(high).add(bucket(high << Integer.SIZE, Math.min(before, after))); // the two split or merge
+    }
+    touched.build().forEach(bucket -> contents.computeIfAbsent((int) bucket, _ -> LongStream.builder()));
+    List<Name> stored = contents.headMap(before).keySet().stream().map(bucket -> new Name(id, bucket)).toList();
+    parts.prefetch(stored);
+    Arrays.sort(removed);
+    for (Name name : stored) {
+      for (long entry : read(name.number())) {
+        if (Arrays.binarySearch(removed, entry) < 0) add(contents, entry, after);
+      }
+    }
+    for (long entry : added) add(contents, entry, after);
+    contents.forEach((bucket, entries) -> write(bucket, entries.build()));
   }
 
-  /** Removes a member, whose position the last one gets. */
-  void remove(Item member, Item last) {
-    int buckets = buckets(last.position() + 1);
-    remove(entry(member.name(), member.position()), buckets);
-    if (member.position() != last.position()) {
-      remove(entry(last.name(), last.position()), buckets);
-      add(entry(last.name(), member.position()), buckets);
-    }
-    if (last.position() > 0) resize(buckets, buckets(last.position()));
+  private static void add(TreeMap<Integer, LongStream.Builder> contents, long entry, int buckets) {
+    LongStream.Builder bucket = contents.get(bucket(entry, buckets));
+    if (bucket == null) throw Parts.damaged();
+    bucket.add(entry);
   }
 
   void delete(int members) {
     parts.removeAll(id, buckets(members));
-  }
-
-  private void add(long entry, int buckets) {
-    int bucket = bucket(entry, buckets);
-    write(bucket, LongStream.concat(Arrays.stream(read(bucket)), LongStream.of(entry)));
-  }
-
-  private void remove(long entry, int buckets) {
-    int bucket = bucket(entry, buckets);
-    write(bucket, Arrays.stream(read(bucket)).filter(other -> other != entry));
-  }
-
-  /** Splits or merges a bucket, if the numbers differ by one. */
-  private void resize(int before, int after) {
-    if (before == after) return;
-    int high = Math.max(before, after) - 1;
-    int low = high - Integer.highestOneBit(high);
-    long[] entries = LongStream.concat(Arrays.stream(read(low)), Arrays.stream(read(high))).toArray();
-    write(low, Arrays.stream(entries).filter(entry -> bucket(entry, after) == low));
-    write(high, Arrays.stream(entries).filter(entry -> bucket(entry, after) == high));
   }
 
   private long[] read(int bucket) {

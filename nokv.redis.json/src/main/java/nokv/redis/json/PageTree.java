@@ -63,13 +63,9 @@ final class PageTree {
     return true;
   }
 
-  /**
-   * Replaces the items from {@code from} to before {@code to} by {@code count} others.
-   *
-   * @return the ID of the root page; 0 = no item is left
-   */
-  long splice(Reference container, int from, int to, Json items, int count) {
-    return root(splice(new Child(container.id(), container.size()), from, to, items, count));
+  /** Changes the items, and rewrites each page at most once. Returns the ID of the root page; 0 = no item is left. */
+  long splice(Reference container, List<Splice> splices) {
+    return root(splice(new Child(container.id(), container.size()), 0, splices));
   }
 
   private long root(List<Child> pages) {
@@ -78,31 +74,41 @@ final class PageTree {
     return level.isEmpty() ? 0 : level.getFirst().id;
   }
 
-  /** Returns the pages that take the place of this one. */
-  private List<Child> splice(Child parent, int from, int to, Json items, int count) {
+  /**
+   * Returns the pages that take the place of this one.
+   *
+   * @param first the position of its first item
+   */
+  private List<Child> splice(Child parent, int first, List<Splice> splices) {
     var name = new Name(parent.id, 0);
     byte[] page = parts.get(name);
     if (page[0] != INNER) {
-      var out = new TextBuffer(budget, page.length + 1L + items.length());
-      Json leaf = Items.splice(Json.of(page), from, to, items, budget, out).text();
+      long bytes = page.length;
+      int count = parent.count;
+      for (Splice splice : splices) {
+        if (splice.from() >= first) bytes += 1L + splice.items().length();
+        count += splice.growth(first, first + parent.count);
+      }
+      Json leaf = Items.splice(Json.of(page), first, splices, budget, new TextBuffer(budget, bytes)).text();
       if (leaf.length() > PAGE_BYTES) return writeLeaves(parent.id, leaf);
       parts.put(name, leaf.toBytes());
-      return leaf.length() == 0 ? List.of() : List.of(new Child(parent.id, parent.count - (to - from) + count));
+      return leaf.length() == 0 ? List.of() : List.of(new Child(parent.id, count));
     }
     budget.spendTime(page.length / 4);
     var result = new ArrayList<Child>(MAX_CHILDREN + 1);
-    boolean inserted = false;
     boolean changed = false;
-    int start = 0;
+    int start = first;
+    int low = 0;
     for (var children = ByteBuffer.wrap(page).position(1); children.hasRemaining();) {
       var child = new Child(children.getLong(), children.getInt());
       int end = start + child.count;
-      if (inserted ? start < to : from < end || !children.hasRemaining()) {
-        List<Child> pages = splice(child, Math.max(from - start, 0), Math.min(to, end) - start,
-            inserted ? Json.NOTHING : items, inserted ? 0 : count);
+      int high = low;
+      while (high < splices.size() && (splices.get(high).from() < end || !children.hasRemaining())) high++;
+      if (high > low) {
+        List<Child> pages = splice(child, start, splices.subList(low, high));
         changed |= pages.size() != 1 || pages.getFirst().id != child.id || pages.getFirst().count != child.count;
         result.addAll(pages);
-        inserted = true;
+        low = splices.get(high - 1).to() > end ? high - 1 : high;
       } else {
         result.add(child);
       }

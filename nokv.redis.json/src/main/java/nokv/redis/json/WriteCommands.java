@@ -10,15 +10,18 @@ import org.jspecify.annotations.Nullable;
 
 /** The commands that set and delete values of any kind. */
 final class WriteCommands {
+  /** What each path of JSON.MSET adds to the {@link Budget}, as the size of a document: it rewrites pages itself. */
+  private static final int TRIPLE_BYTES = 512;
+
   /**
    * Where a value goes.
    *
-   * @param newName null = it replaces the match; otherwise it becomes a member of it
+   * @param newName null = it replaces the matches; otherwise it becomes a member of them
    */
-  private record Target(Match match, @Nullable Json newName) {}
+  private record Targets(List<Match> matches, @Nullable Json newName) {}
 
   /** One triple of JSON.MSET; no targets = the whole document. */
-  private record Assignment(JsonKey key, @Nullable List<Target> targets, Json value) {}
+  private record Assignment(JsonKey key, @Nullable Targets targets, Json value) {}
 
   /** A key of JSON.MSET, and the command with only its triples. */
   private record NamedKey(JsonKey key, List<byte[]> command) {}
@@ -67,7 +70,7 @@ final class WriteCommands {
   }
 
   /** Returns the matches if there are any, otherwise the new member that the path names. */
-  private static List<Target> targets(Document document, JsonPath path, List<Match> matches) {
+  private static Targets targets(Document document, JsonPath path, List<Match> matches) {
     List<Match> places = matches;
     Json newName = null;
     if (matches.isEmpty()) {
@@ -80,27 +83,19 @@ final class WriteCommands {
         throw new CommandException("ERR array index out of range");
       }
     }
-    var targets = new ArrayList<Target>(places.size());
-    for (Match place : places) {
-      JsonCall.checkDepth(place);
-      targets.add(new Target(place, newName));
-    }
-    return targets;
+    places.forEach(JsonCall::checkDepth);
+    return new Targets(places, newName);
   }
 
   /** Returns true if a target has got the value. */
-  private static boolean assign(Document document, List<Target> targets, Json value) {
+  private static boolean assign(Document document, Targets targets, Json value) {
     Containers containers = document.containers;
-    boolean done = false;
-    for (Target target : targets) {
-      Json name = target.newName;
-      done |= document.update(target.match, old -> {
-        if (name == null) return replace(containers, old, value);
-        boolean addable = old.kind() == Kind.OBJECT && containers.member(old, name) == null;
-        return addable ? containers.add(old, name, value) : null;
-      });
-    }
-    return done;
+    Json name = targets.newName;
+    return 0 < document.update(targets.matches, false, (_, old) -> {
+      if (name == null) return replace(containers, old, value);
+      boolean addable = old.kind() == Kind.OBJECT && containers.member(old, name) == null;
+      return addable ? containers.changeMembers(old, List.of(new Item(Item.NEW, name, value))) : null;
+    });
   }
 
   private static Json replace(Containers containers, Json old, Json value) {
@@ -118,8 +113,9 @@ final class WriteCommands {
       NamedKey named = keys.computeIfAbsent(Json.of(call.redis.arg(i)),
           name -> new NamedKey(call.open(position), new ArrayList<>(List.of(call.redis.arg(0)))));
       named.command.addAll(call.redis.args(i).subList(0, 3));
+      call.budget.allow(TRIPLE_BYTES);
       JsonPath path = call.path(i + 1);
-      List<Target> targets = null;
+      Targets targets = null;
       if (!path.isRoot()) {
         Document document = existing(named.key);
         targets = targets(document, path, Match.outermost(path.select(document), call.budget));
@@ -150,10 +146,10 @@ final class WriteCommands {
     }
     Document document = existing(key);
     List<Match> matches = path.select(document);
-    List<Target> targets = targets(document, path, matches);
-    boolean done = matches.isEmpty() && assign(document, targets, patch);
-    for (Match match : matches) done |= document.update(match, old -> merge(document.containers, old, patch));
-    replyDone(call, done);
+    Targets targets = targets(document, path, matches);
+    replyDone(call, matches.isEmpty()
+        ? assign(document, targets, patch)
+        : document.update(matches, false, (_, old) -> merge(document.containers, old, patch)) > 0);
   }
 
   /** Applies a patch as RFC 7396 says. */
@@ -161,18 +157,23 @@ final class WriteCommands {
     if (patch.kind() != Kind.OBJECT) return replace(containers, old, patch);
     boolean fresh = old.kind() != Kind.OBJECT || old.equals(Json.EMPTY_OBJECT);
     if (fresh && !deletes(containers, patch)) return replace(containers, old, patch);
-    Json[] object = {fresh ? replace(containers, old, Json.EMPTY_OBJECT) : old};
-    containers.forEach(patch, change -> {
-      Item member = containers.member(object[0], change.name());
-      if (change.value().kind() == Kind.NULL) {
-        if (member != null) object[0] = containers.remove(object[0], member);
+    Json object = fresh ? replace(containers, old, Json.EMPTY_OBJECT) : old;
+    var patches = new ArrayList<Item>();
+    containers.forEach(patch, patches::add);
+    List<@Nullable Item> members = containers.findAll(object, patches);
+    var changes = new ArrayList<Item>();
+    for (int i = 0; i < patches.size(); i++) {
+      Item member = members.get(i);
+      Json value = patches.get(i).value();
+      if (value.kind() == Kind.NULL) {
+        if (member != null) changes.add(member.with(replace(containers, member.value(), Json.NOTHING)));
       } else if (member == null) {
-        object[0] = containers.add(object[0], change.name(), merge(containers, Json.NULL, change.value()));
+        changes.add(new Item(Item.NEW, patches.get(i).name(), merge(containers, Json.NULL, value)));
       } else {
-        object[0] = containers.replace(object[0], member, merge(containers, member.value(), change.value()));
+        changes.add(member.with(merge(containers, member.value(), value)));
       }
-    });
-    return object[0];
+    }
+    return containers.changeMembers(object, changes);
   }
 
   /** Returns true if a patch has a member with the value null, at any level of objects. */
@@ -193,7 +194,7 @@ final class WriteCommands {
     } else if (key.exists()) {
       call.redis.nameEvents("json.del");
       Document document = key.document();
-      for (Match match : Match.outermost(path.select(document), call.budget)) if (document.remove(match)) deleted++;
+      deleted = document.remove(Match.outermost(path.select(document), call.budget));
     }
     call.reply.integer(deleted);
   }
@@ -203,18 +204,19 @@ final class WriteCommands {
     JsonPath path = call.path(2);
     JsonKey key = call.key();
     Document document = key.document();
-    int cleared = 0;
-    for (Match match : path.select(document)) {
-      Json empty = switch (match.value().kind()) {
-        case ARRAY -> Json.EMPTY_ARRAY;
-        case OBJECT -> Json.EMPTY_OBJECT;
-        case NUMBER -> Numbers.toDouble(match.value()) == 0 ? match.value() : Json.ZERO;
-        default -> match.value();
-      };
-      if (empty.equals(match.value())) continue;
-      if (path.isRoot()) key.replace(empty);
-      if (path.isRoot() || document.update(match, old -> replace(document.containers, old, empty))) cleared++;
-    }
-    call.reply.integer(cleared);
+    List<Match> matches = path.select(document).stream().filter(match -> !empty(match).equals(match.value())).toList();
+    if (path.isRoot() && !matches.isEmpty()) key.replace(empty(matches.getFirst()));
+    call.reply.integer(path.isRoot()
+        ? matches.size()
+        : document.update(matches, false, (i, old) -> replace(document.containers, old, empty(matches.get(i)))));
+  }
+
+  private static Json empty(Match match) {
+    return switch (match.value().kind()) {
+      case ARRAY -> Json.EMPTY_ARRAY;
+      case OBJECT -> Json.EMPTY_OBJECT;
+      case NUMBER -> Numbers.toDouble(match.value()) == 0 ? match.value() : Json.ZERO;
+      default -> match.value();
+    };
   }
 }

@@ -6,7 +6,8 @@
  * {@link ScalarCommands} execute a {@link JsonCall} within its {@link Budget}.
  * <li>Text: {@link JsonReader} parses it, with {@link SyntaxErrors} and {@link Numbers}; {@link ReplyFormat}
  *     replies it.
- * <li>Paths: {@link PathParser} makes a {@link JsonPath}, and {@link PathEvaluator} finds each {@link Match}.
+ * <li>Paths: {@link PathParser} makes a {@link JsonPath}, and {@link PathEvaluator} finds each {@link Match};
+ *     {@link MatchEditor} changes them.
  * <li>Storage: a {@link Document} divides large {@link Containers} and {@link Strings} into {@link Parts}.
  * <li>DUMP and RDB files: {@link DumpFormat}, {@link CborReader}.
  * </ul>

@@ -8,6 +8,7 @@ import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.IntFunction;
@@ -67,9 +68,17 @@ final class DocumentTest {
     Budget budget = budget(0);
     var document = Document.of(value, budget);
     Match match = new JsonPath(path.getBytes(StandardCharsets.UTF_8), budget).select(document).getFirst();
-    assertTrue(document.update(match, old -> change.apply(document.containers, old)));
+    assertEquals(1, document.update(List.of(match), false, (_, old) -> change.apply(document.containers, old)));
     document.checkSize();
     document.writeTo(value);
+  }
+
+  private static BiFunction<Containers, Json, Json> add(Json name, Json value) {
+    return (containers, object) -> containers.changeMembers(object, List.of(new Item(Item.NEW, name, value)));
+  }
+
+  private static Json remove(Containers containers, Json object, Item member) {
+    return containers.changeMembers(object, List.of(member.with(Json.NOTHING)));
   }
 
   private void assertCost(int maxReads, int maxWrites, String path, BiFunction<Containers, Json, Json> change) {
@@ -84,8 +93,8 @@ final class DocumentTest {
         + "],\"s\":\"" + "x".repeat(3 << 20) + "\"}");
     assertCost(6, 1, "$.o.member123456", (containers, old) -> Json.ZERO);
     assertCost(5, 1, "$.a[250000]", (containers, old) -> Json.ZERO);
-    assertCost(8, 8, "$.o", (containers, old) -> containers.add(old, Json.of("\"new\""), Json.TRUE));
-    assertCost(10, 9, "$.o", (containers, old) -> containers.remove(old, containers.at(old, 5)));
+    assertCost(8, 8, "$.o", add(Json.of("\"new\""), Json.TRUE));
+    assertCost(10, 9, "$.o", (containers, old) -> remove(containers, old, containers.at(old, 5)));
     assertCost(5, 6, "$.a", (containers, old) -> containers.insert(old, 0, Json.of("\"first element\""), 1));
     assertCost(5, 4, "$.a", (containers, old) -> containers.removeRange(old, 300_000, 300_001));
     assertCost(4, 3, "$.s", (containers, old) -> containers.strings.append(old, Json.of("\"y\"")));
@@ -112,11 +121,11 @@ final class DocumentTest {
     int count = 700;
     for (int i = 0; i < count; i++) {
       Json name = Json.of("\"" + i + "\"");
-      change("$", (containers, old) -> containers.add(old, name, Json.of("\"" + "v".repeat(500) + "\"")));
+      change("$", add(name, Json.of("\"" + "v".repeat(500) + "\"")));
     }
     for (int i = 0; i < count; i++) {
       Json name = Json.of("\"" + i * 11 % count + "\"");
-      change("$", (containers, old) -> containers.remove(old, containers.member(old, name)));
+      change("$", (containers, old) -> remove(containers, old, containers.member(old, name)));
     }
     assertEquals("{}", Json.of(header).toString());
     assertEquals(0, records.size());
