@@ -69,6 +69,17 @@ final class ScriptCrashTest {
     }
   }
 
+  /** Lua ends each of these numbers before the two points. */
+  @Test
+  void aNumberBeforeTwoPointsHidesNoVarargFunction() throws IOException {
+    for (String number : new String[] {"1e0", "1E+1", "1.5e-1", ".5e1", "0x1", "0xe"}) {
+      String code = "local _ = true or " + number + "..function() end local function f(a, ...) local _ = true or "
+          + number + "..function(b, ...) return ... end return ... end return f('a', 'b')";
+      assertReturns("b", code);
+      assertReturns("b", "return loadstring([[" + code + "]])()");
+    }
+  }
+
   /** CVE-2024-31449. */
   @Test
   void tohexTakesAnyNumberOfDigits() throws IOException {

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.IntBinaryOperator;
+import java.util.BitSet;
 import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
 import nokv.api.NoKVException;
@@ -185,11 +186,11 @@ public final class LuaSandbox implements AutoCloseable {
       return 0;
     });
     defineFunction("wrap", this::wrap);
-    defineFunction("rewrite", at -> {
-      byte[] code = VarargRewriter.rewrite(at.bytes(1), 0);
-      if (code == null) at.pushNil();
-      else at.pushString(code);
-      return 1;
+    defineFunction("guard", at -> {
+      if (guard(at, at.bytes(1), 0, at.text(2))) return 1;
+      at.pushNil();
+      at.moveTopTo(-2);
+      return 2;
     });
     defineFunction("safeLength", at -> {
       at.pushNumber(PatternTrial.safeLength(at.bytes(1)));
@@ -569,22 +570,30 @@ public final class LuaSandbox implements AutoCloseable {
     String refusal = code.length - from > MAX_CODE_BYTES
         ? "the code is longer than " + (MAX_CODE_BYTES >> 20) + " MiB"
         : from < code.length && code[from] == BINARY_CODE ? "binary code is not loaded" : null;
-    if (refusal == null) return stack.load(code, from, name) && rewrite(code, from, name);
+    if (refusal == null) return stack.load(code, from, name) && guard(stack, code, from, name);
     stack.pushString(refusal);
     return false;
   }
 
-  /** Replaces the compiled code on the top of the stack if {@link VarargRewriter} changes it. */
-  private boolean rewrite(byte[] code, int from, String name) {
+  /**
+   * Replaces the compiled code on the top of the stack if it needs the {@link VarargRewriter}.
+   *
+   * @return false if there was an error, whose message is on the top then
+   */
+  private static boolean guard(LuaStack at, byte[] code, int from, String name) {
+    if (!VarargRewriter.hasThreeDots(code)) return true;
     try {
-      byte[] rewritten = VarargRewriter.rewrite(code, from);
-      if (rewritten == null) return true;
-      stack.pop();
-      return stack.load(rewritten, 0, name);
+      BitSet unsafe = at.unsafeFunctions();
+      if (unsafe.isEmpty()) return true;
+      byte[] rewritten = VarargRewriter.rewrite(code, from, unsafe);
+      at.pop();
+      if (!at.load(rewritten, 0, name)) return false;
+      if (at.unsafeFunctions().isEmpty()) return true;
+      at.pushString(VarargRewriter.REFUSAL);
     } catch (LuaError e) {
-      stack.pushString(e.text());
-      return false;
+      at.pushString(e.text());
     }
+    return false;
   }
 
   /**

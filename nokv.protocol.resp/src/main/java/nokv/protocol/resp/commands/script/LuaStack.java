@@ -3,6 +3,7 @@ package nokv.protocol.resp.commands.script;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.BitSet;
 import nokv.protocol.resp.wire.RedisNumbers;
 import org.jspecify.annotations.Nullable;
 import party.iroiro.luajava.LuaNatives;
@@ -267,6 +268,12 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
     } finally {
       collector(RESTART_COLLECTOR);
     }
+  }
+
+  /** Returns the {@link CompiledCode#unsafeFunctions} of the compiled code on the top of the stack. */
+  BitSet unsafeFunctions() {
+    if (natives.luaJ_dumptobuffer(state) instanceof ByteBuffer dump) return CompiledCode.unsafeFunctions(dump);
+    throw new LuaError("not enough memory to check the code");
   }
 
   boolean load(byte[] code, int from, String name) {

@@ -2,7 +2,6 @@ package nokv.protocol.resp.commands.script;
 
 import java.util.ArrayDeque;
 import java.util.BitSet;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Rewrites Lua code so that no function that uses {@code ...} has named parameters. Lua 5.1.5 reserves no room for
@@ -15,22 +14,15 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * {@code ("")[false]} is {@code select}, see sandbox.lua: a script can hide a name, but not the methods of strings.
- * Lines keep their numbers. The code must have been compiled before, because nothing here checks its syntax.
+ * Lines keep their numbers. {@link CompiledCode} names the functions, so the syntax is valid. It also checks the result:
+ * a mistake here can refuse a script, but cannot let such a function pass.
  */
 final class VarargRewriter {
-  /**
-   * The function that a block belongs to.
-   *
-   * @param start position of its keyword
-   * @param moved number of its parameters that became local variables
-   */
-  private record Owner(int start, int moved) {}
+  static final String REFUSAL = "a function with named parameters and '...' cannot be run safely as it is written; "
+      + "declare it as function(...), and take its parameters from '...'";
 
   private final byte[] code;
-  private final int from;
-  /** Starts of the functions that use {@code ...}. The first pass finds them, the second rewrites them. */
-  private final BitSet varargs = new BitSet();
-  private @Nullable ByteBuilder out;
+  private final ByteBuilder out = new ByteBuilder();
   private int copied;
   /** Bounds of the current token. */
   private int start;
@@ -38,56 +30,37 @@ final class VarargRewriter {
 
   private VarargRewriter(byte[] code, int from) {
     this.code = code;
-    this.from = from;
     this.copied = from;
+    this.end = from;
   }
 
-  /** Returns the new code, or null if it can stay as it is. */
-  static byte @Nullable [] rewrite(byte[] code, int from) {
-    if (!hasThreeDots(code)) return null;
-    var rewriter = new VarargRewriter(code, from);
-    rewriter.pass();
-    if (rewriter.varargs.isEmpty()) return null;
-    rewriter.pass();
-    return rewriter.out == null
-        ? null
-        : rewriter.out.add(code, rewriter.copied, code.length - rewriter.copied).toBytes();
-  }
-
-  private static boolean hasThreeDots(byte[] code) {
+  /** Returns false if the code has no function that could need a change. */
+  static boolean hasThreeDots(byte[] code) {
     for (int i = 2; i < code.length; i++) if (code[i] == '.' && code[i - 1] == '.' && code[i - 2] == '.') return true;
     return false;
   }
 
-  private void pass() {
-    var found = new BitSet();
-    var blocks = new ArrayDeque<Owner>();
-    blocks.push(new Owner(code.length, 0));
-    end = from;
-    for (next(); start < code.length;) {
-      Owner owner = blocks.getFirst();
-      if (is("...")) {
-        if (owner.start < code.length) found.set(owner.start);
-        if (owner.moved > 0) {
-          moveVararg(owner.moved);
-          continue;
-        }
-      } else if (is("function")) {
-        int keyword = start;
-        blocks.push(new Owner(keyword, varargs.get(keyword) ? moveParameters() : skipParameters()));
-      } else if (is("if") || is("do")) {
-        blocks.push(owner);
-      } else if (is("end")) {
-        blocks.pop();
-      }
-      next();
-    }
-    varargs.or(found);
+  /** @param unsafe see {@link CompiledCode#unsafeFunctions} */
+  static byte[] rewrite(byte[] code, int from, BitSet unsafe) {
+    return new VarargRewriter(code, from).rewrite(unsafe);
   }
 
-  private int skipParameters() {
-    while (!is(")")) next();
-    return 0;
+  private byte[] rewrite(BitSet unsafe) {
+    // For each open block, the parameters of its function that became local variables.
+    var moved = new ArrayDeque<Integer>();
+    moved.push(0);
+    int functions = 0;
+    for (next(); start < code.length && !moved.isEmpty();) {
+      if (is("...") && moved.getFirst() > 0) {
+        moveVararg(moved.getFirst());
+        continue;
+      }
+      if (is("function")) moved.push(unsafe.get(++functions) ? moveParameters() : 0);
+      else if (is("if") || is("do")) moved.push(moved.getFirst());
+      else if (is("end")) moved.pop();
+      next();
+    }
+    return out.add(code, copied, code.length - copied).toBytes();
   }
 
   /** Turns the named parameters into local variables, and returns their number. */
@@ -100,7 +73,6 @@ final class VarargRewriter {
     }
     int list = end;
     next();
-    if (is("...") && !method) return skipParameters();
     replace(list, list, "...) local " + (!method ? "" : is("...") ? "self = " : "self, "));
     int moved = method ? 1 : 0;
     boolean hidden = false;
@@ -126,7 +98,6 @@ final class VarargRewriter {
   }
 
   private void replace(int first, int last, String text) {
-    if (out == null) out = new ByteBuilder();
     out.add(code, copied, first - copied).add(text);
     copied = last;
   }
@@ -145,6 +116,7 @@ final class VarargRewriter {
 
   /** Moves to the next token. Operators other than those of dots are read as single characters. */
   private void next() {
+    if (start >= code.length) throw new LuaError(REFUSAL);
     skipSpaceAndComments();
     start = end;
     int first = peek(end);
@@ -153,10 +125,14 @@ final class VarargRewriter {
     if (first == '"' || first == '\'') {
       while (code[end] != first) end += code[end] == '\\' ? 2 : 1;
       end++;
+    } else if (isDigit(first) || first == '.' && isDigit(peek(end))) {
+      while (isDigit(peek(end)) || peek(end) == '.') end++;
+      if ((peek(end) == 'e' || peek(end) == 'E') && (peek(end + 1) == '+' || peek(end + 1) == '-')) end += 2;
+      while (isInName(peek(end))) end++;
     } else if (first == '.') {
       while (peek(end) == '.' && end - start < 3) end++;
     } else if (isInName(first)) {
-      while (isInName(peek(end)) || first <= '9' && peek(end) == '.') end++;
+      while (isInName(peek(end))) end++;
     }
   }
 
@@ -190,6 +166,10 @@ final class VarargRewriter {
     int level = 0;
     while (peek(at + 1 + level) == '=') level++;
     return peek(at + 1 + level) == bracket ? level : -1;
+  }
+
+  private static boolean isDigit(int c) {
+    return c >= '0' && c <= '9';
   }
 
   private static boolean isInName(int c) {

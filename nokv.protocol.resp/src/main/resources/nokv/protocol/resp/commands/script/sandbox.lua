@@ -426,8 +426,7 @@ function globals.loadstring(text, name)
   if type(name) ~= "string" then name = text end
   watch()
   local code, problem = compile(text, name)
-  local rewritten = code and find(text, "...", 1, true) and host.rewrite(text)
-  if rewritten then return compile(rewritten, name) end
+  if code and find(text, "...", 1, true) then code, problem = host.guard(text, sub(name, 1, 1000), code) end
   return code, problem
 end
 

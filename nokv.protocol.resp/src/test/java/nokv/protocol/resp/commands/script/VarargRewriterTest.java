@@ -2,9 +2,8 @@ package nokv.protocol.resp.commands.script;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNotNull;
-import static org.junit.jupiter.api.Assertions.assertNull;
 
+import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -22,7 +21,8 @@ final class VarargRewriterTest {
       "note ( [==[]]...end]=]]==] )", "note ( ( function ( ... ) return ... end ) ( 7 , ... ) )",
       "note ( ( function ( c , ... ) return arg . n , c end ) ( ... ) )", "local ending , do_ = 1 , 2",
       "note ( ( function ( c , ... ) return c , ... end ) ( ... ) )", "note ( pcall ( function ( ) error'line' end ) )",
-      "while ... do break end", "note ( 'x' .. type ( ( ... ) ) )");
+      "while ... do break end", "note ( true or 1e+0..function ( c , ... ) return ... end , 0x1.. 2 )",
+      "note ( 'x' .. type ( ( ... ) ) )");
   private static final List<String> SPACES = List.of(" ", " ", " ", "\t", " --[[ function ... ]] ", " --[=[end]]]=] ");
   private static final String PRELUDE = """
       local notes, t, f, a, b, self = {}, {}
@@ -35,6 +35,12 @@ final class VarargRewriterTest {
   private static String run(Lua lua, String code) {
     lua.set("code", code);
     return lua.eval("return assert(loadstring(code, '=code'))()")[0].toString();
+  }
+
+  private static BitSet unsafeFunctions(Lua lua, String code) {
+    lua.setTop(0);
+    lua.load(code);
+    return CompiledCode.unsafeFunctions(lua.dump());
   }
 
   /** Method: run random functions both ways. They have too few parameters to overflow the stack. */
@@ -56,19 +62,25 @@ final class VarargRewriterTest {
         }
         code.append("f = f or t.f note(f()) note(f(t)) note(f(t, nil, 3, nil)) note(f(1, 2, 3, 4, 5)) ")
             .append("return table.concat(notes, ' ')");
-        byte[] rewritten = VarargRewriter.rewrite(code.toString().getBytes(UTF_8), 0);
-        assertNotNull(rewritten, code.toString());
-        assertEquals(run(lua, code.toString()), run(lua, new String(rewritten, UTF_8)), code.toString());
+        String original = code.toString();
+        var rewritten = new String(VarargRewriter.rewrite(original.getBytes(UTF_8), 0, unsafeFunctions(lua, original)),
+            UTF_8);
+        assertEquals(new BitSet(), unsafeFunctions(lua, rewritten), original);
+        assertEquals(run(lua, original), run(lua, rewritten), original);
       }
     }
   }
 
   @Test
-  void otherCodeStaysAsItIs() {
-    for (String code : new String[] {"", "return ...", "function f(a, ...) return arg end return ...",
-        "function f(...) return ... end", "function f(a, ...) return function(...) return ... end end",
-        "return 'function f(a, ...) return ... end' --"}) {
-      assertNull(VarargRewriter.rewrite(code.getBytes(UTF_8), 0), code);
+  void onlyFunctionsWithNamedParametersThatUseThreeDotsAreUnsafe() {
+    try (var lua = LuaNativeLoader.createState()) {
+      assertEquals("{4, 6}", unsafeFunctions(lua, """
+          local text, yes = 'function f(a, ...) return ... end', ... == true
+          function f(a, ...) return arg, 1.5, yes, text == nil end
+          function f(a, ...) return function(...) return ... end, function(b, ...) return ... end end
+          function f(a) end
+          function t:f(...) return ... end
+          """).toString());
     }
   }
 }
