@@ -1,7 +1,5 @@
 package nokv.redis.json;
 
-import java.math.BigDecimal;
-import java.math.MathContext;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -106,6 +104,7 @@ final class CborReader {
     out.add(map ? '}' : ']');
   }
 
+  /** Floats keep their exact values: Redis chooses a narrow type when the decimals that it was given fit it. */
   private void typedArray(long tag) {
     Function<ByteBuffer, Json> element = switch (Math.clamp(tag, 0, Integer.MAX_VALUE)) {
       case 64 -> numbers -> Numbers.of(numbers.get() & 0xffL);
@@ -116,10 +115,10 @@ final class CborReader {
       case 77 -> numbers -> Numbers.of((long) numbers.getShort());
       case 78 -> numbers -> Numbers.of((long) numbers.getInt());
       case 79 -> numbers -> Numbers.of(numbers.getLong());
-      case 84 -> numbers -> shortest(Float.float16ToFloat(numbers.getShort()), false);
-      case 85 -> numbers -> Numbers.of(Double.parseDouble(Float.toString(numbers.getFloat())));
+      case 84 -> numbers -> Numbers.of((double) Float.float16ToFloat(numbers.getShort()));
+      case 85 -> numbers -> Numbers.of((double) numbers.getFloat());
       case 86 -> numbers -> Numbers.of(numbers.getDouble());
-      case BFLOAT16 -> numbers -> shortest(Float.intBitsToFloat(numbers.getShort() << Short.SIZE), true);
+      case BFLOAT16 -> numbers -> Numbers.of((double) Float.intBitsToFloat(numbers.getShort() << Short.SIZE));
       default -> throw new IllegalArgumentException("its CBOR has the unknown tag " + tag);
     };
     int head = in.get() & 0xff;
@@ -130,17 +129,5 @@ final class CborReader {
     out.add('[');
     while (numbers.hasRemaining()) out.separate().add(element.apply(numbers));
     out.add(']');
-  }
-
-  /** Returns the fewest digits that identify a float of 16 bits, as Redis replies it. */
-  private static Json shortest(float value, boolean bfloat) {
-    for (int digits = 1; digits <= 5 && value != Math.rint(value); digits++) {
-      BigDecimal rounded = new BigDecimal(value).round(new MathContext(digits));
-      float back = bfloat
-          ? Float.intBitsToFloat(Float.floatToIntBits(rounded.floatValue()) + 0x8000 & 0xffff0000)
-          : Float.float16ToFloat(Float.floatToFloat16(rounded.floatValue()));
-      if (back == value) return Numbers.of(rounded.doubleValue());
-    }
-    return Numbers.of((double) value);
   }
 }

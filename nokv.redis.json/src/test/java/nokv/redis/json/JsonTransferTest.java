@@ -65,8 +65,15 @@ final class JsonTransferTest extends Servers {
     assertEquals("{\"é\":[null,false,-500,18446744073709551615,1.5,100000.0,1.1]}", restore(client, 4,
         string("a1" + "62c3a9" + "87f6f4" + "3901f3" + "1bffffffffffffffff" + "f93e00" + "fa47c35000"
             + "fb3ff199999999999a")));
-    assertEquals("[[255],[-1],[-2,1],[0.3],[0.3],[0.3],[1.5]]", restore(client, 4, string("87" + "d84041ff" + "d84841ff"
-        + "d84d44feff0100" + "d85442cd34" + "d855449a99993e" + "da00010000429a3e" + "d85648000000000000f83f")));
+    assertEquals("[[255],[-1],[-2,1],[1.5]]", restore(client, 4, string("84" + "d84041ff" + "d84841ff"
+        + "d84d44feff0100" + "d85648000000000000f83f")));
+  }
+
+  /** Redis gives an array the narrowest of these types that holds all its decimals exactly. */
+  @Test
+  void floatsOf16And32BitsKeepTheirExactValues() throws IOException {
+    assertEquals("[[299.75,19.5],[1234567.125],[0.30078125]]",
+        restore(start(), 4, string("83" + "d85444af5ce04c" + "d8554439b49649" + "da00010000429a3e")));
   }
 
   @Test
