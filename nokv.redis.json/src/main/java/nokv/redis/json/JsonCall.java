@@ -17,12 +17,18 @@ final class JsonCall {
   /** A changed value, and the command's result for it. */
   record Edit(Json value, Json result) {}
 
+  /** The first versions of Redis that delete an emptied document, and that have more operators in paths. */
+  private static final int DELETES_EMPTIED = 80000;
+  private static final int MORE_OPERATORS = 80900;
+
   final RedisCall redis;
   final Reply reply;
   final Budget budget;
   /** What replicas execute; null = the command as it is. */
   @Nullable
   List<byte[]> replicated;
+  /** True if replicas get the whole document, because releases of Redis would execute the command differently. */
+  boolean sendsWhole;
   private @Nullable JsonKey key;
 
   JsonCall(RedisCall redis) {
@@ -66,7 +72,24 @@ final class JsonCall {
 
   /** Returns the path at a position; the legacy root if the command is shorter. */
   JsonPath path(int position) {
-    return new JsonPath(position < redis.count() ? redis.arg(position) : JsonPath.LEGACY_ROOT, budget);
+    return new JsonPath(position < redis.count() ? redis.arg(position) : JsonPath.LEGACY_ROOT, budget,
+        this::onAmbiguousPath);
+  }
+
+  private void onAmbiguousPath() {
+    sendsWhole = true;
+    if (redis.sourceVersion() < MORE_OPERATORS) return;
+    throw new CommandException("ERR the path has an operator of Redis 8.10, which is not supported");
+  }
+
+  /** Returns true if this command comes from a Redis whose JSON.DEL deletes a document that it empties. */
+  boolean deletesEmptied() {
+    return redis.sourceVersion() >= DELETES_EMPTIED;
+  }
+
+  /** Makes replicas set the value at a path of the first key, in place of this command. */
+  void replicateAsSet(byte[] path, Json value) {
+    replicated = List.of(Json.of("JSON.SET").bytes, redis.arg(1), path, value.toBytes());
   }
 
   /** Parses a value that is to be stored. */
@@ -126,7 +149,11 @@ final class JsonCall {
   void finish() {
     if (key == null) return;
     key.checkSize();
-    key.save(replicated != null ? replicated : redis.args(0));
+    save(key, replicated != null ? replicated : redis.args(0));
+  }
+
+  void save(JsonKey changed, List<byte[]> command) {
+    changed.save(sendsWhole ? null : command);
   }
 
   // ---- matches

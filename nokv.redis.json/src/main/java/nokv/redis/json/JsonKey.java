@@ -37,6 +37,14 @@ final class JsonKey {
     replaced = true;
   }
 
+  /** Deletes the key, and drops the changes. */
+  void delete() {
+    document = null;
+    call.nameEvents("");
+    call.delete(position);
+    call.addEvent(position, "json.del");
+  }
+
   void checkSize() {
     if (document != null) document.checkSize();
   }
@@ -44,9 +52,9 @@ final class JsonKey {
   /**
    * Stores the changes, if there are any. Call {@link #checkSize} first.
    *
-   * @param command makes them at a replica
+   * @param command makes them at a replica; null = it gets the whole document
    */
-  void save(List<byte[]> command) {
+  void save(@Nullable List<byte[]> command) {
     if (document == null || !document.isChanged()) return;
     RedisValue target = value;
     if (replaced && value.size() > 0) {
@@ -56,6 +64,6 @@ final class JsonKey {
       if (expiry != 0) target.expireAt(expiry);
     }
     document.writeTo(target);
-    target.replicateAs(command);
+    if (command != null) target.replicateAs(command);
   }
 }

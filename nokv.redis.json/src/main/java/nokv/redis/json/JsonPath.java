@@ -15,10 +15,17 @@ final class JsonPath {
   final byte[] text;
   final boolean legacy;
   private final Budget budget;
+  private final Runnable onAmbiguity;
   private @Nullable List<Selector> selectors;
 
   JsonPath(byte[] text, Budget budget) {
+    this(text, budget, () -> {});
+  }
+
+  /** @param onAmbiguity see {@link PathParser#parse} */
+  JsonPath(byte[] text, Budget budget, Runnable onAmbiguity) {
     this.text = text;
+    this.onAmbiguity = onAmbiguity;
     this.budget = budget;
     this.legacy = text.length == 0 || text[0] != '$' || text.length > 1 && text[1] != '.' && text[1] != '[';
     if (isRoot()) {
@@ -38,7 +45,7 @@ final class JsonPath {
     if (selectors == null) {
       Json prefix = !legacy ? Json.NOTHING : Json.of(text.length > 0 && text[0] == '.' ? "$" : "$.");
       byte[] full = new TextBuffer(budget, prefix.length() + text.length).add(prefix).add(Json.of(text)).text().bytes;
-      selectors = PathParser.parse(full, budget);
+      selectors = PathParser.parse(full, budget, onAmbiguity);
     }
     return selectors;
   }

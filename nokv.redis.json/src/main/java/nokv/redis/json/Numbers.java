@@ -108,7 +108,12 @@ final class Numbers {
       }
     }
 
-    /** Wraps around, as Redis does; a replica must get the same result. */
+    /** Returns true if the integer result of these operands may have wrapped around, which Redis 8.8 refuses. */
+    boolean mayWrap(Json a, Json b) {
+      return isLong(a) && isLong(b) && !(Math.abs(apply(toDouble(a), toDouble(b))) < 0x1p62);
+    }
+
+    /** Wraps around, as RedisJSON 2.8 does; a replica must get the same result. */
     private long apply(long a, long b) {
       return switch (this) {
         case ADD -> a + b;

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import nokv.redis.CommandException;
 import nokv.redis.json.Selector.Condition;
 import nokv.redis.json.Selector.Operator;
@@ -24,6 +25,8 @@ final class PathParser {
   /** Of filters and parentheses. */
   private static final int MAX_NESTING = 64;
   private static final String NAME_SYMBOLS = "-_`~+#%$^/:";
+  /** From Redis 8.10 on, these are operators where a name follows {@code @} or {@code $} without a point. */
+  private static final Pattern OPERATOR = Pattern.compile("(n?in|subsetof|anyof|noneof|size|sizeof|empty)\\b");
   private static final String EXPECTED_NAME = "<string>, '*'";
   private static final String EXPECTED_IN_BRACKETS = "'<string>[,<string>,...]', '<number>[,<number>,...]', "
       + "['start:end:steps'], '*', '[?(filter_expression)]'";
@@ -41,17 +44,22 @@ final class PathParser {
 
   private final byte[] text;
   private final Budget budget;
+  private final Runnable onAmbiguity;
   private int at = 1;
   private int nesting;
 
-  private PathParser(byte[] text, Budget budget) {
+  private PathParser(byte[] text, Budget budget, Runnable onAmbiguity) {
     this.text = text;
     this.budget = budget;
+    this.onAmbiguity = onAmbiguity;
   }
 
-  /** @param text begins with {@code $} */
-  static List<Selector> parse(byte[] text, Budget budget) {
-    var parser = new PathParser(text, budget);
+  /**
+   * @param text begins with {@code $}
+   * @param onAmbiguity runs for each name in which Redis 8.10 sees an operator
+   */
+  static List<Selector> parse(byte[] text, Budget budget, Runnable onAmbiguity) {
+    var parser = new PathParser(text, budget, onAmbiguity);
     List<Selector> selectors = parser.selectors();
     if (parser.peek() >= 0) throw new SyntaxException(parser.at, "EOI, '..'");
     return selectors;
@@ -84,7 +92,12 @@ final class PathParser {
 
   private List<Selector> selectors() {
     var selectors = new ArrayList<Selector>();
-    if (peek() == '*' || isInName(peek())) selectors.add(step());
+    if (peek() == '*' || isInName(peek())) {
+      int start = at;
+      selectors.add(step());
+      String name = new String(text, start, at - start, StandardCharsets.ISO_8859_1);
+      if (OPERATOR.matcher(name).lookingAt()) onAmbiguity.run();
+    }
     while (true) {
       if (accepts("..")) selectors.add(new Selector.Descendants());
       else if (!accepts(".") && peek() != '[') return selectors;
@@ -104,7 +117,7 @@ final class PathParser {
       return selector;
     }
     int start = at;
-    while (at < text.length && isInName(text[at])) at++;
+    for (; at < text.length && isInName(text[at]); at++) if (text[at] == '~') onAmbiguity.run();
     require(at > start, EXPECTED_NAME);
     return new Selector.Names(List.of(new TextBuffer(budget, at - start + 2L).addQuoted(text, start, at).text()));
   }

@@ -2,6 +2,7 @@ package nokv.redis.json;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import nokv.redis.CommandException;
 import nokv.redis.json.Json.Kind;
 import nokv.redis.json.JsonCall.Edit;
@@ -22,12 +23,26 @@ final class ScalarCommands {
       Json result = operation.apply(number, operand);
       return new Edit(result, result);
     });
+    replicateExactly(call, path, matches, results, number -> operation.mayWrap(number, operand));
     var all = new TextBuffer(call.budget, 32).add('[');
     for (Json result : results) all.separate().add(Objects.requireNonNullElse(result, Json.NULL));
     Json array = all.add(']').text();
     var format = new ReplyFormat(call);
     if (call.reply.resp3()) format.form = Form.EXPAND;
     format.write(single ? array.inner() : array);
+  }
+
+  /**
+   * Sends replicas the results where a Redis would compute others. From 8.4 on, it rounds a decimal in an array to the
+   * narrowest type that holds the elements.
+   */
+  private static void replicateExactly(JsonCall call, JsonPath path, List<Match> matches, List<@Nullable Json> results,
+      Predicate<Json> mayWrap) {
+    boolean differs = matches.stream().anyMatch(match -> match.value().kind() == Kind.NUMBER
+        && (mayWrap.test(match.value())
+            || match.depth() > 0 && !match.item().isMember() && !Numbers.isInteger(match.value())));
+    if (differs && matches.size() == 1) call.replicateAsSet(path.text, Objects.requireNonNull(results.getFirst()));
+    else if (differs) call.sendsWhole = true;
   }
 
   /** Parses an argument of a kind. As in Redis, it is not looked at unless a match has that kind too. */

@@ -128,7 +128,7 @@ final class WriteCommands {
     }
     for (NamedKey named : keys.values()) named.key.checkSize();
     for (NamedKey named : keys.values()) {
-      named.key.save(named.command);
+      call.save(named.key, named.command);
       call.redis.nameEvents("json.mset"); // completes the events of this key
     }
     call.reply.ok();
@@ -187,14 +187,16 @@ final class WriteCommands {
     JsonKey key = call.key();
     int deleted = 0;
     if (key.exists() && path.isRoot()) {
-      call.redis.nameEvents("");
-      call.redis.delete(1);
-      call.redis.addEvent(1, "json.del");
+      key.delete();
       deleted = 1;
     } else if (key.exists()) {
       call.redis.nameEvents("json.del");
       Document document = key.document();
       deleted = document.remove(Match.outermost(path.select(document), call.budget));
+      if (deleted > 0 && document.containers.size(document.root()) == 0) {
+        if (call.deletesEmptied()) key.delete();
+        else call.replicateAsSet(JsonPath.LEGACY_ROOT, document.root());
+      }
     }
     call.reply.integer(deleted);
   }

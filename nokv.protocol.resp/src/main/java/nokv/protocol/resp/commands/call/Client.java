@@ -32,4 +32,9 @@ public abstract class Client {
   public boolean isPrimary() {
     return false;
   }
+
+  /** See {@link nokv.redis.RedisCall#sourceVersion}. */
+  public int sourceVersion() {
+    return 0;
+  }
 }

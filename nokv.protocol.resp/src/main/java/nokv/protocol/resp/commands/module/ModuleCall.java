@@ -151,6 +151,12 @@ final class ModuleCall implements RedisCall {
   }
 
   @Override
+  public int sourceVersion() {
+    checkOpen();
+    return call.client().sourceVersion();
+  }
+
+  @Override
   public long setting(String name) {
     return call.context.settings().number(name);
   }

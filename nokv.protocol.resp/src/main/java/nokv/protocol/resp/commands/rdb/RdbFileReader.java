@@ -28,6 +28,7 @@ public final class RdbFileReader {
   private static final byte[] REDIS = "REDIS".getBytes(StandardCharsets.ISO_8859_1);
   private static final byte[] VALKEY = "VALKEY".getBytes(StandardCharsets.ISO_8859_1);
 
+  private static final byte[] REDIS_VERSION = "redis-ver".getBytes(StandardCharsets.ISO_8859_1);
   private static final byte[] KEYDB_ELEMENT = "keydb-subexpire-key".getBytes(StandardCharsets.ISO_8859_1);
   private static final byte[] KEYDB_ELEMENT_EXPIRY = "keydb-subexpire-when".getBytes(StandardCharsets.ISO_8859_1);
 
@@ -54,6 +55,9 @@ public final class RdbFileReader {
     Modules modules();
 
     void endKey();
+
+    /** Receives the version of the Redis that has written the file, if the file has it. */
+    default void writtenBy(String redisVersion) {}
 
     /** Receives the code of a function library. */
     void library(byte[] code);
@@ -152,8 +156,9 @@ public final class RdbFileReader {
         case RecordCode.DATABASE_SIZES -> skipLengths(2);
         case RecordCode.SLOT_SIZES -> skipLengths(3);
         case RecordCode.INFORMATION -> {
-          in.readString();
-          in.readString();
+          byte[] field = in.readString();
+          byte[] value = in.readString();
+          if (Arrays.equals(field, REDIS_VERSION)) contents.writtenBy(new String(value, StandardCharsets.ISO_8859_1));
         }
         case RecordCode.FIELD_NAMES -> {
           if (in.isOfValkey()) throw new RdbFormatException("a command within the file, which cannot be imported");

@@ -56,6 +56,11 @@ final class CommandReplayer {
     return context.server().modules();
   }
 
+  /** Names the Redis that has executed the next commands. The earlier ones must have been committed or dropped. */
+  void setSourceVersion(String redis) {
+    client.setSourceVersion(redis);
+  }
+
   int database() {
     return database;
   }

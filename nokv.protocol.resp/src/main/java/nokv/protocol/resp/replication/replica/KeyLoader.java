@@ -319,6 +319,11 @@ final class KeyLoader implements RdbFileReader.Contents {
   // Everything else
 
   @Override
+  public void writtenBy(String redisVersion) {
+    commands.setSourceVersion(redisVersion);
+  }
+
+  @Override
   public void library(byte[] code) {
     Consumer<Keyspace> command = commands.change(0, text("FUNCTION"), text("LOAD"), text("REPLACE"), code);
     if (command != null) applier.add(code.length, command);

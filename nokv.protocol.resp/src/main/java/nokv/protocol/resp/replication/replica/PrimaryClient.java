@@ -1,10 +1,29 @@
 package nokv.protocol.resp.replication.replica;
 
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import nokv.protocol.resp.commands.call.Client;
 import nokv.protocol.resp.commands.call.RedisCommand;
 
 /** The client of replayed commands. It has all rights, because another server has executed them before. */
 final class PrimaryClient extends Client {
+  private static final Pattern VERSION = Pattern.compile("(\\d{1,3})\\.(\\d{1,2})\\d?\\.(\\d{1,2})");
+
+  private volatile int sourceVersion;
+
+  /** @param redis such as {@code 8.2.1}; any other text = unknown */
+  void setSourceVersion(String redis) {
+    Matcher parts = VERSION.matcher(redis);
+    int version = 0;
+    if (parts.lookingAt()) for (int i = 1; i <= 3; i++) version = version * 100 + Integer.parseInt(parts.group(i));
+    sourceVersion = version;
+  }
+
+  @Override
+  public int sourceVersion() {
+    return sourceVersion;
+  }
+
   @Override
   public boolean mayReadAnyKey(RedisCommand command, byte[][] args) {
     return true;

@@ -15,6 +15,7 @@ import java.util.function.LongConsumer;
 import javax.net.ssl.SSLSocket;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.settings.OutgoingTls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to a Redis as its replica. All methods block; those that send are thread-safe, the others are for one
@@ -47,6 +48,7 @@ final class PrimaryConnection implements AutoCloseable {
   private final InputStream in;
   private final OutputStream out;
   private boolean replied;
+  private @Nullable String version;
   /** False for a Redis before 2.8, which would reply to an acknowledgement in the middle of the stream. */
   private volatile boolean acknowledges = true;
 
@@ -96,6 +98,7 @@ final class PrimaryConnection implements AutoCloseable {
     if (port > 0) configure("listening-port", String.valueOf(port));
     configure("capa", "eof", "capa", "psync2");
     configure("version", RdbFileReader.NEWEST_VALKEY);
+    version = askVersion();
     boolean known = !replicationId.isEmpty();
     String reply;
     try {
@@ -128,6 +131,27 @@ final class PrimaryConnection implements AutoCloseable {
     } catch (RefusedException e) {
       if (!String.valueOf(e.getMessage()).startsWith("REPLCONF was refused: ERR ")) throw e;
     }
+  }
+
+  /** Returns the server's version of Redis after {@link #sync}; empty = it is another server, null = unknown. */
+  @Nullable
+  String version() {
+    return version;
+  }
+
+  /** Unlike INFO, HELLO needs no permission. Its reply begins with the name and the version of the server. */
+  private @Nullable String askVersion() throws IOException {
+    send("HELLO");
+    var words = new ArrayList<String>();
+    for (long left = 1; left > 0; left--) {
+      String line = readLine();
+      if (!line.matches("[*$]\\d{1,4}")) continue;
+      int size = Integer.parseInt(line.substring(1));
+      if (line.startsWith("*")) left += size;
+      else if (words.size() == 4) in.skipNBytes(size + 2L);
+      else words.add(new String(in.readNBytes(size + 2), StandardCharsets.UTF_8).strip());
+    }
+    return words.size() < 4 ? null : words.get(1).equals("redis") ? words.get(3) : "";
   }
 
   /** Sends a command and returns its reply, which is one line. */

@@ -268,6 +268,7 @@ final class ReplicationClient implements Runnable {
     connection = primary;
     if (stopped.isDone()) return;
     PrimaryConnection.Sync sync = primary.sync(port, known, state.offset());
+    if (primary.version() instanceof String version) replayer.setSourceVersion(version); // or that of its snapshot
     acknowledgements = PeriodicTask.start(context.environment(), "acknowledgements", ACKNOWLEDGE,
         () -> acknowledge(primary));
     StreamBuffer received;
