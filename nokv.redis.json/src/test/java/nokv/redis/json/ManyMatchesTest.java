@@ -111,7 +111,8 @@ final class ManyMatchesTest extends Servers {
       changes(nested, "{\"c\":3,\"b\":2}", "JSON.DEL", "$..['a','a']").execute();
       changes(nested, "{\"a\":{\"a\":{\"x\":1},\"x\":1},\"b\":2,\"c\":3}", "JSON.MERGE", "$..a", "{\"x\":1}").execute();
       changes(nested, "{\"a\":{},\"b\":2,\"c\":3}", "JSON.MERGE", "$..a", "{\"a\":null}").execute();
-      changes(nested, "{\"c\":9,\"d\":" + pad + ",\"b\":9}", "JSON.MSET", "$", "{\"c\":0,\"d\":" + pad + ",\"b\":0}", "k",
+      changes(nested, "{\"c\":9,\"d\":" + pad + ",\"b\":9}", "JSON.MSET", "$", "{\"c\":0,\"d\":" + pad + ",\"b\":0}",
+          "k",
           "$.*", "9").execute();
     }
   }

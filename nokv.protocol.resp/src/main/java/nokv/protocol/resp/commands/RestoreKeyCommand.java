@@ -6,11 +6,16 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import nokv.api.Entry;
+import nokv.api.TransactionTooLargeException;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.KeyAccessLog;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
+import nokv.protocol.resp.commands.data.Preparation;
+import nokv.protocol.resp.commands.data.StagedValue;
+import nokv.protocol.resp.commands.data.StagedValue.Value;
+import nokv.protocol.resp.commands.data.StringValue;
 import nokv.protocol.resp.commands.data.ValuePart;
 import nokv.protocol.resp.commands.rdb.ElementDecoder;
 import nokv.protocol.resp.commands.rdb.ModuleDump;
@@ -21,6 +26,7 @@ import nokv.protocol.resp.commands.rdb.StreamDump;
 import nokv.protocol.resp.commands.rdb.ValueCode;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.redis.ValueType;
+import org.jspecify.annotations.Nullable;
 
 /** RESTORE: reads a value in every encoding that Redis and Valkey write. */
 final class RestoreKeyCommand {
@@ -58,19 +64,36 @@ final class RestoreKeyCommand {
       call.reply().ok();
       return;
     }
-    Runnable write;
-    try {
-      write = read(call, key, in);
-      if (!in.atEnd()) throw new RdbFormatException();
-    } catch (RdbFormatException e) {
-      throw new RedisError("ERR Bad data format");
-    }
-    write.run();
+    boolean published = call.prepared() instanceof StagedValue staged && staged.publish(call.keys);
+    if (!published && !write(call, key, in)) return;
     Entry entry = call.entry(1);
     if (expiry != 0 && entry != null) call.keys.expire(key, entry, expiry);
     call.addEvent(key, "restore");
     if (idleSeconds >= 0 || frequency >= 0) noteAccess(call, key, Math.max(0, idleSeconds), Math.max(0, frequency));
     call.reply().ok();
+  }
+
+  /** Returns false if the value has to be prepared first. */
+  private static boolean write(Call call, byte[] key, RdbReader in) {
+    Value value;
+    try {
+      value = read(call, key, in);
+      if (!in.atEnd()) throw new RdbFormatException();
+    } catch (RdbFormatException e) {
+      throw new RedisError("ERR Bad data format");
+    }
+    Preparation next = call.mayBlock()
+        ? StagedValue.of(call.keys, key, value, call.context.random(), call.prepared())
+        : null;
+    if (next != null && call.prepare(next)) return false;
+    try {
+      value.write().accept(call.keys);
+    } catch (TransactionTooLargeException e) {
+      throw new TransactionTooLargeException("the value exceeds the limit of a transaction. Only a node restores such "
+          + "a value, outside MULTI and scripts. Copy the key with nokv-launcher import --match, or raise "
+          + "txn.max_transaction_size (raft.max_transaction_size in a cluster)");
+    }
+    return true;
   }
 
   private static void noteAccess(Call call, byte[] key, long idleSeconds, long frequency) {
@@ -83,16 +106,16 @@ final class RestoreKeyCommand {
     });
   }
 
-  /** Decodes a whole value. The returned action writes it to the key and replaces the current value. */
-  private static Runnable read(Call call, byte[] key, RdbReader in) {
+  /** Decodes a whole value for a key. */
+  private static Value read(Call call, byte[] key, RdbReader in) {
     int code = in.readByte();
     if (code == ValueCode.STRING) {
-      byte[] record = Metadata.string(in.readString());
-      return () -> call.keys.replace(key, record, 0);
+      byte[] string = in.readString();
+      return new Value(List.of(List.of(string)), keys -> StringValue.replace(keys, key, string));
     }
     if (StreamDecoder.isStream(code)) {
       var stream = StreamDump.read(in, code);
-      return () -> stream.write(call.keys, key);
+      return new Value(stream.parts(), keys -> stream.write(keys, key));
     }
     if (code == ValueCode.MODULE) return readModuleValue(call, key, in);
     Type type = ElementDecoder.type(code);
@@ -112,14 +135,14 @@ final class RestoreKeyCommand {
     });
     if (parts.isEmpty()) throw new RdbFormatException();
     if (type != Type.LIST) checkElements(type, parts);
-    return () -> {
-      call.keys.remove(key);
-      for (List<byte[]> part : parts) ElementWriter.append(call.keys, key, type, part);
-      if (!fieldExpiries.isEmpty()) FieldExpiryCommands.restore(call.keys, key, fieldExpiries);
-    };
+    return new Value(parts, keys -> {
+      keys.remove(key);
+      for (List<byte[]> part : parts) ElementWriter.append(keys, key, type, part);
+      if (!fieldExpiries.isEmpty()) FieldExpiryCommands.restore(keys, key, fieldExpiries);
+    });
   }
 
-  private static Runnable readModuleValue(Call call, byte[] key, RdbReader in) {
+  private static Value readModuleValue(Call call, byte[] key, RdbReader in) {
     long id = in.readLength();
     if (ModuleDump.unreadable(id, call.keys.modules) instanceof String values) {
       throw new RedisError("ERR Bad data format: no loaded module reads " + values);
@@ -130,10 +153,12 @@ final class RestoreKeyCommand {
       part.checkNames(call.keys, key);
       parts.add(part);
     });
-    return () -> {
-      call.keys.remove(key);
-      for (ValuePart part : parts) part.writeTo(call.keys, key);
-    };
+    var records = new ArrayList<List<byte @Nullable []>>();
+    for (ValuePart part : parts) records.addAll(List.of(part.names(), part.contents()));
+    return new Value(records, keys -> {
+      keys.remove(key);
+      for (ValuePart part : parts) part.writeTo(keys, key);
+    });
   }
 
   /** RESTORE-RECORDS: the change of a module's value, as a primary sends it. */

@@ -225,6 +225,13 @@ public final class ChangeSet {
     if (dataSize.isMeasured()) growthBytes += addedBytes;
   }
 
+  /** Records that a key becomes a {@link StagedValue}. Replicas need a new copy then. */
+  void addUnrecordedValue(long addedBytes) {
+    records = null;
+    afterCommit(this::outcomeUnknown);
+    if (dataSize.isMeasured()) growthBytes += addedBytes;
+  }
+
   void addExpiredFields(int count) {
     expiredFields += count;
   }

@@ -1,9 +1,7 @@
 package nokv.protocol.resp.commands.data;
 
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.Objects;
 import java.util.function.Consumer;
 import nokv.api.ConflictException;
@@ -37,40 +35,25 @@ import org.jspecify.annotations.Nullable;
  */
 
 /** Copies the elements of a collection to another key, ahead of the command's transaction. */
-public final class StagedCopy implements Preparation {
-  /** After so many copies in vain, the transaction makes one itself. */
-  private static final int MAX_ATTEMPTS = 3;
-  private static final long VERSION_LIMIT = 1L << 48;
+public final class StagedCopy extends StagedElements {
   /** Other writers may wait for one batch. */
   private static final int BATCH_BYTES = 256 << 10;
   private static final int BATCH_RECORDS = 2048;
   /** Rounds of changes end after one with less than a batch, or if writers stay ahead. */
   private static final int MAX_ROUNDS = 8;
-  private static final long RENEWAL_MILLIS = Duration.ofMinutes(10).toMillis();
 
-  private final KvStore store;
-  /** The keys of the two metadata records. */
+  /** The key of the source's metadata record. */
   private final byte[] from;
-  private final byte[] to;
-  private final long version;
-  private final int attempt;
   private final WriteBatch batch = new WriteBatch();
-  private final BitSet stagedKinds = new BitSet();
   /** The state that the staged elements are a copy of, and the metadata record of the source in it. */
   private @Nullable Snapshot base;
   private @Nullable Entry copied;
   private @Nullable RuntimeException failure;
-  private long renewedMillis;
   private long stagedBytes;
-  /** True if a transaction has referred to the elements. It may have been committed. */
-  private boolean referred;
 
   private StagedCopy(KvStore store, byte[] from, byte[] to, long random, int attempt) {
-    this.store = store;
+    super(store, to, random, attempt);
     this.from = from;
-    this.to = to;
-    this.version = 2 + Math.floorMod(random, VERSION_LIMIT - 2);
-    this.attempt = attempt;
   }
 
   /**
@@ -170,14 +153,6 @@ public final class StagedCopy implements Preparation {
     return key;
   }
 
-  private byte[] prefix(byte kind, long elementVersion) {
-    return ByteBuffer.allocate(to.length + Long.BYTES).put(to).putLong(elementVersion).put(to.length - 1, kind).array();
-  }
-
-  private byte[] guard() {
-    return prefix(RedisCollection.HASH_FIELD, version - 1);
-  }
-
   private void stage(WriteBatch.Write write) {
     if (write instanceof WriteBatch.Put put) {
       if (batch.byteSize() + put.value().length > BATCH_BYTES) flush();
@@ -192,17 +167,7 @@ public final class StagedCopy implements Preparation {
 
   private void flush() {
     if (batch.isEmpty()) return;
-    long now = store.now();
-    if (renewedMillis == 0 || now - renewedMillis > RENEWAL_MILLIS) {
-      var records = new WriteBatch();
-      for (long each = version - 1; each <= version; each++) {
-        WriteBatch.Put record = StepsRecord.of(each, false, now);
-        records.put(record.family(), record.key(), record.value(), record.expiryMillis());
-      }
-      store.write(records);
-      renewedMillis = now;
-    }
-    store.write(batch);
+    write(batch);
     batch.clear();
   }
 
@@ -215,7 +180,7 @@ public final class StagedCopy implements Preparation {
    */
   public boolean publish(Keyspace keys, Entry source, boolean moves) {
     if (failure != null && (attempt == MAX_ATTEMPTS || failure instanceof RedisError)) throw failure;
-    if (failure != null || !isCopied(source) || keys.view.reader.get(Keyspace.REDIS, guard()) == null) return false;
+    if (failure != null || !isCopied(source) || !isGuarded(keys)) return false;
     referred = true;
     int selected = keys.database();
     byte[] target = RedisKey.userKey(to);
@@ -234,11 +199,7 @@ public final class StagedCopy implements Preparation {
     keys.put(target, ByteBuffer.wrap(source.value().clone()).putLong(Metadata.ELEMENT_VERSION_OFFSET, version).array(),
         source.expiryMillis());
     keys.database(selected);
-    WriteBatch.Put published = StepsRecord.of(version, true, keys.view.now());
-    keys.view.write(published.family(), published.key(), published.value(), published.expiryMillis());
-    for (long each = version - 1; each <= version; each++) {
-      keys.view.write(published.family(), StepsRecord.of(each, false, 0).key(), null, 0);
-    }
+    markPublished(keys);
     keys.changes.addCopy(new WrittenRecords.Copy(from, to, moves), moves ? 0 : stagedBytes);
     return true;
   }
@@ -246,11 +207,6 @@ public final class StagedCopy implements Preparation {
   @Override
   public void close() {
     if (base != null) base.close();
-    if (referred || stagedKinds.isEmpty()) return;
-    var deletions = new WriteBatch().deleteRange(Keyspace.REDIS, KeyRange.prefix(guard()));
-    stagedKinds.stream()
-        .forEach(kind -> deletions.deleteRange(Keyspace.REDIS, KeyRange.prefix(prefix((byte) kind, version))));
-    // After a failure, `OrphanCollector` deletes them.
-    store.writeAsync(deletions);
+    super.close();
   }
 }

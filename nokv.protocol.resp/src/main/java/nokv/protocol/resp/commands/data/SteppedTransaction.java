@@ -50,7 +50,7 @@ public final class SteppedTransaction implements Transaction {
   private static final long WRITE_BYTES = 64;
   private static final int MAX_CONFLICTS = 100;
 
-  private record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
+  record Write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
     static Write of(WriteBatch.Put put) {
       return new Write(put.family(), put.key(), put.value(), put.expiryMillis());
     }
@@ -70,6 +70,7 @@ public final class SteppedTransaction implements Transaction {
   private final Consumer<Transaction> onPart;
   /** Gives the element version, and detects conflicts if the commit is not divided. */
   private final Transaction origin;
+  private final long elementVersion;
   private final List<Snapshot> snapshots = new ArrayList<>();
   private Reader stored;
   private WriteSet unwritten = new WriteSet();
@@ -85,6 +86,18 @@ public final class SteppedTransaction implements Transaction {
     this.store = store;
     this.onPart = onPart;
     origin = store.begin(TransactionOptions.READ_WRITE);
+    elementVersion = origin.startTimestamp();
+    stored = origin;
+  }
+
+  /** Creates one that only stages the elements of one key, for a {@link StagedValue}. It is not committed. */
+  SteppedTransaction(KvStore store, long elementVersion) {
+    this.store = store;
+    this.onPart = _ -> {
+      throw new IllegalStateException("a staged value has written to another key");
+    };
+    this.elementVersion = elementVersion;
+    origin = store.begin(TransactionOptions.READ_WRITE);
     stored = origin;
   }
 
@@ -95,7 +108,7 @@ public final class SteppedTransaction implements Transaction {
 
   @Override
   public long startTimestamp() {
-    return origin.startTimestamp();
+    return elementVersion;
   }
 
   // Reads
@@ -221,7 +234,7 @@ public final class SteppedTransaction implements Transaction {
   }
 
   /** Writes the staged elements and returns all other writes. */
-  private List<Write> stage() {
+  List<Write> stage() {
     var staged = new ArrayList<Write>();
     var rest = new ArrayList<Write>();
     unwritten.all().forEach((key, value) -> {

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.rdb;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
 import nokv.protocol.resp.commands.data.Keyspace;
@@ -177,6 +178,19 @@ public final class StreamDump implements StreamDecoder.Contents {
   @Override
   public void pending(StreamId id, long deliveredMillis, long deliveries) {
     groups.getLast().consumers.getLast().pending.add(new Pending(id, deliveredMillis, deliveries));
+  }
+
+  /** Returns the names and values that the stream will store: one list for each entry, group, consumer and delivery. */
+  public List<List<byte[]>> parts() {
+    var parts = new ArrayList<List<byte[]>>();
+    for (RedisStream.StreamEntry entry : entries) parts.add(entry.fields());
+    for (Group group : groups) {
+      parts.add(List.of(group.name));
+      for (GroupConsumer consumer : group.consumers) {
+        parts.addAll(Collections.nCopies(1 + consumer.pending.size(), List.of(group.name, consumer.name)));
+      }
+    }
+    return parts;
   }
 
   /** Writes the stream to a key and replaces the current value. */

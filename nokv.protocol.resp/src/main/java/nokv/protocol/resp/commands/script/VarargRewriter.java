@@ -14,8 +14,8 @@ import java.util.BitSet;
  * </pre>
  *
  * {@code ("")[false]} is {@code select}, see sandbox.lua: a script can hide a name, but not the methods of strings.
- * Lines keep their numbers. {@link CompiledCode} names the functions, so the syntax is valid. It also checks the result:
- * a mistake here can refuse a script, but cannot let such a function pass.
+ * Lines keep their numbers. {@link CompiledCode} names the functions, so the syntax is valid. It also checks the
+ * result: a mistake here can refuse a script, but cannot let such a function pass.
  */
 final class VarargRewriter {
   static final String REFUSAL = "a function with named parameters and '...' cannot be run safely as it is written; "
