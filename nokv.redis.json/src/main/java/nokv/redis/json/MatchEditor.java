@@ -25,8 +25,9 @@ final class MatchEditor {
   /** Changes a value that is matched one or more times in a row. */
   interface Change {
     /**
+     * Returns the new value, after {@link Containers#fit}; null = it stays.
+     *
      * @param indexes of those matches in their list
-     * @return the new value, after {@link Containers#fit}; null = it stays
      */
     @Nullable
     Json apply(int[] indexes, Json value);
