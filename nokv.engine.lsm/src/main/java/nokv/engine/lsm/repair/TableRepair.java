@@ -127,29 +127,23 @@ final class TableRepair {
    */
   List<TableMeta> repair(long number, @Nullable TableMeta described) {
     String path = directory.tablePath(TableMeta.fileName(number));
-    if (!vfs.exists(path)) {
-      report.addLost(path + " is missing");
-      if (described != null) {
-        report.addMissingRange(path, described.span().start(), described.span().end(), described.entries());
-        lostTables.add(
-            new ValueRecovery.LostTable(List.of(described.span()), described.valueReferences(), described.maxVersion(),
-                described.maxSequence(), described.order()));
-      }
-      return List.of();
-    }
+    if (!vfs.exists(path)) return lose(path, described, " is missing");
     String reason;
+    boolean isAnother = false;
     try (TableReader table = open(path)) {
       table.verify();
       TableMeta found = described != null
           ? described
           : TableFileManager.describe(number, table.properties().maxSequence(), table);
-      if (!TableFileManager.matches(found, table)) {
-        throw new CorruptException(path + " is not the table that the manifest describes");
-      }
-      if (found.valueReferences().isEmpty() || !hasLostValues(table)) return List.of(found);
+      isAnother = !TableFileManager.matches(found, table);
+      if (!isAnother && (found.valueReferences().isEmpty() || !hasLostValues(table))) return List.of(found);
       reason = path + " has entries whose values are lost";
     } catch (CorruptException e) {
       reason = String.valueOf(e.getMessage());
+    }
+    if (isAnother) {
+      lostFiles.moveToLost(path);
+      return lose(path, described, " is not the table that the manifest describes");
     }
     SalvagedTables salvaged = salvage(path, described);
     String message = reason + (salvaged.tables.isEmpty()
@@ -160,6 +154,17 @@ final class TableRepair {
     else report.addLost(message);
     lostFiles.moveToLost(path);
     return salvaged.tables;
+  }
+
+  /** Records that nothing is left of a table. */
+  private List<TableMeta> lose(String path, @Nullable TableMeta described, String reason) {
+    report.addLost(path + reason);
+    if (described != null) {
+      report.addMissingRange(path, described.span().start(), described.span().end(), described.entries());
+      lostTables.add(new ValueRecovery.LostTable(List.of(described.span()), described.valueReferences(),
+          described.maxVersion(), described.maxSequence(), described.order()));
+    }
+    return List.of();
   }
 
   /**
@@ -284,6 +289,7 @@ final class TableRepair {
     boolean finish() {
       if (source.isAfterGap()) gaps.add(new Span(last == null ? span.start() : last, span.end()));
       long absent = entries < 0 ? -1 : entries - read;
+      if (absent > 0 && gaps.isEmpty()) gaps.add(span);
       if (absent != 0) {
         for (Span gap : gaps) report.addMissingRange(path, gap.start(), gap.end(), gaps.size() == 1 ? absent : -1);
       }

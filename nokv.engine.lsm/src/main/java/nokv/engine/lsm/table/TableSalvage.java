@@ -30,6 +30,7 @@ public final class TableSalvage implements ForwardOnlyIterator {
   private final VfsFile file;
   private final TableReader reader;
   private final long dataEnd;
+  private final boolean hasHandles;
   private final @Nullable List<RangeTombstone> rangeTombstones;
   private final @Nullable TableProperties properties;
   /** Data blocks listed in the readable indexes, by offset. */
@@ -48,7 +49,7 @@ public final class TableSalvage implements ForwardOnlyIterator {
     this.file = file;
     try {
       Footer footer = TableFormat.salvageFooter(file);
-      boolean hasHandles = footer.handles().length > 0;
+      hasHandles = footer.handles().length > 0;
       reader = TableReader.ofBlocks(file, footer);
       dataEnd = hasHandles ? footer.dataEnd() : file.size();
       Block rangeBlock = hasHandles ? tryBlock(footer.handles()[TableFormat.RANGES]) : null;
@@ -125,11 +126,12 @@ public final class TableSalvage implements ForwardOnlyIterator {
         if (cursor.first()) return true;
         continue;
       }
-      // Without a footer, this may simply be the end of the data blocks.
       gap = true;
       Long next = indexedBlocks.higherKey(at);
       at = next == null ? dataEnd : next;
     }
+    // Without a footer, the file may have been cut after a block, or to nothing.
+    gap |= !hasHandles;
     cursor.reset(null);
     return false;
   }

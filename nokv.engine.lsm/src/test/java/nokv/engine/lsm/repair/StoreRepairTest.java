@@ -24,6 +24,7 @@ import nokv.engine.lsm.EngineOpeningTest;
 import nokv.engine.lsm.SingleThreadedNode;
 import nokv.engine.lsm.level.StoreDirectory;
 import nokv.engine.lsm.manifest.Manifest;
+import nokv.engine.lsm.table.TableSalvage;
 import nokv.engine.lsm.wal.WalSalvage;
 import nokv.spi.EngineBatch;
 import nokv.spi.Options;
@@ -212,6 +213,56 @@ class StoreRepairTest {
       }
       assertEquals(List.of(), EngineOpeningTest.problems(disk), segment);
     }
+  }
+
+  /** An encrypted file that has lost its key reads as an empty one, too. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void noEmptiedFileLosesDataInSilence(boolean withManifest) {
+    for (String path : files(filled(1), "db").keySet()) {
+      MemVfs disk = filled(1);
+      StoredFiles.replace(disk, path, new byte[0]);
+      if (!withManifest) disk.delete("db/CURRENT");
+      assertLossIsReported(disk, path);
+    }
+  }
+
+  private void assertLossIsReported(MemVfs disk, String where) {
+    Map<String, Object> result = repair(disk);
+    try (SingleThreadedNode node = open(disk)) {
+      assertTrue(seen(node).equals(history.getLast()) || result.get("ok").equals(false), where + ": " + result);
+    }
+    assertEquals(List.of(), EngineOpeningTest.problems(disk), where);
+  }
+
+  @Test
+  void aTableThatWasReplacedByAnotherIsMissing() {
+    List<String> names = filled(1).list("db/sst");
+    for (int i = 0; i < names.size(); i++) {
+      MemVfs disk = filled(1);
+      String path = "db/sst/" + names.get(i);
+      StoredFiles.replace(disk, path, StoredFiles.read(disk, "db/sst/" + names.get((i + 1) % names.size())));
+      assertTrue(repair(disk).get("missing").toString().contains(path), path);
+      assertEquals(List.of(), EngineOpeningTest.problems(disk), path);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aTableThatEndsAfterAWholeBlockIsNotComplete(boolean withManifest) {
+    MemVfs disk = ofOneTable();
+    String path = "db/sst/" + disk.list("db/sst").getFirst();
+    byte[] bytes = StoredFiles.read(disk, path);
+    for (int end = 3000;; end++) {
+      StoredFiles.replace(disk, path, Arrays.copyOf(bytes, end));
+      try (var salvage = new TableSalvage(disk.open(path, Vfs.Mode.READ))) {
+        if (salvage.seekToFirst()) break;
+      }
+    }
+    if (!withManifest) disk.delete("db/CURRENT");
+    Map<String, Object> result = repair(disk);
+    assertEquals(false, result.get("ok"));
+    assertEquals(1, ((List<?>) result.get("missing")).size(), result::toString);
   }
 
   @Test
