@@ -19,6 +19,8 @@ import nokv.api.NoKV;
 import nokv.spi.NodeConfig;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Encryption at rest, as an operator uses it. */
 final class EncryptionTest {
@@ -159,19 +161,25 @@ final class EncryptionTest {
     }
   }
 
-  @Test
-  void repairKeepsTheRestIfAFileHasLostItsHeader() throws IOException {
+  @ParameterizedTest
+  @ValueSource(ints = {0, 'x'})
+  void aTableSurvivesTheLossOfOneKeyRecordAndRepairReportsThatOfBoth(int filler) throws IOException {
     createStore(KEY);
-    for (int filler : new int[] {0, 'x'}) {
-      Path table = files().keySet().stream().filter(path -> path.startsWith(folder.resolve("db/sst"))).findFirst()
-          .orElse(folder.resolve("db/CURRENT"));
-      byte[] bytes = Files.readAllBytes(table);
-      Arrays.fill(bytes, 0, 512, (byte) filler);
-      Files.write(table, bytes);
-      assertEquals(1, InProcessLauncher.call(arguments(KEY, "check --workdir @db")).code());
-      assertTrue(InProcessLauncher.call(arguments(KEY, "repair --workdir @db")).out().contains("tables_kept"));
-      run(KEY, "put a b --workdir @db");
-      assertTrue(run(KEY, "get last --workdir @db").contains(SECRET));
-    }
+    Path table = files().keySet().stream().filter(path -> path.startsWith(folder.resolve("db/sst"))).findFirst()
+        .orElseThrow();
+    byte[] bytes = Files.readAllBytes(table);
+    Arrays.fill(bytes, 0, 4096, (byte) filler);
+    Files.write(table, bytes);
+    run(KEY, "repair --workdir @db");
+    assertTrue(run(KEY, "get secret7 --workdir @db").contains(SECRET));
+
+    Arrays.fill(bytes, 4096, 4608, (byte) filler);
+    Files.write(table, bytes);
+    assertEquals(1, InProcessLauncher.call(arguments(KEY, "check --workdir @db")).code());
+    var repair = InProcessLauncher.call(arguments(KEY, "repair --workdir @db"));
+    assertEquals(1, repair.code(), repair::toString);
+    run(KEY, "put a b --workdir @db");
+    assertTrue(run(KEY, "get last --workdir @db").contains(SECRET));
+    assertWhole(KEY, "db");
   }
 }

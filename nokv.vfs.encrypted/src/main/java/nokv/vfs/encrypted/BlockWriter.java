@@ -17,6 +17,7 @@ final class BlockWriter {
   private static final MemorySegment NOTHING = MemorySegment.ofArray(new byte[0]);
 
   private final VfsFile stored;
+  private final int contentOffset;
   private final Xts cipher;
   private final UndoRecord undo = new UndoRecord();
   private byte[] blocks = new byte[0];
@@ -29,23 +30,24 @@ final class BlockWriter {
   private final byte[] lastBlock = new byte[BLOCK_BYTES];
   private long lastPosition = -1;
 
-  BlockWriter(VfsFile stored, Xts cipher) {
+  BlockWriter(VfsFile stored, int contentOffset, Xts cipher) {
     this.stored = stored;
+    this.contentOffset = contentOffset;
     this.cipher = cipher;
   }
 
   /** Forgets what it knows of the file, and restores the blocks that the last write has torn. */
-  void recover(@Nullable UndoRecord last) {
-    size = EncryptedContent.sizeOf(stored);
+  void recover(long contentSize, @Nullable UndoRecord last) {
+    size = contentSize;
     cachedBytes = 0;
     lastPosition = -1;
     for (int entry = 0; last != null && entry < UndoRecord.ENTRIES; entry++) {
       long position = last.position(entry);
       if (position < 0 || position >= size) continue;
       var block = new byte[BLOCK_BYTES];
-      stored.read(FileHeader.BYTES + position, MemorySegment.ofArray(block));
+      stored.read(contentOffset + position, MemorySegment.ofArray(block));
       if (!last.restore(block, BLOCK_BYTES, position)) continue;
-      stored.write(FileHeader.BYTES + position, MemorySegment.ofArray(block));
+      stored.write(contentOffset + position, MemorySegment.ofArray(block));
       // The torn block may be on the device already, and the next write replaces the record.
       stored.sync();
     }
@@ -55,13 +57,13 @@ final class BlockWriter {
     if (newSize > size) clearAfterEnd();
     cachedBytes = 0;
     lastPosition = -1;
-    stored.truncate(EncryptedContent.storedSize(newSize));
+    stored.truncate(contentOffset + newSize + BLOCK_BYTES);
     size = newSize;
   }
 
   void allocate(long newSize) {
     if (newSize > size) clearAfterEnd();
-    stored.allocate(EncryptedContent.storedSize(newSize));
+    stored.allocate(contentOffset + newSize + BLOCK_BYTES);
     size = Math.max(size, newSize);
   }
 
@@ -93,7 +95,7 @@ final class BlockWriter {
 
     int written = reachesEnd ? to + BLOCK_BYTES : length;
     if (keepsFirst || keepsLast) stored.write(FileHeader.UNDO_OFFSET, undo.encode(blocks, start));
-    stored.write(FileHeader.BYTES + start, MemorySegment.ofArray(blocks).asSlice(0, written));
+    stored.write(contentOffset + start, MemorySegment.ofArray(blocks).asSlice(0, written));
     size = Math.max(size, start + to);
     updateCache(start, length, written);
   }
@@ -102,7 +104,7 @@ final class BlockWriter {
   private void load(int entry, long start, int offset) {
     long position = start + offset;
     if (!isCached(position)) {
-      int found = stored.read(FileHeader.BYTES + position, MemorySegment.ofArray(cache));
+      int found = stored.read(contentOffset + position, MemorySegment.ofArray(cache));
       Arrays.fill(cache, found, CACHE_BYTES, (byte) 0);
       cacheStart = position;
       cachedBytes = CACHE_BYTES;

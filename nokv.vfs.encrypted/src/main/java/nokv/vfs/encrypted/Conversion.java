@@ -52,12 +52,7 @@ final class Conversion {
     for (String path : select((name, header) -> header.hasKey())) {
       try (VfsFile file = stored.open(path, Vfs.Mode.READ_WRITE)) {
         // A link to a file that was changed before has the new records.
-        if (new FileHeader(file).rewrap(keys) instanceof MemorySegment records) {
-          file.write(0, records);
-          changed++;
-        }
-        // Also without a change: a killed run may have left it unsynced, and the earlier key is about to be destroyed.
-        file.sync();
+        if (new FileHeader(file).rewrap(file, keys)) changed++;
       }
     }
     return changed;

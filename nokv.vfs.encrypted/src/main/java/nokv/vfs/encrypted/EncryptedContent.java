@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * times. A write that covers a block in part decrypts it, changes it and encrypts it again.
  *
  * Invariants:
- * - The stored file is 512 + 16 bytes longer than the content. So the last block is whole at any size that a crash
- *   leaves, and there is no length field that could disagree with the size.
+ * - The stored file is its header and 16 bytes longer than the content. So the last block is whole at any size that a
+ *   crash leaves, and there is no length field that could disagree with the size.
  * - No block crosses a sector. A power loss leaves the old block or the new one, and both have the synced bytes.
  * - A kill or a failed write can end within a block. The undo record, which is written before, restores the old one.
  * - A stored block of zeros stands for zeros, so gaps and allocated space need no writes.
@@ -38,6 +38,7 @@ final class EncryptedContent {
   static final int CHUNK_BYTES = 64 << 10;
 
   private final VfsFile stored;
+  private final int offset;
   private final byte[] key;
   private final StampedLock lock;
   /** At most one for each thread that has decrypted at the same time. */
@@ -47,20 +48,17 @@ final class EncryptedContent {
   /** Valid as long as the writer knows the stored file: no change has failed, and none came from another handle. */
   private long lastChange;
 
-  EncryptedContent(VfsFile stored, byte[] key, StampedLock lock, @Nullable UndoRecord undo) {
+  /** @param offset where the content begins in the stored file */
+  EncryptedContent(VfsFile stored, int offset, byte[] key, StampedLock lock, @Nullable UndoRecord undo) {
     this.stored = stored;
+    this.offset = offset;
     this.key = key;
     this.lock = lock;
     this.undo = undo;
   }
 
-  /** Returns the size of the content of a stored file. */
-  static long sizeOf(VfsFile stored) {
-    return Math.max(0, stored.size() - storedSize(0));
-  }
-
-  static long storedSize(long size) {
-    return FileHeader.BYTES + size + BLOCK_BYTES;
+  long size() {
+    return Math.max(0, stored.size() - offset - BLOCK_BYTES);
   }
 
   static int wholeBlocks(int bytes) {
@@ -88,12 +86,12 @@ final class EncryptedContent {
     MemorySegment target = MemorySegment.ofArray(blocks).asSlice(0, length);
     long stamp = lock.tryOptimisticRead();
     if (stamp != 0) {
-      int found = stored.read(FileHeader.BYTES + start, target);
+      int found = stored.read(offset + start, target);
       if (lock.validate(stamp)) return found;
     }
     stamp = lock.readLock();
     try {
-      return stored.read(FileHeader.BYTES + start, target);
+      return stored.read(offset + start, target);
     } finally {
       lock.unlockRead(stamp);
     }
@@ -126,7 +124,7 @@ final class EncryptedContent {
   }
 
   private void change(Consumer<BlockWriter> change) {
-    if (writer == null) writer = new BlockWriter(stored, new Xts(key));
+    if (writer == null) writer = new BlockWriter(stored, offset, new Xts(key));
     BlockWriter blocks = writer;
     boolean known = lock.validate(lastChange);
     long stamp = lock.writeLock();
@@ -147,8 +145,10 @@ final class EncryptedContent {
   }
 
   private void recover(BlockWriter blocks) {
-    UndoRecord last = new FileHeader(stored).undo();
+    var header = new FileHeader(stored);
+    UndoRecord last = header.undo();
     undo = last;
-    blocks.recover(last);
+    blocks.recover(size(), last);
+    header.restoreCopy(stored);
   }
 }

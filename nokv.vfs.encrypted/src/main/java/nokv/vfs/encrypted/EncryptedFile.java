@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  * <li>With a key, it has {@link EncryptedContent}.
  * <li>With a header that is missing, cut, lost in a power loss or destroyed, it is empty. The first change gives it a
- *     new key.
+ *     new key. Only the format that refers to the file can tell whether it had content.
  * <li>Any other file is plain. It is read as it is, so that plain backups can be restored, and accepts no change but
  *     the truncation to nothing.
  * </ul>
@@ -61,15 +61,15 @@ final class EncryptedFile extends ForwardingVfs.File {
   private synchronized void readHeader() {
     if (content != null) return;
     var header = new FileHeader(inner);
-    if (header.hasKey()) useKey(header.dataKey(keys), header.undo());
+    if (header.hasKey()) useKey(header.contentOffset(), header.dataKey(keys), header.undo());
     else plain = header.isPlain() && !header.isZero();
   }
 
-  private synchronized EncryptedContent useKey(byte[] dataKey, @Nullable UndoRecord undo) {
+  private synchronized EncryptedContent useKey(int offset, byte[] dataKey, @Nullable UndoRecord undo) {
     FileLocks.Shared ofFile = locks.share(dataKey);
     if (closed) ofFile.release();
     else shared = ofFile;
-    var created = new EncryptedContent(inner, dataKey, ofFile.lock, undo);
+    var created = new EncryptedContent(inner, offset, dataKey, ofFile.lock, undo);
     content = created;
     return created;
   }
@@ -88,7 +88,7 @@ final class EncryptedFile extends ForwardingVfs.File {
     var dataKey = new byte[Xts.KEY_BYTES];
     RANDOM.nextBytes(dataKey);
     inner.write(0, FileHeader.encode(keys, dataKey));
-    return useKey(dataKey, null);
+    return useKey(FileHeader.BYTES, dataKey, null);
   }
 
   /** A negative position would reach the header. */
@@ -98,7 +98,7 @@ final class EncryptedFile extends ForwardingVfs.File {
 
   @Override
   public long size() {
-    return content() != null ? EncryptedContent.sizeOf(inner) : plain ? inner.size() : 0;
+    return content() instanceof EncryptedContent existing ? existing.size() : plain ? inner.size() : 0;
   }
 
   @Override

@@ -91,7 +91,7 @@ final class EncryptedFileTest {
 
   @Test
   void aFileWhoseFirstWriteEndsAtAnyByteCanBeWrittenAgain() {
-    for (int allowed = 0; allowed < 540; allowed += 3) {
+    for (int allowed = 0; allowed < FileHeader.BYTES + 28; allowed += 13) {
       var stored = new TearingVfs(MemVfs.plain());
       Vfs files = new EncryptedVfs(stored, KEYS);
       stored.remainingBytes = allowed;
@@ -125,11 +125,61 @@ final class EncryptedFileTest {
     }
   }
 
+  private void zero(int offset, int length) {
+    try (VfsFile file = disk.open("a", Mode.READ_WRITE)) {
+      file.write(offset, MemorySegment.ofArray(new byte[length]));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 512", "0, 4096", "4096, 512"})
+  void theKeySurvivesTheLossOfAPageAndTheNextChangeStoresItAgain(int offset, int length) {
+    create(vfs, "a", bytes(10_000, 1));
+    zero(offset, length);
+    assertArrayEquals(bytes(10_000, 1), StoredFiles.read(vfs, "a"));
+    try (VfsFile file = vfs.open("a", Mode.READ_WRITE)) {
+      file.truncate(100);
+    }
+    zero(4096 - offset, 512);
+    assertArrayEquals(Arrays.copyOf(bytes(10_000, 1), 100), StoredFiles.read(vfs, "a"));
+  }
+
+  @Test
+  void aValueInAPlainFileIsNotTakenForTheCopyOfAKey() {
+    create(vfs, "a", bytes(100, 1));
+    byte[] plain = StoredFiles.read(disk, "a");
+    System.arraycopy("NoKV".getBytes(US_ASCII), 0, plain, 0, 4);
+    StoredFiles.replace(disk, "a", plain);
+    assertArrayEquals(plain, StoredFiles.read(vfs, "a"));
+  }
+
+  /** Release 31ad00eb wrote the file. */
+  @ParameterizedTest
+  @CsvSource({"0", "96"})
+  void aFileOfVersion1IsReadChangedAndGetsAnotherMasterKey(int damagedRecord) throws IOException {
+    String text = "0123456789".repeat(500);
+    disk.createDirectories("db");
+    try (var stored = getClass().getResourceAsStream("version-1.bin")) {
+      create(disk, "db/a", stored.readAllBytes());
+    }
+    StoredFiles.flipBit(disk, "db/a", damagedRecord + 30);
+    assertEquals(text, new String(StoredFiles.read(vfs, "db/a"), US_ASCII));
+    try (VfsFile file = vfs.open("db/a", Mode.READ_WRITE)) {
+      file.write(file.size(), MemorySegment.ofArray("more".getBytes(US_ASCII)));
+    }
+    var both = new MasterKeys("01".repeat(32) + " " + "00".repeat(32), "both");
+    assertEquals(1, new Conversion(disk, both, "db", (bytes, total) -> {}).rekey());
+    StoredFiles.flipBit(disk, "db/a", damagedRecord + 30);
+    Vfs rekeyed = new EncryptedVfs(disk, new MasterKeys("01".repeat(32), "new"));
+    assertEquals(text + "more", new String(StoredFiles.read(rekeyed, "db/a"), US_ASCII));
+  }
+
   @Test
   void equalFilesHaveDifferentCiphertext() {
     create(vfs, "a", new byte[32]);
     create(vfs, "b", new byte[32]);
-    assertFalse(Arrays.equals(StoredFiles.read(disk, "a"), 512, 528, StoredFiles.read(disk, "b"), 512, 528));
+    int at = FileHeader.BYTES;
+    assertFalse(Arrays.equals(StoredFiles.read(disk, "a"), at, at + 16, StoredFiles.read(disk, "b"), at, at + 16));
   }
 
   @Test
@@ -162,20 +212,20 @@ final class EncryptedFileTest {
   void aLaterFormatIsRefused() {
     create(vfs, "a", new byte[1]);
     byte[] stored = StoredFiles.read(disk, "a");
-    ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN).putInt(8, 2).putInt(92, FileHeader.crc(stored, 0, 92));
+    ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN).putInt(8, 3).putInt(92, FileHeader.crc(stored, 0, 92));
     StoredFiles.replace(disk, "a", stored);
     assertThrows(TooNewException.class, () -> vfs.open("a", Mode.READ));
   }
 
   @Test
   void theExampleOfTheFormatPageIsWhatTheCodeWritesAndReads() throws IOException {
-    var example = new byte[(int) EncryptedContent.storedSize(5)];
+    var example = new byte[FileHeader.BYTES + 5 + Xts.BLOCK_BYTES];
     Pattern.compile("(?m)^([0-9a-f]{4}) ((?: [0-9a-f]{2})+)")
         .matcher(Files.readString(Path.of("../docs/reference/formats/encrypted.md"))).results()
         .forEach(line -> ByteBuffer
             .wrap(example)
             .put(Integer.parseInt(line.group(1), 16), HexFormat.of().parseHex(line.group(2).replace(" ", ""))));
-    System.arraycopy(example, 0, example, 96, 96);
+    System.arraycopy(example, 0, example, 4096, 96);
     var dataKey = new byte[Xts.KEY_BYTES];
     for (int i = 0; i < dataKey.length; i++) dataKey[i] = (byte) i;
     try (VfsFile file = disk.open("a", Mode.CREATE)) {

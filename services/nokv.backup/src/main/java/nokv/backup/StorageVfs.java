@@ -1,5 +1,9 @@
 package nokv.backup;
 
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -9,6 +13,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.zip.DeflaterInputStream;
+import java.util.zip.InflaterInputStream;
 import nokv.spi.Backup;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
@@ -23,6 +29,8 @@ import org.jspecify.annotations.Nullable;
 final class StorageVfs implements Vfs {
   private static final int MAX_SIZES = 500_000;
   private static final int SMALL_FILE_BYTES = 1 << 10;
+  /** The header of an encrypted file has 4.5 KiB, nearly all of them zeros. */
+  private static final int SMALL_DESCRIPTOR_BYTES = 5 << 10;
   private static final int MAX_SMALL_FILES = 32 << 10;
   private static final int PARALLEL_LOOKUPS = 16;
 
@@ -31,6 +39,7 @@ final class StorageVfs implements Vfs {
   /** Locations that the user has given. There may be no permission to list what is above them. */
   private final Set<String> roots = ConcurrentHashMap.newKeySet();
   private final Map<String, Long> sizes = cache(MAX_SIZES);
+  /** Compressed. */
   private final Map<String, byte[]> smallFiles = cache(MAX_SMALL_FILES);
 
   StorageVfs(BackupStorage storage, Executor executor) {
@@ -127,13 +136,25 @@ final class StorageVfs implements Vfs {
     if (mode == Mode.READ_WRITE) throw unsupported("change " + path);
     // Tables are opened without a call of exists, and one after the other.
     if (!(find(path, true) instanceof Long size) || size == BackupStorage.DIRECTORY) throw notFound(path);
-    if (size > SMALL_FILE_BYTES) return new StorageFile(this, path, size);
-    byte[] content = smallFiles.get(path);
-    if (content == null) {
-      content = readWhole(path, size);
-      smallFiles.put(path, content);
+    boolean small = size <= (path.endsWith("/" + Backup.DESCRIPTOR) ? SMALL_DESCRIPTOR_BYTES : SMALL_FILE_BYTES);
+    return small ? new MemoryFile(path, readCached(path, size), changed -> {}) : new StorageFile(this, path, size);
+  }
+
+  private byte[] readCached(String path, long size) {
+    if (smallFiles.get(path) instanceof byte[] cached) {
+      return drain(new InflaterInputStream(new ByteArrayInputStream(cached)));
     }
-    return new MemoryFile(path, content, changed -> {});
+    byte[] content = readWhole(path, size);
+    smallFiles.put(path, drain(new DeflaterInputStream(new ByteArrayInputStream(content))));
+    return content;
+  }
+
+  private static byte[] drain(InputStream inMemory) {
+    try (inMemory) {
+      return inMemory.readAllBytes();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   @Override
