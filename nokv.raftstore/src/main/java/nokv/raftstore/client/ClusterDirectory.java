@@ -95,6 +95,9 @@ final class ClusterDirectory {
   /**
    * Asks the stores for the region of a key. Completes as soon as the cache has another route for it, or when all have
    * answered. If too many keys are being looked up, it only waits for one of them. Never fails.
+   *
+   * <p>If the cache has refused every answer as outdated, the newest one replaces its routes all the same: the epochs of
+   * a cluster that was built anew begin again. If the stores only lag, the leader corrects the route.
    */
   CompletableFuture<@Nullable Void> lookUp(byte[] key) {
     Route known = regions.find(key);
@@ -111,16 +114,22 @@ final class ClusterDirectory {
     var request = Request.newBuilder().setStoreStatus(StoreStatusRequest.newBuilder().setKey(asked).setRoutes(routes))
         .build();
     var terms = new HashMap<Long, Long>();
+    var reported = new RegionCache();
     var answers = new ArrayList<CompletableFuture<?>>();
     for (long store : ids) {
       answers.add(network.call(store, request, STATUS_TIMEOUT).thenAccept(response -> {
         learn(response.getStoreStatus(), terms);
+        for (RegionStatus each : response.getStoreStatus().getRegionsList()) reported.update(each.getRegion(), null);
         Route now = regions.find(key);
         if (now != null && !now.equals(known)) finish(asked, done);
       }).toCompletableFuture());
     }
-    var _ = CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
-        .whenComplete((all, error) -> finish(asked, done));
+    var _ = CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).whenComplete((all, error) -> {
+      if (!done.isDone() && reported.find(asked.toByteArray()) instanceof Route newest) {
+        regions.replace(key, known, newest);
+      }
+      finish(asked, done);
+    });
     return done;
   }
 

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
@@ -51,6 +52,13 @@ final class RegionCache {
     for (var old : overlapped) routes.remove(old.start);
     routes.put(route.start, route);
     return true;
+  }
+
+  /** Adds a region in place of those it overlaps, even newer ones, unless a key's route has changed meanwhile. */
+  synchronized void replace(byte[] key, @Nullable Route known, Route reported) {
+    if (!Objects.equals(find(key), known) || known != null && known.region.equals(reported.region)) return;
+    for (var old : overlapping(reported)) routes.remove(old.start);
+    routes.put(reported.start, reported);
   }
 
   /** Returns the known regions that overlap a range, in order. */

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -101,6 +102,22 @@ class RouterTest {
     assertEquals(64, done.size(), "seed " + SEED);
     assertTrue(done.getLast() <= electionMillis + 210, "found the leader at " + done.getLast() + " ms, seed " + SEED);
     assertTrue(cluster.calls < 64 * (10 + electionMillis / 20), cluster.calls + " calls");
+  }
+
+  /** The regions of the new cluster have lower epochs than the cached ones, and may have other IDs and bounds. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 7})
+  void aClusterThatWasBuiltAnewAtTheSameAddressesIsReached(long id) {
+    cluster.regions.replaceAll(region -> region.toBuilder().setEpoch(region.getEpoch().toBuilder().setVersion(9))
+        .build());
+    finished(write("a"));
+    finished(write("z"));
+    cluster.regions.clear();
+    cluster.regions.add(FakeCluster.region(id, "", "x", 1));
+    cluster.regions.add(FakeCluster.region(id + 1, "x", "", 1));
+    cluster.leaders.putAll(Map.of(id, 3L, id + 1, 3L));
+    cluster.dead.add(1L);
+    for (String key : List.of("z", "n", "a")) finished(write(key));
   }
 
   @Test
