@@ -31,8 +31,8 @@ public final class S3StorageProvider implements BackupStorageProvider {
         Option.of("path_style", Type.BOOLEAN, "",
             "Names the bucket in the path of a request, not in its host name. Unset = true with an endpoint."),
         Option.of("timeout", Type.DURATION, "2m",
-            "Time for one request, of which four send 8 MiB each at a time. A quarter of it is the longest silence. "
-                + "Raise it for a link of less than 3 Mbit/s.")
+            "Time for one request, of which four send 8 MiB each at a time. A quarter of it is the longest wait for "
+                + "an answer. Raise it for a link of less than 3 Mbit/s.")
             .within("100ms", "1d"),
         Option.of("retry_for", Type.DURATION, "5m",
             "How long a request is repeated while the server throttles, fails or cannot be reached. Until the server "

@@ -32,13 +32,23 @@ final class FakeS3 implements AutoCloseable {
     }
   }
 
-  private final HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+  /** The status with which conditions and listings of uploads are refused as not implemented; 0 = they work. */
+  volatile int notImplemented;
+  volatile boolean versioned;
+
+  private final HttpServer server;
   private final TreeMap<String, byte[]> objects = new TreeMap<>();
   /** The parts by key, which is also the ID of the upload. */
   private final TreeMap<String, TreeMap<Integer, byte[]>> uploads = new TreeMap<>();
   private final Queue<Fault> faults = new ArrayDeque<>();
 
   FakeS3() throws IOException {
+    this(HttpServer.create());
+  }
+
+  FakeS3(HttpServer server) throws IOException {
+    this.server = server;
+    server.bind(new InetSocketAddress("127.0.0.1", 0), 0);
     server.createContext("/", this::handle);
     server.start();
   }
@@ -86,6 +96,10 @@ final class FakeS3 implements AutoCloseable {
     if (!path[1].equals("b")) return error(404, "NoSuchBucket");
     String key = path.length == 3 ? path[2] : "";
     String method = exchange.getRequestMethod();
+    boolean optional = exchange.getRequestHeaders().containsKey("If-None-Match")
+        || method.equals("GET") && (query.containsKey("uploads") || query.containsKey("uploadId"));
+    if (optional && notImplemented != 0) return error(notImplemented, "NotImplemented");
+    if (versioned && method.equals("DELETE")) exchange.getResponseHeaders().set("x-amz-delete-marker", "true");
     if (query.containsKey("uploads") || query.containsKey("uploadId")) return multipart(method, key, query, body);
     if (key.isEmpty()) return list(query.getOrDefault("prefix", ""), query.getOrDefault("continuation-token", ""));
     if (method.equals("GET")) {

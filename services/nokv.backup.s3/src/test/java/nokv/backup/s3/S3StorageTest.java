@@ -29,11 +29,14 @@ import nokv.spi.Options;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
+import nokv.testkit.Await;
 import nokv.testkit.FaultyProxy;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: the storage keeps its contract over a server that throttles and fails. {@code BucketIT} has a real server. */
 final class S3StorageTest {
@@ -118,6 +121,53 @@ final class S3StorageTest {
     server.fail(Fault.LOSE_ANSWER);
     parts.complete();
     assertEquals("abcdef", read(storage, "b/two/table", 0, 6));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {400, 501})
+  void aServerWithoutConditionsAndListingsOfUploadsTakesFiles(int status) {
+    server.notImplemented = status;
+    BackupStorage storage = open();
+    assertTrue(storage.put("b/one/BACKUP", content("abc"), false));
+    BackupStorage.Parts parts = storage.upload("b/one/table");
+    parts.put(1, content("de"));
+    parts.complete();
+    storage.deleteUploads("b/one");
+    assertEquals(Map.of("BACKUP", 3L, "table", 2L), storage.list("b/one", ""));
+  }
+
+  @Test
+  void aBucketThatKeepsDeletedTablesIsNamedOnce() {
+    BackupStorage storage = open();
+    storage.delete("b/000001/1.sst");
+    server.versioned = true;
+    storage.delete("b/000001/UNFINISHED-backup");
+    assertEquals(List.of(), threads.environment().events().after(0));
+    for (int i = 0; i < 2; i++) storage.delete("b/000001/1.sst");
+    var events = threads.environment().events().after(0);
+    assertTrue(events.size() == 1 && events.getFirst().text().contains("noncurrent versions"), events::toString);
+  }
+
+  @Test
+  void aRequestOnASilentConnectionIsRepeatedOnANewOne() throws IOException {
+    try (var proxy = new FaultyProxy(server.port())) {
+      // Loads the classes, which may take longer than the timeout.
+      open().put("b/file", content("abc"), true);
+      BackupStorage storage = open(proxy.port(), Map.of("timeout", "1s"));
+      Await.until("the server has answered once", () -> {
+        try {
+          return !storage.list("b", "").isEmpty();
+        } catch (VfsException e) {
+          return false;
+        }
+      });
+      proxy.silence();
+      assertEquals("abc", read(storage, "b/file", 0, 3));
+      proxy.silence();
+      assertTrue(storage.put("b/file", content("de"), true));
+      proxy.silence();
+      assertEquals(Map.of("file", 2L), storage.list("b", ""));
+    }
   }
 
   private static void assertFails(VfsException.Cause cause, String text, Runnable request) {

@@ -2,6 +2,7 @@ package nokv.backup.s3.client;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Set;
@@ -34,6 +35,9 @@ final class Requests implements AutoCloseable {
   private static final long MAX_PAUSE_MILLIS = 10_000;
   private static final Set<String> TEMPORARY_CODES = Set.of("InternalError", "SlowDown", "RequestTimeout", "BadDigest",
       "IncompleteBody", "ConditionalRequestConflict", "OperationAborted");
+  private static final String CERTIFICATE_ADVICE = "; the server's certificate must be valid for this host name. If "
+      + "your own authority has issued it, name a key store with that in NOKV_OPTS: -Djavax.net.ssl.trustStore=FILE "
+      + "-Djavax.net.ssl.trustStorePassword=PASSWORD";
 
   private final Environment environment;
   private final String server;
@@ -110,7 +114,13 @@ final class Requests implements AutoCloseable {
           || failure instanceof UncheckedIOException;
     }
     int status = answer.statusCode();
-    return status >= 500 && status != 501 || status == 429 || status == 408 || TEMPORARY_CODES.contains(code(answer));
+    return status >= 500 && !isNotImplemented(answer) || status == 429 || status == 408
+        || TEMPORARY_CODES.contains(code(answer));
+  }
+
+  /** Servers send this error with different statuses. */
+  static boolean isNotImplemented(S3Exception answer) {
+    return answer.statusCode() == 501 || code(answer).equals("NotImplemented");
   }
 
   /** Returns the error code, or an empty text. */
@@ -124,9 +134,12 @@ final class Requests implements AutoCloseable {
     String what = "cannot " + action + " s3://" + path + " at " + server + ": ";
     if (!(failure instanceof S3Exception answer)) {
       Throwable root = failure;
-      while (root.getCause() != null) root = root.getCause();
+      String advice = "; check backup_s3.endpoint, the network and the server";
+      for (; root.getCause() != null; root = root.getCause()) {
+        if (root.getCause() instanceof CertificateException) advice = CERTIFICATE_ADVICE;
+      }
       return new VfsException(VfsException.Cause.IO, what + root.getClass().getSimpleName() + ": " + root.getMessage()
-          + "; check backup_s3.endpoint, the network and the server", null);
+          + advice, null);
     }
     String code = code(answer);
     String message = answer.awsErrorDetails() == null ? null : answer.awsErrorDetails().errorMessage();

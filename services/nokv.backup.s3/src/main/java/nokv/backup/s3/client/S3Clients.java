@@ -60,12 +60,7 @@ final class S3Clients {
 
   static S3Client open(Options options, @Nullable URI endpoint) {
     var http = UrlConnectionHttpClient.builder().connectionTimeout(options.duration("timeout").dividedBy(12))
-        .socketTimeout(options.duration("timeout").dividedBy(4));
-    if (endpoint != null && List.of("127.0.0.1", "localhost", "[::1]").contains(endpoint.getHost())) {
-      // A proxy would take this for its own machine.
-      http.proxyConfiguration(
-          ProxyConfiguration.builder().useSystemPropertyValues(false).useEnvironmentVariablesValues(false).build());
-    }
+        .socketTimeout(options.duration("timeout").dividedBy(4)).proxyConfiguration(proxy(endpoint));
     S3ClientBuilder client = S3Client.builder().httpClientBuilder(http).credentialsProvider(credentials(options))
         .region(region(options, endpoint))
         .forcePathStyle(options.has("path_style") ? options.bool("path_style") : endpoint != null)
@@ -76,6 +71,21 @@ final class S3Clients {
             more -> more.retryStrategy(AwsRetryStrategy.doNotRetry()).addExecutionInterceptor(new WithoutExpect()));
     if (endpoint != null) client.endpointOverride(endpoint);
     return client.build();
+  }
+
+  /** By itself, the SDK reads only {@code HTTP_PROXY}, and takes no name in {@code NO_PROXY} for a domain. */
+  private static ProxyConfiguration proxy(@Nullable URI endpoint) {
+    var proxy = ProxyConfiguration.builder();
+    if (endpoint != null && List.of("127.0.0.1", "localhost", "[::1]").contains(endpoint.getHost())) {
+      // A proxy would take this for its own machine.
+      return proxy.useSystemPropertyValues(false).useEnvironmentVariablesValues(false).build();
+    }
+    if (proxy.scheme(endpoint == null ? "https" : endpoint.getScheme()).build().host() == null) proxy.scheme("http");
+    // They are regular expressions, in which a star has become ".*?".
+    for (String host : proxy.build().nonProxyHosts()) {
+      if (!host.isBlank()) proxy.addNonProxyHost("(.*\\.)?" + host.strip().replaceFirst("^\\.(?!\\*)", ""));
+    }
+    return proxy.build();
   }
 
   private static AwsCredentialsProvider credentials(Options options) {

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import nokv.backup.BackupStorage;
 import nokv.spi.Environment;
+import nokv.spi.EventLog;
 import nokv.spi.Options;
 import nokv.spi.VfsException;
 import org.jspecify.annotations.Nullable;
@@ -34,15 +35,16 @@ public final class S3Storage implements BackupStorage {
   private static final int FORBIDDEN = 403;
   private static final int NOT_FOUND = 404;
   private static final int PRECONDITION_FAILED = 412;
-  private static final int NOT_IMPLEMENTED = 501;
 
   private final S3Client client;
   private final Requests requests;
+  private final EventLog events;
 
   /** Finds the credentials, and sends no request. */
   public S3Storage(Environment environment, Options options) {
     URI endpoint = S3Clients.endpoint(options);
     client = S3Clients.open(options, endpoint);
+    events = environment.events();
     requests = new Requests(environment, options, endpoint == null ? "Amazon S3" : endpoint.toString());
   }
 
@@ -109,7 +111,7 @@ public final class S3Storage implements BackupStorage {
         putObject(path, content, replace ? null : "*");
       } catch (S3Exception e) {
         if (!replace && e.statusCode() == PRECONDITION_FAILED) return false;
-        if (replace || e.statusCode() != NOT_IMPLEMENTED) throw e;
+        if (replace || !Requests.isNotImplemented(e)) throw e;
         putObject(path, content, null);
       }
       return true;
@@ -179,7 +181,7 @@ public final class S3Storage implements BackupStorage {
   }
 
   private static boolean isUnavailable(S3Exception answer) {
-    return List.of(FORBIDDEN, NOT_FOUND, NOT_IMPLEMENTED).contains(answer.statusCode());
+    return answer.statusCode() == FORBIDDEN || answer.statusCode() == NOT_FOUND || Requests.isNotImplemented(answer);
   }
 
   private final class Multipart implements Parts {
@@ -245,7 +247,14 @@ public final class S3Storage implements BackupStorage {
 
   @Override
   public void delete(String path) {
-    requests.run("delete", path, () -> client.deleteObject(delete -> delete.bucket(bucket(path)).key(key(path))));
+    var answer = requests.run("delete", path,
+        () -> client.deleteObject(delete -> delete.bucket(bucket(path)).key(key(path))));
+    // Versions protect backups from a client that deletes them, so they are left to the bucket.
+    if (Boolean.TRUE.equals(answer.deleteMarker()) && path.endsWith(".sst")) {
+      events.problem("bucket " + bucket(path), EventLog.Level.WARNING, "bucket-versioned", "s3://" + bucket(path)
+          + " has versioning, so deleted backups keep their space unless a lifecycle rule of the bucket expires "
+          + "noncurrent versions");
+    }
   }
 
   @Override
