@@ -105,13 +105,15 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    * Returns the backups that the state at a version needs. The last of them may end later.
    *
    * @param version the version; 0 = that of the last backup
-   * @return the first backups of this chain
+   * @return a chain of these backups
    * @throws InvalidArgumentException if the chain has no such state
    */
   public BackupChain until(long version) {
     long at = atEnd(version);
-    if ((at == 0 || at >= backups.getLast().to()) && previousChainEndsLater()) {
-      return part(0, backups.size() - 1).until(version);
+    int size = backups.size();
+    if ((at == 0 || at >= backups.getLast().to()) && size > 1 && overlaps(size - 1, size - 2)) {
+      return new BackupChain(vfs, directories.subList(size - 2, size).reversed(),
+          backups.subList(size - 2, size).reversed(), true).until(version);
     }
     int begin = 0;
     for (int i = 1; i < backups.size(); i++) {
@@ -149,15 +151,15 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     return part(begin, end);
   }
 
-  /** Right after a full backup, a series continues its previous chain beyond it, so that no moment is lost. */
-  private boolean previousChainEndsLater() {
-    Backup full = backups.getLast();
-    int i = backups.size() - 2;
-    if (!series || i < 1 || full.from() > 0) return false;
-    Backup previous = backups.get(i);
-    if (previous.from() == 0 || previous.from() > full.to() || previous.to() <= full.to()) return false;
-    while (i > 0 && backups.get(i).from() > 0 && backups.get(i).from() == backups.get(i - 1).to()) i--;
-    return backups.get(i).from() == 0;
+  /**
+   * Right after a full backup, a series continues its previous chain beyond it, so that no moment is lost. Returns true
+   * for two such backups. The later versions of the incremental one then continue the full one.
+   */
+  private boolean overlaps(int fullIndex, int incrementalIndex) {
+    Backup full = backups.get(fullIndex);
+    Backup incremental = backups.get(incrementalIndex);
+    return series && full.from() == 0 && incremental.from() > 0 && incremental.from() <= full.to()
+        && incremental.to() > full.to();
   }
 
   private BackupChain part(int begin, int end) {
@@ -189,11 +191,21 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     for (int i = first; i < backups.size(); i++) {
       Backup backup = backups.get(i);
       long end = i == 0 ? 0 : backups.get(i - 1).to();
-      if (backup.from() != end) {
+      boolean overlap = i > 0 && overlaps(i - 1, i);
+      if (backup.from() != end && !overlap) {
         throw new InvalidArgumentException(directories.get(i) + " begins at version " + backup.from() + ", expected "
             + end + "; give the full backup and then each incremental one in order");
       }
-      readTables(tables, i);
+      try {
+        readTables(tables, i);
+      } catch (CorruptException e) {
+        throw end == 0
+            ? e
+            : new CorruptException(
+                String.valueOf(e.getMessage()).replaceFirst("\\.$", "") + ". Or restore the state before this "
+                    + "backup, at " + describe(end - 1) + ", with --at " + (end - 1),
+                e);
+      }
     }
   }
 
@@ -232,6 +244,18 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
    * @param progress called now and then with the number of bytes restored so far
    */
   public void restore(Node node, long at, LongConsumer progress) {
+    try {
+      restoreMarked(node, at, progress);
+    } catch (DiskFullException | VfsException e) {
+      if (e instanceof VfsException failure && failure.kind() != VfsException.Cause.NO_SPACE) throw e;
+      String target = node.config().directory();
+      boolean marked = node.vfs().exists(target + "/" + UnfinishedMark.Operation.RESTORE.fileName());
+      throw new DiskFullException("no disk space to restore into " + target + ". "
+          + (marked ? "Delete " + target + ", make room," : "Make room,") + " and restore again", e);
+    }
+  }
+
+  private void restoreMarked(Node node, long at, LongConsumer progress) {
     var tables = node.plugins().get(StorageEngineProvider.class, node.config().plugins().engine());
     BackupChain needed = until(at);
     UnfinishedMark mark = node.openFor(UnfinishedMark.Operation.RESTORE);
@@ -272,8 +296,15 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
       long before = done;
       LongConsumer restored = bytes -> progress.accept(before + bytes);
       try {
-        if (isWhole(backup, at)) Stages.await(Backup.restore(engine, directory, restored));
-        else restorePart(engine, tables, backup, directory, at, restored);
+        long last = isWhole(backup, at) ? backup.to() - 1 : at;
+        if (i > 0 && backup.from() < backups.get(i - 1).to()) {
+          restorePart(engine, tables, i, backups.get(i - 1).to(), last, restored);
+        } else if (isWhole(backup, at)) {
+          Stages.await(Backup.restore(engine, directory, restored));
+        } else {
+          Backup.requireSuccessor(engine, backup, directory);
+          restorePart(engine, tables, i, backup.from(), last, restored);
+        }
       } catch (DiskFullException e) {
         if (i == 0) throw e;
         throw new DiskFullException("no disk space to restore " + directory + ". The target has the backups before it; "
@@ -287,14 +318,17 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
     return at == 0 || backup.to() <= at + 1;
   }
 
-  private void restorePart(StorageEngine engine, StorageEngineProvider tables, Backup backup, String directory,
-      long at, LongConsumer progress) {
-    Backup.requireSuccessor(engine, backup, directory);
+  /** Restores the state at a version from one backup, into an engine that has the versions below {@code from}. */
+  private void restorePart(StorageEngine engine, StorageEngineProvider tables, int index, long from, long at,
+      LongConsumer progress) {
+    Backup backup = backups.get(index);
     var writer = new NewestVersionWriter(engine, at);
     long bytes = 0;
-    List<String> paths = backup.paths(vfs, directory);
+    List<String> paths = backup.paths(vfs, directories.get(index));
     for (int i = 0; i < paths.size(); i++) {
-      tables.readTable(vfs, paths.get(i), writer::add);
+      tables.readTable(vfs, paths.get(i), version -> {
+        if (version.version() >= from) writer.add(version);
+      });
       bytes += backup.tables().get(i).bytes();
       progress.accept(bytes);
     }
