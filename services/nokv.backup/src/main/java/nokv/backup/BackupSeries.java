@@ -17,6 +17,7 @@ import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
+import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.api.Feed;
 import nokv.api.FeedEndedException;
@@ -199,15 +200,24 @@ final class BackupSeries implements AutoCloseable {
       chooseName(nameFile);
       return;
     }
-    try (VfsFile file = vfs.open(nameFile, Vfs.Mode.READ)) {
-      byte[] bytes = new byte[(int) file.size()];
-      file.read(0, MemorySegment.ofArray(bytes));
-      name = new String(bytes, UTF_8);
-    }
+    name = readName(nameFile);
     last = check.open(directory);
     if (last != null) number = numberOf(last);
     // After an interrupted first backup, another store may have a feed of this name.
     if (ownFeed(store.feeds()) == null) chooseName(nameFile);
+    // This file outlives all backups, so it must not keep an earlier master key.
+    else if (vfs.unencrypted() != null) writeName(nameFile);
+  }
+
+  private String readName(String nameFile) {
+    try (VfsFile file = vfs.open(nameFile, Vfs.Mode.READ)) {
+      byte[] bytes = new byte[(int) file.size()];
+      file.read(0, MemorySegment.ofArray(bytes));
+      VfsFiles.requireDecrypted(nameFile, MemorySegment.ofArray(bytes));
+      return new String(bytes, UTF_8);
+    } catch (ConfigException e) {
+      throw new ConfigException(e.getMessage() + ". Without that key, begin a new series in another place", e);
+    }
   }
 
   private void chooseName(String nameFile) {
@@ -217,8 +227,9 @@ final class BackupSeries implements AutoCloseable {
   }
 
   private void writeName(String nameFile) {
-    String next = vfs.exists(nameFile) ? nameFile + ".new" : nameFile;
-    if (vfs.exists(next)) vfs.delete(next);
+    // A storage replaces a file atomically.
+    String next = uploads == null && vfs.exists(nameFile) ? nameFile + ".new" : nameFile;
+    if (uploads == null && vfs.exists(next)) vfs.delete(next);
     try (VfsFile file = vfs.open(next, Vfs.Mode.CREATE)) {
       file.write(0, MemorySegment.ofArray(name.getBytes(UTF_8)));
       file.sync();

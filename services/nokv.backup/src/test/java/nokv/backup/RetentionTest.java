@@ -10,9 +10,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
+import nokv.spi.Backup;
 import nokv.spi.BackupChain;
 import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.testkit.StoredFiles;
 import org.junit.jupiter.api.AfterEach;
@@ -26,7 +30,7 @@ final class RetentionTest {
   private static final String FLAKY = "flaky:///series";
 
   private final TestMachine machine = new TestMachine();
-  private final Node node = machine.node(TestMachine.config("data"));
+  private Node node = machine.node(TestMachine.config("data"));
   private final List<Long> versions = new ArrayList<>();
   private final List<String> notices = new ArrayList<>();
 
@@ -114,9 +118,66 @@ final class RetentionTest {
     assertRestores(2);
     assertRestores(3);
     assertEquals(List.of(0, 1, 2, 3), machine.restoredKeys(TestMachine.config("restored"), 0, "/series"));
-    // The full backup still serves when the chain before it is broken.
+  }
+
+  private static String firstTable(Vfs disk, String backup) {
+    return Backup.read(disk, backup).paths(disk, backup).getFirst();
+  }
+
+  /** The full backup has number 4. Number 3 continues the previous chain beyond it. */
+  @Test
+  void theLastStateNeedsNoBackupThatEndsBeforeTheLastFullOne() {
+    try (BackupSeries series = start(FLAKY)) {
+      backUpDays(series, 2);
+      passDay();
+      machine.onChange = change -> {
+        if (!change.matches("after .*4/BACKUP")) return;
+        passDay();
+        node.store().delete(new byte[] {0});
+      };
+      series.addBackup();
+    }
+    NodeConfig restored = TestMachine.config("restored");
+    StoredFiles.flipBit(machine.disk, firstTable(machine.disk, "/series/000001"), 20);
+    assertEquals(List.of(1, 2, 3), machine.restoredKeys(restored, 0, "/series"));
+    assertRestores(3);
     machine.disk.delete("/series/000002/BACKUP");
-    assertEquals(List.of(0, 1, 2), machine.restoredKeys(TestMachine.config("restored"), 0, "/series"));
+    assertEquals(List.of(1, 2, 3), machine.restoredKeys(restored, 0, "/series"));
+
+    StoredFiles.flipBit(machine.disk, firstTable(machine.disk, "/series/000003"), 20);
+    String advice = assertThrows(CorruptException.class, () -> machine.restoredKeys(restored, 0, "/series"))
+        .getMessage();
+    long end = Backup.read(machine.disk, "/series/000004").to() - 1;
+    assertTrue(advice.contains("--at " + end), advice);
+    assertEquals(List.of(0, 1, 2), machine.restoredKeys(restored, end, "/series"));
+  }
+
+  /** Restarts an encrypted store with these master keys. */
+  private void backUpDays(String location, String keys, int days) {
+    node.close();
+    node = machine.node(TestMachine.encrypted("secret", keys));
+    try (BackupSeries series = start(location)) {
+      backUpDays(series, days);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/series", FLAKY})
+  void noFileOfASeriesNeedsAnEarlierMasterKeyOnceItsBackupsHaveExpired(String location) {
+    String earlier = "a1".repeat(32);
+    String current = "b2".repeat(32);
+    backUpDays(location, earlier, 1);
+    backUpDays(location, current + "," + earlier, 8);
+    NodeConfig config = TestMachine.encrypted("restored", current);
+    Vfs withCurrent = machine.node(config).vfs();
+    for (String path : StoredFiles.list(machine.disk, "/series")) StoredFiles.read(withCurrent, path);
+    try (BackupSeries series = BackupSeries.start(node.store(), machine.closeLater(
+        new BackupWriter(machine.node(config), BackupSource.of(node), Steps.SILENT, null)), location, null,
+        notices::add)) {
+      backUpDays(series, 1);
+    }
+    assertEquals(10, machine.restoredKeys(config, 0, location).size());
+    assertEquals(List.of(), notices);
   }
 
   @Test

@@ -27,6 +27,8 @@ final class TestMachine implements AutoCloseable {
   final AtomicLong sentBytes = new AtomicLong();
   /** Gets "before PATH" and "after PATH"; an exception is a request or an answer that was lost. */
   volatile Consumer<String> onChange = change -> {};
+  /** False = {@code flaky} replaces a file in any case, as a server without conditional writes does. */
+  volatile boolean conditional = true;
 
   private final Environment.Owned threads = Environment.system(2, 1 << 30, new MetricRegistry());
   private final List<AutoCloseable> opened = new ArrayList<>();
@@ -57,6 +59,12 @@ final class TestMachine implements AutoCloseable {
     return NodeConfig.embedded("/" + name).with("backup_upload", "staging_directory", "/staging/" + name)
         .with("engine", "wal_segment_size", "64KiB").with("engine", "reserve_size", "0")
         .with("engine", "memory_budget", "64MiB");
+  }
+
+  /** @param keys the master keys, the current one first */
+  static NodeConfig encrypted(String name, String keys) {
+    return config(name).with("encrypted", "master_key", keys)
+        .withPlugins(new NodeConfig.Plugins("encrypted", "vlog", "lsm", "local", "local", List.of()));
   }
 
   static VfsException lost() {
@@ -129,7 +137,7 @@ final class TestMachine implements AutoCloseable {
 
     @Override
     public boolean put(String path, Content content, boolean replace) {
-      return change(path, content.bytes(), () -> inner.put(path, content, replace));
+      return change(path, content.bytes(), () -> inner.put(path, content, replace || !conditional));
     }
 
     @Override
