@@ -78,7 +78,7 @@ public interface BackupStorage extends AutoCloseable {
   /**
    * Stores a file of at most some MiB.
    *
-   * @param replace false = an existing file stays. That should be atomic, if the storage can do it
+   * @param replace false = an existing file stays. A storage that cannot do that atomically replaces the file
    * @return false if the file was not stored because it exists
    */
   boolean put(String path, Content content, boolean replace);

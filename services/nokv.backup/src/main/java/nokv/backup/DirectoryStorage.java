@@ -73,10 +73,33 @@ final class DirectoryStorage implements BackupStorage {
     // Two writers must not share the upload.
     String upload = begin(path + "." + Long.toHexString(random.getAsLong()));
     write(upload, 0, content);
-    boolean stored = replace || !vfs.exists(path);
-    if (stored) move(upload, path);
+    boolean stored = true;
+    if (replace || !hasLinks(upload)) move(upload, path);
+    else stored = link(upload, path);
     VfsFiles.deleteTree(vfs, upload);
     return stored;
+  }
+
+  /** Only a link gets a name atomically if that is free, and some file servers have none. */
+  private boolean hasLinks(String upload) {
+    try {
+      vfs.link(upload + DATA, upload + "/link");
+      return true;
+    } catch (VfsException e) {
+      return false;
+    }
+  }
+
+  /** Returns false if the path exists. */
+  private boolean link(String upload, String path) {
+    try {
+      vfs.link(upload + DATA, path);
+    } catch (VfsException e) {
+      if (e.kind() == VfsException.Cause.EXISTS) return false;
+      throw e;
+    }
+    vfs.syncDirectory(parent(path));
+    return true;
   }
 
   @Override

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -16,6 +17,7 @@ import nokv.spi.EventLog;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
+import org.jspecify.annotations.Nullable;
 
 /*
  * How an upload survives crashes and other writers
@@ -25,7 +27,8 @@ import nokv.spi.VfsFile;
  *
  * The descriptor is stored last, when a listing shows all tables, and only if there is none. So of two writers, the
  * first one to finish wins. Only then does it delete the tables of other attempts: before, one of them could still
- * complete a backup without its tables.
+ * complete a backup without its tables. A storage without conditional writes lets that happen at any time. There the
+ * last descriptor stays, and no writer deletes the tables of another.
  *
  * The files are copied as they are on the disk, so encrypted ones stay encrypted. They are streamed, not buffered.
  */
@@ -181,13 +184,31 @@ final class Upload {
   /** The winner deletes the tables of the others, and each of them its own. */
   private void deleteLeftovers(Set<String> found, Set<String> own, boolean won) {
     try {
-      for (String name : found) {
-        if (isOfAnAttempt(name) && own.contains(name) != won) storage.delete(key + "/" + name);
+      var leftovers = new TreeSet<>(found);
+      leftovers.removeIf(name -> !isOfAnAttempt(name) || own.contains(name) == won);
+      if (won && !Set.of(MARK).containsAll(leftovers)) {
+        if (!keepsExistingFiles()) {
+          leftovers.clear();
+          reportLeftovers("the storage has no conditional writes, so another backup may still need it. Give each "
+              + "location one writer");
+        }
+        leftovers.add(MARK);
       }
+      for (String name : leftovers) storage.delete(key + "/" + name);
       storage.deleteUploads(key);
     } catch (VfsException e) {
-      files.node.environment().events().report(EventLog.Level.WARNING, "backup-leftovers",
-          "what interrupted uploads have left in " + target + " was not deleted: " + e.getMessage());
+      reportLeftovers(e.getMessage());
     }
+  }
+
+  /** Tries it with the mark, because some servers ignore the condition without an error. */
+  private boolean keepsExistingFiles() {
+    stored.put(target + "/" + MARK, new byte[0]);
+    return !storage.put(key + "/" + MARK, new Content(new MemoryFile(MARK, new byte[0], bytes -> {}), 0, 0), false);
+  }
+
+  private void reportLeftovers(@Nullable String reason) {
+    files.node.environment().events().report(EventLog.Level.WARNING, "backup-leftovers",
+        "what interrupted uploads have left in " + target + " was not deleted: " + reason);
   }
 }

@@ -11,12 +11,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
 import nokv.api.NoKVException;
+import nokv.spi.ForwardingVfs;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.VfsException;
+import nokv.spi.VfsFiles;
 import nokv.testkit.StoredFiles;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -108,6 +113,83 @@ final class UploadTest {
   }
 
   @Test
+  void withoutConditionalWritesTheLastOfTwoWritersLeavesAWholeBackup() {
+    machine.conditional = false;
+    Node fast = store("fast", 2);
+    machine.onChange = change -> {
+      if (!change.matches("before .*/BACKUP")) return;
+      machine.onChange = later -> {};
+      machine.writer(fast).write(TARGET, null);
+    };
+    machine.writer(store("slow", 1)).write(TARGET, null);
+    assertEquals(List.of(1), machine.restoredKeys(PLAIN, 0, TARGET));
+    assertFalse(machine.disk.exists("/bucket/full/" + Upload.MARK));
+  }
+
+  /** Method: the other writer stores its file just before this one gives its own the name. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aDirectoryKeepsAnExistingFileAtomicallyOrNotAtAll(boolean hasLinks) {
+    var disk = new ForwardingVfs(machine.disk) {
+      @Override
+      public void link(String existing, String link) {
+        if (!hasLinks) throw TestMachine.lost();
+        overtake(link);
+        super.link(existing, link);
+      }
+
+      @Override
+      public void rename(String from, String to) {
+        overtake(to);
+        super.rename(from, to);
+      }
+
+      private void overtake(String path) {
+        if (path.equals("/bucket/file") && !exists(path)) open(path, Mode.CREATE).close();
+      }
+    };
+    var storage = new DirectoryStorage(disk, () -> 1);
+    var content = new BackupStorage.Content(new MemoryFile("", new byte[1], bytes -> {}), 0, 1);
+    for (int i = 0; i < 2; i++) assertEquals(!hasLinks, storage.put("/bucket/file", content, false));
+    assertEquals(List.of("file"), disk.list("/bucket"));
+  }
+
+  /** Method: ever more room, until the restore succeeds. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aRestoreOnAFullDiskSaysWhatToDoAndLeavesNoStore(boolean inPart) {
+    Node node = store(TestMachine.config("data").with("txn", "keep_versions", "1h"), 1);
+    var value = new byte[200 << 10];
+    new Random(1).nextBytes(value);
+    node.store().put(new byte[] {2}, value);
+    machine.writer(node).write(TARGET, null);
+    long version = node.store().put(new byte[] {3}, value);
+    node.store().put(new byte[] {4}, new byte[0]);
+    machine.writer(node).write("flaky:///bucket/later", TARGET);
+    node.close();
+    NodeConfig target = PLAIN.with("vlog", "segment_size", "256KiB");
+    for (long room = 0;; room += 48 << 10) {
+      assertTrue(room < 4 << 20, "the restore never has enough room");
+      machine.disk.capacity(1L << 40);
+      machine.disk.capacity((1L << 40) - machine.disk.freeBytes("/") + room);
+      try (Node restored = machine.node(target)) {
+        Restore.run(restored, false, List.of(TARGET, "flaky:///bucket/later"), inPart ? version : 0, Steps.SILENT);
+        break;
+      } catch (DiskFullException e) {
+        String advice = machine.disk.exists("/plain/UNFINISHED-restore") ? "Delete /plain, make room" : "Make room";
+        assertTrue(e.getMessage().contains(advice), room + ": " + e.getMessage());
+      }
+      machine.disk.capacity(1L << 40);
+      try (Node served = machine.node(target)) {
+        if (machine.disk.exists("/plain/CURRENT")) assertThrows(NoKVException.class, served::store, "room " + room);
+      }
+      if (machine.disk.exists("/plain")) VfsFiles.deleteTree(machine.disk, "/plain");
+    }
+    machine.disk.capacity(1L << 40);
+    assertEquals(inPart ? 3 : 4, machine.node(target).store().count(ColumnFamily.DEFAULT, KeyRange.ALL));
+  }
+
+  @Test
   void theStagedBackupOfAnotherStoreIsNotContinued() {
     interrupt(store("first", 1), TARGET, "before .*/BACKUP");
     Node second = store(TestMachine.config("first").withDirectory("/second"), 2);
@@ -158,8 +240,7 @@ final class UploadTest {
 
   @Test
   void theBackupsOfAnEncryptedStoreStayEncrypted() {
-    NodeConfig config = TestMachine.config("data").with("encrypted", "master_key", "a1".repeat(32))
-        .withPlugins(new NodeConfig.Plugins("encrypted", "vlog", "lsm", "local", "local", List.of()));
+    NodeConfig config = TestMachine.encrypted("data", "a1".repeat(32));
     Node node = machine.node(config);
     byte[] secret = "a secret".getBytes(ISO_8859_1);
     Runnable search = () -> {
