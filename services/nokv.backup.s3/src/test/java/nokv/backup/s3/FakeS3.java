@@ -96,6 +96,7 @@ final class FakeS3 implements AutoCloseable {
     if (!path[1].equals("b")) return error(404, "NoSuchBucket");
     String key = path.length == 3 ? path[2] : "";
     String method = exchange.getRequestMethod();
+    if (exchange.getRequestHeaders().containsKey("Proxy-Authorization")) return error(400, "LoginOfTheProxy");
     boolean optional = exchange.getRequestHeaders().containsKey("If-None-Match")
         || method.equals("GET") && (query.containsKey("uploads") || query.containsKey("uploadId"));
     if (optional && notImplemented != 0) return error(notImplemented, "NotImplemented");

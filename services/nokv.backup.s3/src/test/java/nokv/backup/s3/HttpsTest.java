@@ -130,13 +130,16 @@ final class HttpsTest {
     assertTrue(message.contains("-Djavax.net.ssl.trustStore"), message);
   }
 
-  /** Only in lower case is the name known as that of this machine, which gets no proxy. */
+  /**
+   * Only in lower case is the name known as that of this machine, which gets no proxy. The server refuses
+   * a request with the login of the proxy.
+   */
   @ParameterizedTest
   @CsvSource(delimiter = ';', value = {"LOCALHOST; true; false; ''; 1", "LOCALHOST; false; true; ''; 1",
       "LOCALHOST; true; false; other, .localhost; 0", "LOCALHOST; true; false; *; 0",
       "LOCALHOST; true; false; host,*.other; 1", "localhost; true; true; ''; 0"})
   void theVariablesChooseTheProxy(String host, boolean https, boolean http, String exceptions, int expected) {
-    String address = "http://127.0.0.1:" + proxy.getLocalPort();
+    String address = "http://login:hidden@127.0.0.1:" + proxy.getLocalPort();
     setVariables(https ? address : "", http ? address : "", exceptions);
     list(host);
     assertEquals(expected, tunnels.get());

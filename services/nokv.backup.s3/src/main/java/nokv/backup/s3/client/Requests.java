@@ -38,6 +38,8 @@ final class Requests implements AutoCloseable {
   private static final String CERTIFICATE_ADVICE = "; the server's certificate must be valid for this host name. If "
       + "your own authority has issued it, name a key store with that in NOKV_OPTS: -Djavax.net.ssl.trustStore=FILE "
       + "-Djavax.net.ssl.trustStorePassword=PASSWORD";
+  private static final String PROXY_ADVICE = "; give HTTPS_PROXY a proxy that needs no login, or add the host to "
+      + "NO_PROXY";
 
   private final Environment environment;
   private final String server;
@@ -138,6 +140,7 @@ final class Requests implements AutoCloseable {
       for (; root.getCause() != null; root = root.getCause()) {
         if (root.getCause() instanceof CertificateException) advice = CERTIFICATE_ADVICE;
       }
+      if (String.valueOf(root.getMessage()).contains("through proxy")) advice = PROXY_ADVICE;
       return new VfsException(VfsException.Cause.IO, what + root.getClass().getSimpleName() + ": " + root.getMessage()
           + advice, null);
     }

@@ -80,7 +80,11 @@ final class S3Clients {
       // A proxy would take this for its own machine.
       return proxy.useSystemPropertyValues(false).useEnvironmentVariablesValues(false).build();
     }
-    if (proxy.scheme(endpoint == null ? "https" : endpoint.getScheme()).build().host() == null) proxy.scheme("http");
+    if (endpoint == null || endpoint.getScheme().equals("https")) {
+      if (proxy.scheme("https").build().host() == null) proxy.scheme("http");
+      // The JDK would send the login through the tunnel to the bucket, and not to the proxy.
+      proxy.username("").password("");
+    }
     // They are regular expressions, in which a star has become ".*?".
     for (String host : proxy.build().nonProxyHosts()) {
       if (!host.isBlank()) proxy.addNonProxyHost("(.*\\.)?" + host.strip().replaceFirst("^\\.(?!\\*)", ""));
