@@ -14,6 +14,7 @@ import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.spi.Backup;
 import nokv.spi.Clock;
+import nokv.spi.EventLog;
 import nokv.spi.Node;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,7 @@ public final class BackupWriter implements AutoCloseable {
   /** With the limit of the rate. */
   final Steps limited;
   private final Steps steps;
+  private long printedEvent;
 
   /**
    * Opens no location yet.
@@ -132,7 +134,7 @@ public final class BackupWriter implements AutoCloseable {
    * @param follow true = goes on every minute until the thread is interrupted. Later failures are retried, unless only
    *     an operator can remove the cause
    * @param out receives a line for each backup
-   * @param err receives the failures that are retried
+   * @param err receives warnings, and the failures that are retried
    */
   public void addToSeries(KvStore store, String to, @Nullable String keep, boolean follow, PrintWriter out,
       PrintWriter err) {
@@ -147,6 +149,7 @@ public final class BackupWriter implements AutoCloseable {
       Clock clock = files.node.environment().clock();
       if (!follow) {
         for (boolean more = true; more;) more = series.deleteExpired(clock);
+        printWarnings(err);
         return;
       }
       Runnable delete = () -> series.deleteExpired(clock);
@@ -158,9 +161,21 @@ public final class BackupWriter implements AutoCloseable {
     }
   }
 
-  private static void attempt(Runnable step, String failure, PrintWriter err) {
+  /** A command logs only errors, and has no admin page that would show these events. */
+  private void printWarnings(PrintWriter err) {
+    for (EventLog.Event event : files.node.environment().events().after(printedEvent).reversed()) {
+      printedEvent = event.id();
+      if (event.level() == EventLog.Level.WARNING && event.kind().startsWith("backup-")) {
+        err.println("nokv: " + event.text());
+      }
+    }
+    err.flush();
+  }
+
+  private void attempt(Runnable step, String failure, PrintWriter err) {
     try {
       step.run();
+      printWarnings(err);
     } catch (InvalidArgumentException | ConfigException e) {
       throw e;
     } catch (NoKVException e) {

@@ -4,12 +4,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
+import nokv.spi.EventLog;
 import nokv.spi.Node;
 import nokv.spi.VfsException;
 import org.junit.jupiter.api.AfterEach;
@@ -85,6 +88,18 @@ final class SeriesUploadsTest {
     assertEquals(2, machine.disk.list("/bucket/series/000002").size(), "the table of the first one is deleted");
     assertEquals(List.of(), notices);
     assertEquals(List.of(1, 2), restoredKeys());
+  }
+
+  @Test
+  void aCommandPrintsEachWarningOfItsStorageOnce() {
+    BackupWriter writer = machine.writer(node);
+    machine.onChange = change -> node.environment().events().problem("bucket", EventLog.Level.WARNING,
+        "backup-versioned", "it has versioning");
+    var err = new StringWriter();
+    for (int i = 0; i < 2; i++) {
+      writer.addToSeries(node.store(), SERIES, "1d", false, new PrintWriter(new StringWriter()), new PrintWriter(err));
+    }
+    assertEquals(List.of("nokv: it has versioning"), err.toString().lines().toList());
   }
 
   @Test

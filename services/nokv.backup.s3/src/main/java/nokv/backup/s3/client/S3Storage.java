@@ -251,7 +251,7 @@ public final class S3Storage implements BackupStorage {
         () -> client.deleteObject(delete -> delete.bucket(bucket(path)).key(key(path))));
     // Versions protect backups from a client that deletes them, so they are left to the bucket.
     if (Boolean.TRUE.equals(answer.deleteMarker()) && path.endsWith(".sst")) {
-      events.problem("bucket " + bucket(path), EventLog.Level.WARNING, "bucket-versioned", "s3://" + bucket(path)
+      events.problem("bucket " + bucket(path), EventLog.Level.WARNING, "backup-versioned", "s3://" + bucket(path)
           + " has versioning, so deleted backups keep their space unless a lifecycle rule of the bucket expires "
           + "noncurrent versions");
     }
