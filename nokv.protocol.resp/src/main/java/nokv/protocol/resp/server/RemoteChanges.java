@@ -67,6 +67,12 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
   }
 
   @Override
+  public void onAskedForPrimary(String host) {
+    if (!server.gateways().self().hasAddressOf(server.gateways().primary())) return;
+    server.connections().sentinelClients.onAsked(host, server.context().environment().clock().nanos());
+  }
+
+  @Override
   public void onUsersChanged() {
     acl.refresh(true);
   }

@@ -15,7 +15,8 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
     long maxArguments, long maxRequestBytes, long inFlightBytes,
     long outputLimitBytes, Duration idleTimeout, Duration closeTimeout, String password, List<String> users,
     String keyEvents, long maxMemoryBytes, String maxMemoryPolicy, ClusterMode cluster, String advertisedAddress,
-    String primaryUser, String primaryPassword, TlsOptions tlsOptions, boolean encryptsReplication) {
+    String primaryUser, String primaryPassword, TlsOptions tlsOptions, boolean encryptsReplication,
+    String masterName) {
 
   public static final List<Option> DECLARED = Stream.concat(Stream.of(
       Option.of("listen_addr", Option.Type.ADDRESS, "127.0.0.1:6380",
@@ -103,6 +104,9 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
           "Address at which cluster clients, Sentinel clients and other gateways reach this server. Unset = "
               + "`listen_addr`, or if that is a wildcard, this machine's address on the network of the stores. Set it "
               + "behind a port mapping."),
+      Option.of("master_name", Option.Type.TEXT, "mymaster",
+          "Name that SENTINEL MASTERS always lists. Set it to the one that your Sentinel clients use: some, such as "
+              + "redis-py, look for it there. Other names are answered too."),
       Option.of("masteruser", Option.Type.TEXT, "",
           "User as which this server logs in to the Redis that it follows with REPLICAOF. Unset = `default`."),
       Option.of("masterauth", Option.Type.TEXT, "",
@@ -130,7 +134,13 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
         options.has("advertise_addr") ? options.text("advertise_addr") : "",
         options.has("masteruser") ? options.text("masteruser") : "",
         options.has("masterauth") ? options.text("masterauth") : "", new TlsOptions(options),
-        options.bool("tls_replication"));
+        options.bool("tls_replication"), masterName(options));
+  }
+
+  private static String masterName(Options options) {
+    String name = options.has("master_name") ? options.text("master_name") : "";
+    if (name.matches("[!-~]+")) return name;
+    throw new ConfigException("resp.master_name is \"" + name + "\", expected printable ASCII without blanks");
   }
 
   /**

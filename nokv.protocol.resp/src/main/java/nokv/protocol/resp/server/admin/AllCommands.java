@@ -33,7 +33,7 @@ public final class AllCommands {
     addServer(commands, server);
     addStatistics(commands, server);
     addCluster(commands, server);
-    addSentinel(commands, new SentinelCommands(server.gateways(), server.pubSub()));
+    addSentinel(commands, new SentinelCommands(server));
     server.replication().addCommands(commands);
     AclCommands.addTo(commands);
     DataHandlers.addTo(commands);
@@ -182,6 +182,8 @@ public final class AllCommands {
 
   private static void addSentinel(CommandTableBuilder commands, SentinelCommands sentinel) {
     commands.add("sentinel|ckquorum", sentinel::ckquorum);
+    commands.add("failover", sentinel::failover);
+    commands.add("sentinel|failover", sentinel::sentinelFailover);
     commands.add("sentinel|get-master-addr-by-name", sentinel::getMasterAddrByName);
     commands.add("sentinel|help", SentinelCommands::help);
     commands.add("sentinel|is-master-down-by-addr", sentinel::isMasterDownByAddr);

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.call.Arguments;
 import nokv.protocol.resp.commands.call.Call;
@@ -25,7 +26,8 @@ import nokv.protocol.resp.wire.ReplyWriter;
 
 /**
  * CLUSTER and the other commands of cluster clients. They show the gateways as masters that share the hash slots
- * evenly. No command is ever redirected, because every gateway serves every key.
+ * evenly, or as one shard if the cluster has a primary. No command is ever redirected, because every gateway serves
+ * every key.
  */
 record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode mode) {
   /** The words of a Redis server without cluster mode. */
@@ -56,10 +58,11 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
 
   void info(Call call) {
     requireEnabled();
-    int count = gateways.members().size();
+    List<List<Gateway>> shards = shards();
+    int count = shards.stream().mapToInt(List::size).sum();
     call.reply().verbatim("cluster_state:ok\r\ncluster_slots_assigned:" + HashSlots.COUNT + "\r\ncluster_slots_ok:"
         + HashSlots.COUNT + "\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:" + count
-        + "\r\ncluster_size:" + count + "\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n"
+        + "\r\ncluster_size:" + shards.size() + "\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n"
         + "cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\n"
         + "total_cluster_links_buffer_limit_exceeded:0\r\n");
   }
@@ -96,54 +99,70 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
     call.reply().bulk(gateways.self().nodeId());
   }
 
+  /** Returns the gateways of each shard, its master first. */
+  private List<List<Gateway>> shards() {
+    if (!(gateways.primary() instanceof Gateway primary)) return gateways.members().stream().map(List::of).toList();
+    return List.of(Stream.concat(Stream.of(primary), gateways.except(primary).stream()).toList());
+  }
+
+  private static List<Gateway> masters(List<List<Gateway>> shards) {
+    return shards.stream().map(List::getFirst).toList();
+  }
+
   void slots(Call call) {
     requireEnabled();
-    List<Gateway> members = gateways.members();
+    List<List<Gateway>> shards = shards();
+    List<Gateway> masters = masters(shards);
     ReplyWriter reply = call.reply();
-    reply.array(members.size());
-    for (int i = 0; i < members.size(); i++) {
-      Gateway member = members.get(i);
-      reply.array(3);
-      reply.integer(HashSlots.first(members, i));
-      reply.integer(HashSlots.first(members, i + 1) - 1);
-      reply.array(4);
-      reply.bulk(member.host());
-      reply.integer(member.port());
-      reply.bulk(member.nodeId());
-      reply.array(0);
+    reply.array(shards.size());
+    for (int i = 0; i < shards.size(); i++) {
+      reply.array(2 + shards.get(i).size());
+      reply.integer(HashSlots.first(masters, i));
+      reply.integer(HashSlots.first(masters, i + 1) - 1);
+      for (Gateway member : shards.get(i)) {
+        reply.array(4);
+        reply.bulk(member.host());
+        reply.integer(member.port());
+        reply.bulk(member.nodeId());
+        reply.array(0);
+      }
     }
   }
 
   void shards(Call call) {
     requireEnabled();
-    List<Gateway> members = gateways.members();
+    List<List<Gateway>> shards = shards();
+    List<Gateway> masters = masters(shards);
     ReplyWriter reply = call.reply();
-    reply.array(members.size());
-    for (int i = 0; i < members.size(); i++) {
-      Gateway member = members.get(i);
+    reply.array(shards.size());
+    for (int i = 0; i < shards.size(); i++) {
       reply.map(2);
       reply.bulk("slots");
       reply.array(2);
-      reply.integer(HashSlots.first(members, i));
-      reply.integer(HashSlots.first(members, i + 1) - 1);
+      reply.integer(HashSlots.first(masters, i));
+      reply.integer(HashSlots.first(masters, i + 1) - 1);
       reply.bulk("nodes");
-      reply.array(1);
-      reply.map(7);
-      reply.bulk("id");
-      reply.bulk(member.nodeId());
-      reply.bulk(gateways.usesTls() ? "tls-port" : "port");
-      reply.integer(member.port());
-      for (String name : List.of("ip", "endpoint")) {
-        reply.bulk(name);
-        reply.bulk(member.host());
-      }
-      reply.bulk("role");
-      reply.bulk("master");
-      reply.bulk("replication-offset");
-      reply.integer(0);
-      reply.bulk("health");
-      reply.bulk(ONLINE);
+      reply.array(shards.get(i).size());
+      for (Gateway member : shards.get(i)) describeNode(reply, member, member.equals(masters.get(i)));
     }
+  }
+
+  private void describeNode(ReplyWriter reply, Gateway member, boolean isMaster) {
+    reply.map(7);
+    reply.bulk("id");
+    reply.bulk(member.nodeId());
+    reply.bulk(gateways.usesTls() ? "tls-port" : "port");
+    reply.integer(member.port());
+    for (String name : List.of("ip", "endpoint")) {
+      reply.bulk(name);
+      reply.bulk(member.host());
+    }
+    reply.bulk("role");
+    reply.bulk(isMaster ? "master" : "replica");
+    reply.bulk("replication-offset");
+    reply.integer(0);
+    reply.bulk("health");
+    reply.bulk(ONLINE);
   }
 
   /**
@@ -158,22 +177,34 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
         && (client.name.contains(STACK_EXCHANGE) || client.libraryName.contains(STACK_EXCHANGE))) {
       throw DISABLED;
     }
-    List<Gateway> members = gateways.members();
+    List<List<Gateway>> shards = shards();
+    List<Gateway> masters = masters(shards);
     var text = new StringBuilder();
-    for (int i = 0; i < members.size(); i++) {
-      Gateway member = members.get(i);
-      text.append(member.nodeId()).append(' ').append(member.host()).append(':').append(member.port()).append('@')
-          .append(member.port()).append(member.equals(gateways.self()) ? " myself,master" : " master")
-          .append(" - 0 0 1 connected ").append(HashSlots.first(members, i)).append('-')
-          .append(HashSlots.first(members, i + 1) - 1).append('\n');
+    for (int i = 0; i < shards.size(); i++) {
+      Gateway master = masters.get(i);
+      text.append(nodeLine(master, "master -")).append(' ').append(HashSlots.first(masters, i)).append('-')
+          .append(HashSlots.first(masters, i + 1) - 1).append('\n');
+      for (String replica : replicaLines(shards.get(i))) text.append(replica).append('\n');
     }
     call.reply().verbatim(text.toString());
   }
 
-  /** CLUSTER REPLICAS: a gateway has none. */
+  private String nodeLine(Gateway member, String role) {
+    return member.nodeId() + " " + member.host() + ":" + member.port() + "@" + member.port()
+        + (member.hasAddressOf(gateways.self()) ? " myself," : " ") + role + " 0 0 1 connected";
+  }
+
+  private List<String> replicaLines(List<Gateway> shard) {
+    return shard.stream().skip(1).map(each -> nodeLine(each, "slave " + shard.getFirst().nodeId())).toList();
+  }
+
+  /** CLUSTER REPLICAS: only a primary has any. */
   void replicas(Call call) {
     requireMember(call);
-    call.reply().array(0);
+    List<Gateway> shard = shards().getFirst();
+    List<String> lines = shard.getFirst().nodeId().equals(call.text(2)) ? replicaLines(shard) : List.of();
+    call.reply().array(lines.size());
+    for (String line : lines) call.reply().bulk(line);
   }
 
   void countFailureReports(Call call) {
@@ -294,8 +325,8 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
 
   /** Returns the first slot of this gateway, or of the next one if {@code after} is 1. */
   private int firstSlot(int after) {
-    List<Gateway> members = gateways.members();
-    return HashSlots.first(members, Math.max(0, members.indexOf(gateways.self())) + after);
+    List<Gateway> masters = masters(shards());
+    return HashSlots.first(masters, Math.max(0, masters.indexOf(gateways.self())) + after);
   }
 
   /** CLUSTER SLOT-STATS: the number of keys in the slots of this gateway. */
@@ -367,7 +398,7 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
         "    Return them in the order of this number.", "NODES",
         "    Return the gateways and their slots. Output format:",
         "    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...", "REPLICAS <node-id>",
-        "    Return <node-id> replicas: a gateway has none.", "SLOTS",
+        "    Return <node-id> replicas: only a primary has any.", "SLOTS",
         "    Return the slot ranges and their gateways.", "SHARDS", "    Return the gateways and their slot ranges.");
   }
 }

@@ -223,9 +223,12 @@ final class InfoReply {
 
   private void replication() {
     // Proxies choose the server for writes by its role.
-    server.replication().info()
-        .forEach((name, value) -> field(name, name.equals("role") && settings.isStandby() ? "slave" : value));
-    if (settings.isStandby()) field("master_link_status", settings.isFollowingSource() ? "up" : "down");
+    if (!settings.isStandby()) {
+      new Roles(server.replication(), server.gateways()).info().forEach(this::field);
+      return;
+    }
+    server.replication().info().forEach((name, value) -> field(name, name.equals("role") ? "slave" : value));
+    field("master_link_status", settings.isFollowingSource() ? "up" : "down");
   }
 
   private void keyspace() {

@@ -1,7 +1,6 @@
 package nokv.protocol.resp.server.admin;
 
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -9,58 +8,118 @@ import java.util.Map;
 import java.util.TreeMap;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.HelpReply;
-import nokv.protocol.resp.server.events.PubSub;
+import nokv.protocol.resp.server.ServerComponents;
+import nokv.protocol.resp.server.connection.Connection;
+import nokv.protocol.resp.server.connection.Session;
+import nokv.protocol.resp.server.connection.SubscriptionKind;
 import nokv.protocol.resp.server.gateways.Gateway;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
+import nokv.protocol.resp.wire.ByteString;
+import nokv.protocol.resp.wire.RedisError;
+import nokv.spi.txn.Primary;
+import nokv.spi.txn.Stages;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * SENTINEL, for clients that ask a Redis Sentinel for the address of their master. Every gateway answers as a sentinel.
- * For each master name the gateways agree on one of them, so the names are distributed over the gateways; the others
- * are its replicas. When that gateway disappears, subscribers of {@code +switch-master} receive the next one.
+ * The master of every name is the primary. Without one, the gateways agree on one of them for each name, so the names
+ * are distributed over the gateways. The others are its replicas. Subscribers of {@code +switch-master} receive each
+ * change.
  */
 final class SentinelCommands {
-  /** The name in Redis's own examples. It is listed even if no client has asked for it. */
-  private static final String USUAL_NAME = "mymaster";
+  private static final Logger LOG = LoggerFactory.getLogger(SentinelCommands.class);
+  private static final ByteString SWITCH = new ByteString("+switch-master".getBytes(StandardCharsets.UTF_8));
   private static final int MAX_NAMES = 1000;
 
+  private final ServerComponents server;
   private final GatewayRegistry gateways;
-  private final PubSub pubSub;
   /** The masters that clients have asked for, by name. Guarded by this object. */
   private final Map<String, Gateway> masters = new TreeMap<>();
+  /** Guarded by this object. */
+  private boolean wasPrimary;
 
-  SentinelCommands(GatewayRegistry gateways, PubSub pubSub) {
-    this.gateways = gateways;
-    this.pubSub = pubSub;
+  SentinelCommands(ServerComponents server) {
+    this.server = server;
+    this.gateways = server.gateways();
     gateways.onChange(this::announceMasters);
   }
 
   /** Returns the gateway for a master name. It changes only if that gateway disappears or a new one is preferred. */
-  private Gateway master(String name) {
-    Gateway master = gateways.members().stream()
-        .max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address()))).orElseThrow();
-    synchronized (this) {
-      if (masters.size() < MAX_NAMES) masters.putIfAbsent(name, master);
-    }
+  private synchronized Gateway master(String name) {
+    Gateway master = gateways.primary() instanceof Gateway primary
+        ? primary
+        : gateways.members().stream().max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address())))
+            .orElseThrow();
+    if (masters.size() < MAX_NAMES || name.equals(gateways.masterName())) masters.putIfAbsent(name, master);
     return master;
   }
 
-  private void announceMasters() {
-    Map<String, Gateway> before;
-    synchronized (this) {
-      before = new TreeMap<>(masters);
-      masters.clear();
-    }
+  private synchronized void announceMasters() {
+    var before = new TreeMap<>(masters);
+    masters.clear();
     before.forEach((name, old) -> {
       Gateway next = master(name);
       if (next.address().equals(old.address())) return;
       String message = String.join(" ", name, old.host(), String.valueOf(old.port()), next.host(),
           String.valueOf(next.port()));
-      pubSub.publishHere(false, "+switch-master".getBytes(StandardCharsets.UTF_8),
-          message.getBytes(StandardCharsets.UTF_8));
+      server.pubSub().publishHere(false, SWITCH.bytes(), message.getBytes(StandardCharsets.UTF_8));
     });
+    Gateway primary = gateways.primary();
+    if (primary == null) return;
+    master(gateways.masterName()); // A subscriber may have asked another sentinel.
+    boolean isPrimary = primary.hasAddressOf(gateways.self());
+    if (wasPrimary && !isPrimary) closeSentinelClients();
+    wasPrimary = isPrimary;
+  }
+
+  /** Makes the clients of a former primary ask again. They get the replies to the commands that have arrived. */
+  private void closeSentinelClients() {
+    for (Connection each : server.connections().all()) {
+      if (!each.isAdmitted() || !each.session().cameBySentinel || each.isReplicating()) continue;
+      if (!each.session().subscriptions(SubscriptionKind.CHANNEL).contains(SWITCH)) each.close();
+    }
+  }
+
+  /** Lets the primary recognize the next connections of this client. This one leads to a sentinel, and stays. */
+  private void expectClient(Call call) {
+    if (!(gateways.primary() instanceof Gateway primary) || !(call.client() instanceof Session client)) return;
+    client.cameBySentinel = false;
+    if (primary.hasAddressOf(gateways.self())) {
+      server.connections().sentinelClients.onAsked(client.host(), call.context.environment().clock().nanos());
+    } else {
+      server.links().reportAsked(client.host());
+    }
+  }
+
+  /** FAILOVER. As in Redis, it replies before the other store has taken over. */
+  void failover(Call call) {
+    if (gateways.ownStore() == null && gateways.primary() == null) {
+      throw new RedisError("ERR FAILOVER requires connected replicas.");
+    }
+    if (call.count() == 2 && call.is(1, "ABORT")) throw new RedisError("ERR No failover in progress.");
+    if (call.count() > 1) throw new RedisError("ERR the cluster chooses the next primary; send FAILOVER without options");
+    if (!(gateways.ownStore() instanceof Primary own) || !own.isHere()) {
+      throw new RedisError("ERR FAILOVER is not valid when server is a replica.");
+    }
+    sentinelFailover(call);
+  }
+
+  void sentinelFailover(Call call) {
+    if (!(gateways.ownStore() instanceof Primary own)) {
+      throw new RedisError("ERR only a store with resp.in_stores = true and raft.leaders = together can start a "
+          + "failover; send it to one");
+    }
+    if (gateways.members().size() == 1) throw new RedisError("NOGOODSLAVE No suitable replica to promote");
+    if (call.client() instanceof Session client) client.cameBySentinel = false;
+    own.handOver().whenComplete((done, failure) -> {
+      if (failure != null) LOG.warn("the failover has failed: {}", Stages.cause(failure).getMessage());
+    });
+    call.reply().ok();
   }
 
   void getMasterAddrByName(Call call) {
+    expectClient(call);
     Gateway master = master(call.text(2));
     call.reply().array(2);
     call.reply().bulk(master.host());
@@ -68,7 +127,8 @@ final class SentinelCommands {
   }
 
   void masters(Call call) {
-    master(USUAL_NAME);
+    expectClient(call);
+    master(gateways.masterName());
     List<String> names;
     synchronized (this) {
       names = List.copyOf(masters.keySet());
@@ -78,24 +138,24 @@ final class SentinelCommands {
   }
 
   void master(Call call) {
+    expectClient(call);
     describeMaster(call, call.text(2));
   }
 
   private void describeMaster(Call call, String name) {
-    int others = gateways.members().size() - 1;
-    Map<String, Object> fields = fields(name, master(name), "master");
+    Gateway master = master(name);
+    Map<String, Object> fields = fields(name, master, "master");
     fields.put("role-reported", "master");
     fields.put("config-epoch", 1);
-    fields.put("num-slaves", others);
-    fields.put("num-other-sentinels", others);
+    fields.put("num-slaves", gateways.except(master).size());
+    fields.put("num-other-sentinels", gateways.members().size() - 1);
     fields.put("quorum", 1);
     write(call, fields);
   }
 
   void replicas(Call call) {
     Gateway master = master(call.text(2));
-    var others = new ArrayList<>(gateways.members());
-    others.remove(master);
+    List<Gateway> others = gateways.except(master);
     call.reply().array(others.size());
     for (Gateway each : others) {
       Map<String, Object> fields = fields(each.address(), each, "slave");
@@ -111,8 +171,7 @@ final class SentinelCommands {
   }
 
   void sentinels(Call call) {
-    var others = new ArrayList<>(gateways.members());
-    others.remove(gateways.self());
+    List<Gateway> others = gateways.except(gateways.self());
     call.reply().array(others.size());
     for (Gateway each : others) write(call, fields(each.nodeId(), each, "sentinel"));
   }
@@ -160,11 +219,12 @@ final class SentinelCommands {
 
   static void help(Call call) {
     HelpReply.reply(call, "CKQUORUM <master-name>", "    Return the number of gateways.",
+        "FAILOVER <master-name>", "    Make another store the primary.",
         "GET-MASTER-ADDR-BY-NAME <master-name>", "    Return the address of the gateway for this name. Every name has "
             + "one.",
         "IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>", "    Check if no gateway has this address.",
         "MASTER <master-name>", "    Show the gateway for this name.", "MASTERS",
-        "    Show the names that clients have asked for, and their gateways.", "MYID",
+        "    Show resp.master_name and the names that clients have asked for, and their gateways.", "MYID",
         "    Return the ID of this gateway.", "REPLICAS <master-name>", "    Show the other gateways.",
         "SENTINELS <master-name>", "    Show the gateways except this one.");
   }

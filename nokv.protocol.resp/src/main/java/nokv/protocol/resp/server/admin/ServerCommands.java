@@ -190,7 +190,7 @@ final class ServerCommands {
 
   void role(Call call) {
     if (!call.context.settings().isStandby()) {
-      server.replication().role(call.reply());
+      new Roles(server.replication(), server.gateways()).role(call.reply());
       return;
     }
     // The address of the source's Redis front is not known here.

@@ -131,6 +131,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     session = new Session(this, server.connections().nextClientId(), server.acl(), server.clock(),
         addressText(ctx.channel().remoteAddress()), addressText(ctx.channel().localAddress()));
+    session.cameBySentinel = server.connections().sentinelClients.isExpected(session.host(), server.clock().nanos());
   }
 
   private static String addressText(SocketAddress address) {

@@ -9,6 +9,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 
 /** The open client connections: as many as {@code maxclients} and the limit of open files allow. Thread-safe. */
 public final class Connections {
+  public final SentinelClients sentinelClients = new SentinelClients();
   private final ServerSettings settings;
   private final FileDescriptorLimit descriptors;
   private final ServerMetrics metrics;

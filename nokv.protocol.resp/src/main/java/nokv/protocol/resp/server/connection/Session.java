@@ -62,6 +62,8 @@ public final class Session extends Principal {
   public volatile boolean replicating;
   /** Set by CLIENT NO-TOUCH: the client's commands do not count as accesses of their keys. */
   public volatile boolean noTouch;
+  /** True if a sentinel has probably sent the client to this server as its master, see {@link SentinelClients}. */
+  public volatile boolean cameBySentinel;
   /** Set by CLIENT CAPA REDIRECT. */
   public volatile boolean followsRedirects;
   /** Null = CLIENT TRACKING is off. */
@@ -85,6 +87,11 @@ public final class Session extends Principal {
 
   /** Cached, because it is checked for each request. */
   private volatile boolean subscribed;
+
+  /** Returns the client's address without its port. */
+  public String host() {
+    return address.substring(0, Math.max(0, address.lastIndexOf(':')));
+  }
 
   /** The subscribed names. Change them only with {@link #subscribe} and {@link #unsubscribe}. */
   public java.util.Set<ByteString> subscriptions(SubscriptionKind kind) {

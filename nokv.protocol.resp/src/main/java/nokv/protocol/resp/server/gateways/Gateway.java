@@ -104,6 +104,11 @@ public record Gateway(long instance, String host, int port, String linkHost, int
     return format(host, port);
   }
 
+  /** Returns true if clients take both for the same server, as they do after a restart. */
+  public boolean hasAddressOf(@Nullable Gateway other) {
+    return other != null && port == other.port && host.equals(other.host);
+  }
+
   /** Its ID for cluster clients: 40 hexadecimal digits, the same after a restart at the same address. */
   public String nodeId() {
     return digest(address());

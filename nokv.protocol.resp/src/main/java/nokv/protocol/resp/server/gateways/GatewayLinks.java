@@ -322,6 +322,13 @@ public final class GatewayLinks implements ChangeListener {
     }
   }
 
+  /** Reports that a client on this host has asked for the primary, and is about to connect to it. */
+  public void reportAsked(String host) {
+    for (Peer peer : manager.connected()) {
+      if (peer.outgoing instanceof GatewayLink link) link.send(LinkMessage.of(LinkMessage.Type.ASKED, host));
+    }
+  }
+
   /** Returns the number of subscriptions at other gateways that match a channel. */
   public int countReceivers(boolean shard, byte[] channel) {
     int receivers = 0;
@@ -426,6 +433,7 @@ public final class GatewayLinks implements ChangeListener {
       case REPLICAS -> subscriptions.setReplicas(message.integer(1) == 1);
       case REPLICATE -> receiver.onReplicated(message.integer(1) == 1, message.bytes(2), message.bytes(3));
       case CLAIM -> turns.onClaim(message);
+      case ASKED -> receiver.onAskedForPrimary(message.text(1));
       case SYNC, SYNCED -> {}
     }
   }

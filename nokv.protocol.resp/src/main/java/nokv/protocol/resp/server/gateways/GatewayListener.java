@@ -49,6 +49,9 @@ public interface GatewayListener {
    */
   byte[] accesses(byte[] hashes);
 
+  /** A client on this host has asked another gateway, as a sentinel, for the primary. */
+  void onAskedForPrimary(String host);
+
   /** ACL users were changed. */
   void onUsersChanged();
 

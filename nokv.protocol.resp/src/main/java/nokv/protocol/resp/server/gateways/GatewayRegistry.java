@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +28,7 @@ import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Topology;
+import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,6 +58,8 @@ public final class GatewayRegistry {
   private final boolean sharedStore;
   private final PeriodicTask renewals;
   private final boolean tls;
+  private final String masterName;
+  private final PrimaryRecord primaryRecord;
   private final List<Runnable> memberListeners = new CopyOnWriteArrayList<>();
   private final List<Runnable> readListeners = new CopyOnWriteArrayList<>();
   /** Gateways whose links were lost, with the time until which they are not shown. */
@@ -66,6 +70,7 @@ public final class GatewayRegistry {
   private volatile Map<Long, String> statuses = Map.of();
   private volatile Supplier<String> ownStatus = () -> "";
   private volatile List<Gateway> members = List.of();
+  private volatile @Nullable Gateway primary;
   private volatile byte @Nullable [] secret;
   private volatile @Nullable Renewal renewed;
   private volatile boolean closed;
@@ -82,6 +87,8 @@ public final class GatewayRegistry {
     this.sharedStore = shared;
     this.renewals = PeriodicTask.onDemand(environment, "gateway records", READ_INTERVAL, this::renewOrRead);
     this.tls = options.tls() != null;
+    this.masterName = options.masterName();
+    this.primaryRecord = new PrimaryRecord(store, environment);
   }
 
   /**
@@ -93,7 +100,11 @@ public final class GatewayRegistry {
     Gateway own = description.apply(address);
     self = own;
     members = List.of(own);
-    if (sharedStore && renewOrRead()) renewals.wake();
+    if (!sharedStore) return;
+    primaryRecord.follow(() -> {
+      if (!closed) renewOrRead();
+    });
+    if (renewOrRead()) renewals.wake();
   }
 
   /** Sets the status text in the record of this gateway, which is written within about a second of a change. */
@@ -121,6 +132,11 @@ public final class GatewayRegistry {
     return tls;
   }
 
+  /** Returns {@code resp.master_name}. */
+  public String masterName() {
+    return masterName;
+  }
+
   /** Returns this gateway. */
   public Gateway self() {
     return Objects.requireNonNull(self, "not started");
@@ -134,8 +150,28 @@ public final class GatewayRegistry {
     return members;
   }
 
-  /** Returns true if this gateway has the hash slot of a key. */
+  /** Returns the {@link #members} without one of them. */
+  public List<Gateway> except(Gateway one) {
+    return members.stream().filter(each -> !each.hasAddressOf(one)).toList();
+  }
+
+  /**
+   * Returns the addresses of the gateway in the store that has all leaders. It is no member for a moment after a crash.
+   *
+   * @return null if the leaders are spread, or that store is no gateway
+   */
+  public @Nullable Gateway primary() {
+    return primary;
+  }
+
+  /** Returns the handle on the primary; null if this gateway is no store, or the leaders are spread. */
+  public @Nullable Primary ownStore() {
+    return primaryRecord.local;
+  }
+
+  /** Returns true if this gateway has the hash slot of a key. A primary and its replicas have all. */
   public boolean hasSlotOf(byte[] key) {
+    if (primary != null) return true;
     List<Gateway> all = members;
     int index = all.indexOf(self());
     int slot = HashSlots.of(key);
@@ -167,7 +203,7 @@ public final class GatewayRegistry {
     return Objects.requireNonNull(secret);
   }
 
-  /** Runs an action after each change of {@link #members}. */
+  /** Runs an action after each change of {@link #members} or {@link #primary}. */
   public void onChange(Runnable action) {
     memberListeners.add(action);
   }
@@ -215,7 +251,7 @@ public final class GatewayRegistry {
 
   private boolean isRenewalDue() {
     Renewal last = renewed;
-    return last == null || !last.status.equals(ownStatus.get())
+    return last == null || !last.status.equals(ownStatus.get()) || primaryRecord.isDue(self())
         || environment.clock().nanos() - last.nanos >= RENEWAL_INTERVAL.toNanos();
   }
 
@@ -224,8 +260,9 @@ public final class GatewayRegistry {
     if (closed) return;
     var begun = new Renewal(ownStatus.get(), environment.clock().nanos());
     var renewal = new WriteBatch();
-    renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status),
-        store.now() + LIFETIME_MILLIS);
+    long expiry = store.now() + LIFETIME_MILLIS;
+    renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status), expiry);
+    primaryRecord.renew(renewal, self(), expiry);
     store.write(renewal);
     renewed = begun;
     read();
@@ -253,6 +290,7 @@ public final class GatewayRegistry {
         LOG.warn("a gateway is ignored: {}", e.getMessage());
       }
     });
+    primaryRecord.read();
     statuses = texts;
     registered = List.copyOf(found);
     updateMembers();
@@ -268,26 +306,37 @@ public final class GatewayRegistry {
       for (Gateway each : registered) {
         if (each.isListening() && !suspects.containsKey(each.instance())) byAddress.putIfAbsent(each.address(), each);
       }
-      if (members.equals(List.copyOf(byAddress.values()))) return;
+      Gateway named = primaryRecord.named();
+      if (members.equals(List.copyOf(byAddress.values())) && Objects.equals(primary, named)) return;
       members = List.copyOf(byAddress.values());
-      LOG.info("gateways of the cluster: {}", byAddress.keySet());
+      primary = named;
+      LOG.info("gateways of the cluster: {}{}", byAddress.keySet(),
+          named == null ? "" : "; the primary is " + named.address());
     }
     for (Runnable each : memberListeners) each.run();
   }
 
-  /** Deletes the record of this gateway, which shows the others at once that it has ended. */
+  /**
+   * Deletes the record of this gateway, which shows the others at once that it has ended. A primary hands over first, so
+   * that its clients find the next one when their connections end.
+   */
   public void close() {
     if (closed || self == null) return;
     closed = true;
     renewals.close();
     if (!sharedStore) return;
+    if (primaryRecord.local instanceof Primary own && own.isHere()) awaitBriefly(own::handOver, "no store took over");
+    awaitBriefly(() -> store.writeAsync(new WriteBatch().delete(ColumnFamily.REDIS_SYSTEM, key(self().instance()))),
+        "the record of this gateway will expire");
+  }
+
+  private static void awaitBriefly(Supplier<CompletionStage<?>> step, String otherwise) {
     try {
-      store.writeAsync(new WriteBatch().delete(ColumnFamily.REDIS_SYSTEM, key(self().instance()))).toCompletableFuture()
-          .get(CLOSE_MILLIS, TimeUnit.MILLISECONDS);
+      step.get().toCompletableFuture().get(CLOSE_MILLIS, TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (java.util.concurrent.ExecutionException | java.util.concurrent.TimeoutException | NoKVException e) {
-      LOG.debug("the record of this gateway will expire: {}", e.getMessage());
+      LOG.debug("{}: {}", otherwise, e.getMessage());
     }
   }
 }

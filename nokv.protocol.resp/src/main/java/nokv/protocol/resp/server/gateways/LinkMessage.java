@@ -57,7 +57,9 @@ record LinkMessage(byte[][] words) {
     /** Like PUBLISH, for the replicas of the receiver. */
     REPLICATE,
     /** ID, milliseconds, hashes of keys: begins or renews a claim, see {@link KeyTurns}. No hashes = it ends. */
-    CLAIM;
+    CLAIM,
+    /** The host of a client that has asked the sender, as a sentinel, for the primary. */
+    ASKED;
 
     private final byte[] word = name().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.US_ASCII);
   }

@@ -1,0 +1,100 @@
+package nokv.protocol.resp.server.gateways;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.ColumnFamily;
+import nokv.api.Entry;
+import nokv.api.KvStore;
+import nokv.api.NoKVException;
+import nokv.api.WriteBatch;
+import nokv.spi.Environment;
+import nokv.spi.txn.Primary;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The record that names the gateway in the {@link Primary} store, also to gateways without a store. That gateway writes
+ * it with each renewal, and again whenever it finds another name there, so a late write of its predecessor does not
+ * last. The record outlives its gateway until it expires: clients get the old name until there is a new one. It is only
+ * advice to clients. Thread-safe.
+ */
+final class PrimaryRecord {
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryRecord.class);
+  /** Begins like that of the gateways' secret: standbys and restores of all releases leave such keys out. */
+  private static final byte[] KEY = {5, 0};
+  /** After a change, the new primary needs a commit to name itself. The pauses between the reads double. */
+  private static final Duration FIRST_PAUSE = Duration.ofMillis(10);
+  private static final Duration LAST_PAUSE = Duration.ofMillis(640);
+
+  private final KvStore store;
+  private final Environment environment;
+  /** Null = this process is no store, or the leaders are spread. */
+  final @Nullable Primary local;
+  private final AtomicLong changes = new AtomicLong();
+  /** The newest one that was read. Guarded by this object. */
+  private @Nullable Entry entry;
+  private volatile @Nullable Gateway named;
+
+  PrimaryRecord(KvStore store, Environment environment) {
+    this.store = store;
+    this.environment = environment;
+    this.local = store.unwrap(Primary.class).orElse(null);
+  }
+
+  boolean isHere() {
+    return local != null && local.isHere();
+  }
+
+  /** Returns the addresses of the primary, without its instance; null = there is none. */
+  @Nullable
+  Gateway named() {
+    return named;
+  }
+
+  /** Returns true if this gateway is the primary, but the record names none or another. */
+  boolean isDue(Gateway self) {
+    return isHere() && self.isListening() && !self.hasAddressOf(named);
+  }
+
+  /** Adds the record to a renewal, if this gateway is the primary. */
+  void renew(WriteBatch renewal, Gateway self, long expiryMillis) {
+    if (isHere() && self.isListening()) renewal.put(ColumnFamily.REDIS_SYSTEM, KEY, self.toRecord(""), expiryMillis);
+  }
+
+  /** Reads the record. Reads may overlap, so an older answer never replaces a newer one. Blocks. */
+  void read() {
+    Entry found = store.getEntry(ColumnFamily.REDIS_SYSTEM, KEY);
+    synchronized (this) {
+      if (entry != null && (found == null ? store.now() < entry.expiryMillis() : found.version() <= entry.version())) {
+        return;
+      }
+      entry = found;
+      named = null;
+      try {
+        if (found != null) named = Gateway.fromRecord(new byte[Long.BYTES], found.value());
+      } catch (NoKVException e) {
+        LOG.warn("the record of the primary is ignored: {}", e.getMessage());
+      }
+    }
+  }
+
+  /**
+   * Runs a step after each change of the primary, and a few more times while the record has its old name.
+   *
+   * @param step writes or reads the record; may block
+   */
+  void follow(Runnable step) {
+    if (local != null) local.listen(() -> attempt(step, changes.incrementAndGet(), named, FIRST_PAUSE));
+  }
+
+  private void attempt(Runnable step, long change, @Nullable Gateway before, Duration pause) {
+    environment.io().execute(() -> {
+      if (changes.get() != change) return;
+      step.run();
+      boolean changed = named instanceof Gateway now && !now.hasAddressOf(before);
+      if (changed || pause.compareTo(LAST_PAUSE) > 0) return;
+      environment.timer().schedule(pause, () -> attempt(step, change, before, pause.multipliedBy(2)));
+    });
+  }
+}

@@ -1,0 +1,223 @@
+package nokv.protocol.resp;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import nokv.api.ConfigException;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.protocol.resp.replication.RedisReplication;
+import nokv.protocol.resp.settings.RespOptions;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.NodeConfig;
+import nokv.spi.txn.Primary;
+import nokv.testkit.Await;
+import nokv.testkit.RawClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Goal: clients of Sentinel and Redis Cluster find the primary, and follow a switch. Method: gateways on one store, of
+ * which two pretend to run in the stores of a cluster whose leaders are together.
+ */
+final class SentinelTest {
+  private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+  private final List<TestServer> servers = new ArrayList<>();
+  private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+  /** The index of the primary: 0 or 1. */
+  private volatile int primary;
+
+  private final class FakeStore extends ForwardingKvStore {
+    private final int index;
+
+    FakeStore(int index) {
+      super(store);
+      this.index = index;
+    }
+
+    @Override
+    public <T> Optional<T> unwrap(Class<T> type) {
+      return type == Primary.class ? Optional.of(type.cast(new FakePrimary(index))) : super.unwrap(type);
+    }
+
+    @Override
+    public void close() {}
+  }
+
+  private final class FakePrimary implements Primary {
+    private final int index;
+
+    FakePrimary(int index) {
+      this.index = index;
+    }
+
+    @Override
+    public boolean isHere() {
+      return primary == index;
+    }
+
+    @Override
+    public void listen(Runnable listener) {
+      listeners.add(listener);
+    }
+
+    @Override
+    public CompletionStage<Void> handOver() {
+      primary = 1 - primary;
+      listeners.forEach(Runnable::run);
+      return CompletableFuture.completedStage(null);
+    }
+  }
+
+  /** Starts two stores and a gateway without one. */
+  private void startCluster(String... options) throws IOException {
+    for (int i = 0; i < 2; i++) servers.add(TestServer.gateway(new FakeStore(i), options));
+    servers.add(TestServer.gatewayOn(store));
+    for (int i = 0; i < 3; i++) {
+      int server = i;
+      Await.until("all know each other",
+          () -> call(server, "CLUSTER INFO").contains("cluster_known_nodes:3\r\ncluster_size:1\r"));
+    }
+  }
+
+  @AfterEach
+  void close() {
+    listeners.clear();
+    servers.forEach(TestServer::close);
+    store.close();
+  }
+
+  private int port(int server) {
+    return ((InetSocketAddress) servers.get(server).address()).getPort();
+  }
+
+  /** Returns the reply with blanks between its words, and without their types and lengths. */
+  private static String words(String reply) {
+    return reply.replaceAll("(?m)^[*$]\\d+\r\n|^:", "").replace("\r\n", " ").strip();
+  }
+
+  private String call(int server, String command) throws IOException {
+    try (var client = servers.get(server).client()) {
+      return client.call(command);
+    }
+  }
+
+  private void awaitMaster(int asked, int master) throws IOException {
+    Await.until("gateway " + asked + " names " + master, () -> words(call(asked, "ROLE"))
+        .startsWith(asked == master ? "master" : "slave 127.0.0.1 " + port(master) + " "));
+  }
+
+  @Test
+  void everyGatewayShowsThePrimaryAsMasterAndStillWrites() throws IOException {
+    startCluster();
+    for (int i = 0; i < 3; i++) {
+      for (String name : List.of("a", "b", "c", "mymaster")) {
+        assertEquals("127.0.0.1 " + port(0), words(call(i, "SENTINEL GET-MASTER-ADDR-BY-NAME " + name)));
+      }
+      String replicas = words(call(i, "SENTINEL REPLICAS a"));
+      assertTrue(replicas.contains(" port " + port(1)) && replicas.contains(" port " + port(2)), replicas);
+      assertFalse(replicas.contains(" port " + port(0)), replicas);
+      assertTrue(call(i, "CLUSTER SLOTS").startsWith("*1\r\n*5\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:" + port(0)));
+      assertEquals(2, words(call(i, "CLUSTER SHARDS")).split("role replica", -1).length - 1);
+      assertEquals(2, call(i, "CLUSTER NODES").split("slave " + words(call(0, "CLUSTER MYID")), -1).length - 1);
+      assertEquals(":" + (i + 1) + "\r\n", call(i, "INCR n"));
+    }
+    assertTrue(words(call(0, "ROLE")).matches("master 0( 127.0.0.1 \\d+ 0){2}"));
+    assertTrue(call(0, "INFO replication").contains("role:master\r\nconnected_slaves:2\r\nslave0:ip=127.0.0.1,"));
+    assertEquals("slave 127.0.0.1 " + port(0) + " connected 0", words(call(2, "ROLE")));
+    assertTrue(call(1, "INFO replication").contains("role:slave\r\nmaster_host:127.0.0.1\r\nmaster_port:" + port(0)));
+  }
+
+  /** Cluster clients ask only masters. */
+  @Test
+  void thePrimaryListsAllKeysToClusterClients() throws IOException {
+    startCluster("cluster", "yes");
+    call(0, "MSET a 1 b 2 c 3 d 4 e 5");
+    assertTrue(call(0, "KEYS *").startsWith("*5\r\n"));
+  }
+
+  @Test
+  void aFailoverIsAnnouncedAndClosesOnlyTheClientsThatCameBySentinel() throws IOException {
+    startCluster("master_name", "orders");
+    try (RawClient plain = servers.get(0).client(); RawClient subscriber = servers.get(1).client()) {
+      plain.call("PING");
+      subscriber.call("SUBSCRIBE +switch-master");
+      try (RawClient bySentinel = askAndConnect(2); RawClient sentinel = servers.get(0).client()) {
+        assertEquals("+OK\r\n", sentinel.call("SENTINEL FAILOVER orders"));
+        assertEquals("message +switch-master orders 127.0.0.1 " + port(0) + " 127.0.0.1 " + port(1),
+            words(subscriber.reply()));
+        assertEquals("", bySentinel.reply());
+        assertEquals("+PONG\r\n", sentinel.call("PING"));
+      }
+      assertEquals("+OK\r\n", plain.call("SET k v"));
+    }
+    for (int i = 0; i < 3; i++) awaitMaster(i, 1);
+  }
+
+  /** Connects to gateway 0 as a Sentinel client does, again if this machine was too slow for that. */
+  private RawClient askAndConnect(int sentinel) throws IOException {
+    var connections = RedisReplication.of(servers.get(0).frontend()).context().server().connections();
+    var last = new ArrayList<RawClient>();
+    Await.until("the primary recognizes the client", () -> {
+      if (!last.isEmpty()) last.removeLast().close();
+      call(sentinel, "SENTINEL GET-MASTER-ADDR-BY-NAME other");
+      last.add(servers.get(0).client());
+      String id = words(last.getLast().call("CLIENT ID"));
+      return connections.all().stream().anyMatch(
+          each -> each.isAdmitted() && id.equals(Long.toString(each.session().id)) && each.session().cameBySentinel);
+    });
+    return last.getLast();
+  }
+
+  @Test
+  void failoverIsRefusedWhereItCannotWork() throws IOException {
+    startCluster();
+    assertTrue(call(1, "FAILOVER").startsWith("-ERR FAILOVER is not valid when server is a replica"));
+    assertTrue(call(2, "SENTINEL FAILOVER a").startsWith("-ERR only a store with"));
+    assertTrue(call(0, "FAILOVER TO 127.0.0.1 " + port(1)).startsWith("-ERR the cluster chooses"));
+    call(0, "ACL SETUSER app on >secret +@all -@dangerous");
+    try (var client = servers.get(0).client()) {
+      client.call("AUTH app secret");
+      assertTrue(client.call("SENTINEL FAILOVER a").startsWith("-NOPERM"));
+    }
+    assertEquals(0, primary);
+    assertEquals("+OK\r\n", call(0, "FAILOVER"));
+    awaitMaster(0, 1);
+  }
+
+  @Test
+  void aPrimaryHandsOverBeforeItCloses() throws IOException {
+    startCluster();
+    servers.removeFirst().close();
+    assertEquals(1, primary);
+    awaitMaster(1, 0);
+  }
+
+  @Test
+  void withoutAPrimaryEveryGatewayIsAMasterAndListsItsName() throws IOException {
+    servers.add(TestServer.gatewayOn(store));
+    servers.add(servers.getFirst().startAnother("master_name", "orders"));
+    Await.until("both know each other", () -> call(1, "CLUSTER INFO").contains("cluster_size:2\r"));
+    assertTrue(words(call(0, "SENTINEL MASTERS")).startsWith("name mymaster "));
+    assertTrue(words(call(1, "SENTINEL MASTERS")).startsWith("name orders "));
+    for (int i = 0; i < 2; i++) assertEquals("master 0", words(call(i, "ROLE")));
+    assertEquals("-ERR FAILOVER requires connected replicas.\r\n", call(0, "FAILOVER"));
+  }
+
+  /** Blanks separate the words of {@code +switch-master}. */
+  @Test
+  void aMasterNameWithABlankIsRefused() {
+    var options = NodeConfig.embedded("unused").with("resp", "master_name", "a b").options(new RespFrontendProvider());
+    assertThrows(ConfigException.class, () -> RespOptions.of(options));
+  }
+}
