@@ -5,27 +5,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Clients that write through the gateway, one key after the other with short pauses, until closed. */
+/** Clients that each write through one Redis port, one key after the other with short pauses, until closed. */
 final class ClientLoad implements AutoCloseable {
   private static final int CLIENTS = 4;
   private static final int PAUSE_MILLIS = 5;
 
-  private final int port;
   private final WriteHistory history;
   private final AtomicLong nextKey = new AtomicLong();
   private final List<Thread> clients = new ArrayList<>();
   private volatile boolean stopped;
 
-  ClientLoad(int port, WriteHistory history) {
-    this.port = port;
+  ClientLoad(List<Integer> ports, WriteHistory history) {
     this.history = history;
-    for (int i = 0; i < CLIENTS; i++) clients.add(Thread.startVirtualThread(this::write));
+    for (int i = 0; i < CLIENTS; i++) {
+      int port = ports.get(i % ports.size());
+      clients.add(Thread.startVirtualThread(() -> write(port)));
+    }
   }
 
-  private void write() {
+  private void write(int port) {
     try {
       while (!stopped) {
-        writeOnOneConnection();
+        writeOnOneConnection(port);
         Thread.sleep(PAUSE_MILLIS);
       }
     } catch (InterruptedException e) {
@@ -33,7 +34,7 @@ final class ClientLoad implements AutoCloseable {
     }
   }
 
-  private void writeOnOneConnection() throws InterruptedException {
+  private void writeOnOneConnection(int port) throws InterruptedException {
     try (var client = new GatewayClient(port)) {
       while (!stopped) {
         long key = nextKey.getAndIncrement();

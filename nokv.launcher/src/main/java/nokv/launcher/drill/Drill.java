@@ -40,6 +40,8 @@ final class Drill implements AutoCloseable {
   private final WriteHistory history = new WriteHistory(System::nanoTime);
   private final ClientLoad load;
   private int lost;
+  /** Selects the port of the next read. */
+  private int failedReads;
   /** The current fault, for messages. */
   private String failure = "start of the cluster";
 
@@ -47,13 +49,13 @@ final class Drill implements AutoCloseable {
     this.cluster = cluster;
     this.status = status;
     this.out = out;
-    this.load = new ClientLoad(cluster.ports.gateway(), history);
+    this.load = new ClientLoad(cluster.redisPorts(), history);
   }
 
   /** Injects all faults. Returns the number of acknowledged writes that were lost. */
   int fail() throws IOException, InterruptedException {
     begin();
-    kill("timestamp service killed", ScratchCluster.TIMESTAMPS);
+    if (cluster.hasGateway) kill("timestamp service killed", ScratchCluster.TIMESTAMPS);
     kill("store killed", follower());
     kill("leader killed", leader());
     ChildProcess paused = cluster.process(leader());
@@ -78,15 +80,19 @@ final class Drill implements AutoCloseable {
   }
 
   /**
-   * Replaces each process by one of another release.
+   * Replaces each process by one of this release. If its stores serve Redis, the other processes end instead.
    *
-   * @param program the start script of that release
    * @return number of acknowledged writes that were lost
    */
-  int upgrade(Path program) throws IOException, InterruptedException {
+  int upgrade() throws IOException, InterruptedException {
     begin();
-    cluster.use(program);
+    cluster.useOwnRelease();
     for (int store : ScratchCluster.STORES) upgrade("store " + store + " upgraded", store);
+    if (cluster.inStores) {
+      injectFault("timestamp service stopped", CALM, cluster.process(ScratchCluster.TIMESTAMPS)::stop, () -> {});
+      injectFault("gateway stopped", CALM, cluster.process(ScratchCluster.GATEWAY)::stop, () -> {});
+      return lost;
+    }
     upgrade("timestamp service upgraded", ScratchCluster.TIMESTAMPS);
     upgrade("gateway upgraded", ScratchCluster.GATEWAY);
     return lost;
@@ -149,9 +155,13 @@ final class Drill implements AutoCloseable {
   }
 
   private Set<Long> read(List<Long> keys) throws InterruptedException {
+    List<Integer> ports = cluster.redisPorts();
     return await("reads fail", () -> {
-      try (var client = new GatewayClient(cluster.ports.gateway())) {
+      try (var client = new GatewayClient(ports.get(failedReads % ports.size()))) {
         return client.read(keys);
+      } catch (IOException e) {
+        failedReads++;
+        throw e;
       }
     });
   }

@@ -19,6 +19,7 @@ import picocli.CommandLine.Model.OptionSpec;
 public final class DrillCommand {
   private static final String WORKDIR = "--workdir";
   private static final String UPGRADE_FROM = "--upgrade-from";
+  private static final String IN_STORES = "--in-stores";
 
   private DrillCommand() {}
 
@@ -38,6 +39,10 @@ public final class DrillCommand {
         .description("Directory of another release. The cluster starts with it, and instead of failing, one process "
             + "after the other is replaced by this release.")
         .build());
+    spec.addOption(OptionSpec.builder(IN_STORES).type(boolean.class).arity("0")
+        .description("Uses three equal stores that serve Redis, with their leaders together. An upgrade begins with a "
+            + "timestamp service and a gateway, and ends without them.")
+        .build());
     return spec;
   }
 
@@ -47,22 +52,24 @@ public final class DrillCommand {
     Path program = program(home == null ? null : Path.of(home), "drill only runs from a distribution; start it with "
         + "bin/nokv-launcher");
     Path release = spec.findOption(UPGRADE_FROM).getValue();
-    Path first = release == null
-        ? program
+    Path earlier = release == null
+        ? null
         : program(release,
             UPGRADE_FROM + " " + release + " has no bin/nokv-launcher; expected the directory of a release");
     Path directory = create(spec.findOption(WORKDIR).getValue());
-    var cluster = new ScratchCluster(first, directory);
+    boolean inStores = Boolean.TRUE.equals(spec.findOption(IN_STORES).getValue());
+    var cluster = new ScratchCluster(program, earlier, directory, inStores);
     var stopped = new AtomicBoolean();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> {
       stopped.set(true);
       cluster.close();
     }, "nokv-stop-drill"));
     try (cluster) {
-      out.println("Starting three stores, a timestamp service and a gateway in " + directory);
+      out.println("Starting three stores" + (cluster.hasGateway ? ", a timestamp service and a gateway" : "") + " in "
+          + directory);
       cluster.start();
       try (var status = new ClusterStatus(cluster.config(), plugins); var drill = new Drill(cluster, status, out)) {
-        int lost = release == null ? drill.fail() : drill.upgrade(program);
+        int lost = release == null ? drill.fail() : drill.upgrade();
         out.println(lost == 0 ? "No acknowledged write was lost." : lost + " acknowledged writes were lost.");
         return lost == 0 ? 0 : ExitCode.FAILED;
       }

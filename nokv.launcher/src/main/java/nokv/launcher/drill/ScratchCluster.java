@@ -13,10 +13,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster on this machine: three stores with a replica of the only region each, the timestamp service and a gateway.
- * The stores reach each other through {@link NetworkLink}s. Closing it ends all processes and deletes its directory.
+ * Stores that serve Redis themselves need neither of the two. The stores reach each other through {@link NetworkLink}s.
+ * Closing it ends all processes and deletes its directory.
  */
 final class ScratchCluster implements AutoCloseable {
   static final List<Integer> STORES = List.of(1, 2, 3);
@@ -27,18 +29,30 @@ final class ScratchCluster implements AutoCloseable {
   private static final String TIMESTAMPS_JVM = "-Xmx128m";
 
   final ScratchPorts ports = ScratchPorts.find();
+  /** False if the cluster has only stores from its start. */
+  final boolean hasGateway;
+  /** True if the stores that this release starts serve Redis, with their leaders together. */
+  final boolean inStores;
+  private final Path ownProgram;
   private Path program;
   private final Path directory;
   private final Map<List<Integer>, List<NetworkLink>> links = new HashMap<>();
   private final Map<Integer, ChildProcess> processes = new HashMap<>();
+  private boolean upgraded;
   private boolean closed;
 
   /**
-   * @param program the start script
+   * @param program the start script of this release
+   * @param release that of another release, with which the cluster starts in the form that all releases have; null =
+   *     none
    * @param directory an empty directory
    */
-  ScratchCluster(Path program, Path directory) {
-    this.program = program;
+  ScratchCluster(Path program, @Nullable Path release, Path directory, boolean inStores) {
+    this.ownProgram = program;
+    this.program = release == null ? program : release;
+    this.upgraded = release == null;
+    this.inStores = inStores;
+    this.hasGateway = !inStores || release != null;
     this.directory = directory;
   }
 
@@ -50,20 +64,28 @@ final class ScratchCluster implements AutoCloseable {
         links.put(List.of(from, to), List.of(link(from, to, 0), link(from, to, ScratchPorts.STANDBY_OFFSET)));
       }
     }
-    for (int process = GATEWAY; process <= TIMESTAMPS; process++) {
-      Files.writeString(file(process), config(process));
-      launch(process);
-    }
-    for (int process = GATEWAY; process <= TIMESTAMPS; process++) process(process).awaitReady();
+    for (int process = GATEWAY; process <= TIMESTAMPS; process++) Files.writeString(file(process), config(process));
+    List<Integer> all = hasGateway ? IntStream.rangeClosed(GATEWAY, TIMESTAMPS).boxed().toList() : STORES;
+    for (int process : all) launch(process);
+    for (int process : all) process(process).awaitReady();
+  }
+
+  /** Returns the ports that serve Redis at some time of the drill. */
+  List<Integer> redisPorts() {
+    var all = new ArrayList<Integer>();
+    if (hasGateway) all.add(ports.gateway());
+    if (inStores) for (int store : STORES) all.add(ports.redis(store));
+    return all;
   }
 
   private NetworkLink link(int from, int to, int offset) throws IOException {
     return new NetworkLink(ports.link(from, to) + offset, ports.store(to) + offset);
   }
 
-  /** Sets the start script for the processes that are started from now on. */
-  synchronized void use(Path program) {
-    this.program = program;
+  /** Starts the processes with this release from now on. */
+  synchronized void useOwnRelease() {
+    program = ownProgram;
+    upgraded = true;
   }
 
   /** Returns the config file for clients. */
@@ -85,11 +107,12 @@ final class ScratchCluster implements AutoCloseable {
     }).collect(Collectors.joining(", "));
     String peers = STORES.stream().map(id -> "{ \"store_id\": " + id + ", \"peer_id\": " + (100 + id) + " }")
         .collect(Collectors.joining(", "));
+    String service = hasGateway ? "\"listen_addr\": \"127.0.0.1:" + ports.timestamps() + "\", " : "";
     return """
-        { "tso": { "listen_addr": "127.0.0.1:%1$s", "advertise_url": "127.0.0.1:%1$s", "standby_port_offset": %2$s },
+        { "tso": { %1$s"standby_port_offset": %2$s },
           "stores": [%3$s],
           "regions": [{ "id": 1, "epoch": { "version": 1, "conf_version": 1 }, "peers": [%4$s] }] }
-        """.formatted(ports.timestamps(), ScratchPorts.STANDBY_OFFSET, stores, peers);
+        """.formatted(service, ScratchPorts.STANDBY_OFFSET, stores, peers);
   }
 
   /**
@@ -108,6 +131,10 @@ final class ScratchCluster implements AutoCloseable {
     }
     arguments.addAll(
         List.of("--config", file(process).toString(), "-Dmetrics.listen_addr=127.0.0.1:" + ports.admin(process)));
+    if (inStores && upgraded) {
+      arguments.addAll(List.of("-Dresp.in_stores=true", "-Draft.leaders=together",
+          "-Dresp.listen_addr=127.0.0.1:" + ports.redis(process)));
+    }
     arguments.addAll(List.of(options));
     String jvmOptions = process == TIMESTAMPS ? TIMESTAMPS_JVM : SERVER_JVM;
     processes.put(process, new ChildProcess(name(process), program, jvmOptions, arguments));

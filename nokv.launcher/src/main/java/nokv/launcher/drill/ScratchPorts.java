@@ -50,6 +50,11 @@ record ScratchPorts(int first) {
     return first + 10;
   }
 
+  /** The Redis port of a store that has one. */
+  int redis(int id) {
+    return gateway() + STANDBY_OFFSET + id;
+  }
+
   /** The port of a process's admin endpoint. Processes are numbered as in {@link ScratchCluster}. */
   int admin(int process) {
     return first + 11 + process;

@@ -15,7 +15,8 @@ final class ScratchPortsTest {
     for (int from : ScratchCluster.STORES) {
       used.add(ports.store(from));
       used.add(ports.store(from) + ScratchPorts.STANDBY_OFFSET);
-      count += 2;
+      used.add(ports.redis(from));
+      count += 3;
       for (int to : ScratchCluster.STORES) {
         if (from == to) continue;
         used.add(ports.link(from, to));

@@ -30,8 +30,9 @@ import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal: the results of all clients are consistent with a single store, under commands that change regions and under
@@ -51,19 +52,31 @@ final class ConsistencyIT {
   Path directory;
 
   @Tag("slow")
-  @Test
-  void clientsSeeOneStoreWhileRegionsChangeAndPartsFail() throws Exception {
-    run(Duration.ofSeconds(LongRun.choose(6, 20)), 8);
+  @ParameterizedTest
+  @MethodSource("forms")
+  void clientsSeeOneStoreWhileRegionsChangeAndPartsFail(String form) throws Exception {
+    run(form, Duration.ofSeconds(LongRun.choose(6, 20)), 8);
   }
 
   @Tag("long")
-  @Test
-  void clientsSeeOneStoreForALongTime() throws Exception {
-    run(Duration.ofMinutes(LONG_MINUTES), 50);
+  @ParameterizedTest
+  @MethodSource("forms")
+  void clientsSeeOneStoreForALongTime(String form) throws Exception {
+    run(form, Duration.ofMinutes(LONG_MINUTES), 50);
   }
 
-  private void run(Duration faults, int hotKeyClients) throws Exception {
-    try (var machines = new TestCluster(directory, TestCluster.REPLICAS, true, GATEWAYS)) {
+  /** Returns where the Redis front runs; {@code -Dnokv.form} selects one. */
+  static List<String> forms() {
+    return System.getProperty("nokv.form") instanceof String one ? List.of(one) : List.of("gateways", "stores");
+  }
+
+  private void run(String form, Duration faults, int hotKeyClients) throws Exception {
+    List<String> gateways = switch (form) {
+      case "gateways" -> GATEWAYS;
+      case "stores" -> List.of();
+      default -> throw new IllegalArgumentException("nokv.form is " + form + ", expected gateways or stores");
+    };
+    try (var machines = new TestCluster(directory, TestCluster.REPLICAS, true, gateways)) {
       machines.startAll();
       try (KvStore store = NoKV.fromConfig(machines.file(TestCluster.CLIENT)); var clients = new ClientThreads()) {
         var workload = new Workload(false);
@@ -115,7 +128,8 @@ final class ConsistencyIT {
   }
 
   private static RawClient connect(TestCluster machines, int client) throws IOException {
-    return new RawClient(new InetSocketAddress(machines.gatewayPort(GATEWAYS.get(client % GATEWAYS.size()))));
+    String gateway = machines.gateways.get(client % machines.gateways.size());
+    return new RawClient(new InetSocketAddress(machines.gatewayPort(gateway)));
   }
 
   /** Returns the step of a client, which does several operations on one connection. */

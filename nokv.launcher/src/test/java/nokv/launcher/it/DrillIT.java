@@ -23,7 +23,19 @@ final class DrillIT {
 
   @Test
   void noFailureLosesAnAcknowledgedWrite() throws Exception {
-    assertEquals(5, drill().lines().filter(line -> line.contains(" 0 of ")).count());
+    assertEquals(6, drill().lines().filter(line -> line.contains(" 0 of ")).count());
+  }
+
+  @Test
+  void noFailureOfThreeEqualStoresLosesAnAcknowledgedWrite() throws Exception {
+    assertEquals(5, drill("--in-stores").lines().filter(line -> line.contains(" 0 of ")).count());
+  }
+
+  @Test
+  @EnabledIfSystemProperty(named = RELEASE, matches = ".+")
+  void aRollingUpgradeToThreeEqualStoresLosesNoAcknowledgedWrite() throws Exception {
+    assertEquals(5, drill("--in-stores", "--upgrade-from", System.getProperty(RELEASE)).lines()
+        .filter(line -> line.contains(" 0 of ")).count());
   }
 
   /** Goal: releases can be mixed during an upgrade. Needs the directory of an earlier one. */

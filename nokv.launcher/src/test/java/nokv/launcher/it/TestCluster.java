@@ -28,10 +28,13 @@ final class TestCluster implements AutoCloseable {
 
   final List<String> stores;
   final List<String> processNames;
+  /** The processes that serve Redis. */
+  final List<String> gateways;
   final FaultyNetwork wires = new FaultyNetwork();
   final FakeWallClocks clocks;
   private final Path directory;
   private final boolean wired;
+  private final boolean inStores;
   private final Map<String, Integer> gatewayPorts = new HashMap<>();
   private final Map<String, Integer> ports = new HashMap<>();
   private final Map<String, ServerProcess> running = new ConcurrentHashMap<>();
@@ -44,12 +47,17 @@ final class TestCluster implements AutoCloseable {
     this(directory, count, wired, List.of("gateway"));
   }
 
-  /** @param gateways their names, each of which begins with "gateway" */
+  /**
+   * @param gateways their names, each of which begins with "gateway"; none = there are only the stores, which serve
+   *     Redis and have their leaders together
+   */
   TestCluster(Path directory, int count, boolean wired, List<String> gateways) throws IOException {
     this.directory = directory;
     stores = IntStream.rangeClosed(1, count).mapToObj(id -> "store-" + id).toList();
-    processNames = Stream.of(stores, List.of("tso"), gateways).flatMap(List::stream).toList();
-    for (String gateway : gateways) gatewayPorts.put(gateway, FreePorts.free());
+    inStores = gateways.isEmpty();
+    processNames = inStores ? stores : Stream.of(stores, List.of("tso"), gateways).flatMap(List::stream).toList();
+    this.gateways = inStores ? stores : gateways;
+    for (String gateway : this.gateways) gatewayPorts.put(gateway, FreePorts.free());
     this.wired = wired;
     clocks = new FakeWallClocks(directory);
     for (String store : stores) ports.put(store, FreePorts.free());
@@ -69,10 +77,15 @@ final class TestCluster implements AutoCloseable {
       described.add("{ \"store_id\": %s, \"listen_addr\": \"127.0.0.1:%d\", \"addr\": \"127.0.0.1:%d\" }".formatted(
           store.substring(6), ports.get(store), portBetween(name, store)));
     }
+    String service = inStores
+        ? ""
+        : "\"listen_addr\": \"127.0.0.1:%d\", \"advertise_url\": \"127.0.0.1:%d\", ".formatted(ports.get("tso"),
+            portBetween(name, "tso"));
+    String form = inStores ? " \"resp\": { \"in_stores\": true }, \"raft\": { \"leaders\": \"together\" }," : "";
     Files.writeString(file(name),
         """
-            { "max_retries": 8,
-              "tso": { "listen_addr": "127.0.0.1:%d", "advertise_url": "127.0.0.1:%d", "standby_port_offset": %d },
+            { "max_retries": 8,%s
+              "tso": { %s"standby_port_offset": %d },
               "stores": [%s],
               "regions": [
                 { "id": 1, "end_key": "m", "epoch": { "version": 1, "conf_version": 1 }, "leader_store_id": 1,
@@ -81,8 +94,7 @@ final class TestCluster implements AutoCloseable {
                 { "id": 2, "start_key": "m", "epoch": { "version": 1, "conf_version": 1 }, "leader_store_id": 2,
                   "peers": [{ "store_id": 1, "peer_id": 201 }, { "store_id": 2, "peer_id": 202 },
                             { "store_id": 3, "peer_id": 203 }] }] }
-            """.formatted(ports.get("tso"), portBetween(name, "tso"), FreePorts.STANDBY_OFFSET,
-            String.join(", ", described)));
+            """.formatted(form, service, FreePorts.STANDBY_OFFSET, String.join(", ", described)));
   }
 
   /** Returns the port through which one process reaches another. */
@@ -114,10 +126,11 @@ final class TestCluster implements AutoCloseable {
     var arguments = new ArrayList<String>();
     switch (name.split("-", -1)[0]) {
       case "tso" -> arguments.add("tso");
-      case "gateway" -> arguments.addAll(List.of("gateway", "-Dresp.listen_addr=127.0.0.1:" + gatewayPort(name)));
+      case "gateway" -> arguments.add("gateway");
       default -> arguments.addAll(
           List.of("serve", "--store-id", name.substring(6), "--workdir", directory.resolve(name).toString()));
     }
+    if (gateways.contains(name)) arguments.add("-Dresp.listen_addr=127.0.0.1:" + gatewayPort(name));
     arguments.addAll(List.of("--config", file(name).toString(), "-Dmetrics.listen_addr=127.0.0.1:0"));
     arguments.addAll(List.of(more));
     var environment = new HashMap<>(Map.of("NOKV_OPTS", "-Xmx1g -Xlog:gc:file=" + directory.resolve(name + ".gc")));
@@ -131,7 +144,7 @@ final class TestCluster implements AutoCloseable {
 
   /** Returns the port of the gateway's Redis frontend, which stays the same after a restart. */
   int gatewayPort() {
-    return gatewayPort("gateway");
+    return gatewayPort(gateways.getFirst());
   }
 
   int gatewayPort(String name) {
