@@ -1,5 +1,7 @@
 package nokv.launcher;
 
+import static nokv.launcher.cli.Members.shiftPort;
+
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -141,14 +143,8 @@ final class ClusterCommand extends AbstractNodeCommand {
     var arguments = new ArrayList<>(child.command);
     arguments.addAll(List.of("--addr-scope", options.addrScope.name()));
     if (options.config != null) arguments.addAll(List.of("--config", options.config.toString()));
+    if (options.members != null) arguments.addAll(List.of("--members", options.members));
     child.addresses.forEach((key, address) -> arguments.add("-D" + key + "=" + address));
     return new ProcessSupervisor.ProcessSpec(child.name, child.jvmOptions, arguments, child.kind);
-  }
-
-  /** Returns the address with its port increased; port 0 (any free port) is kept. */
-  static String shiftPort(String address, int by) {
-    int colon = address.lastIndexOf(':');
-    int port = Integer.parseInt(address.substring(colon + 1));
-    return port == 0 ? address : address.substring(0, colon + 1) + (port + by);
   }
 }

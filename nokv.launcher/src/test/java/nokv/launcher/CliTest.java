@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
+import nokv.launcher.cli.Members;
 import nokv.spi.PluginRegistry;
 import org.junit.jupiter.api.Test;
 
@@ -140,7 +141,7 @@ final class CliTest {
 
   @Test
   void everyChildHasAnAdminEndpointOfItsOwn() {
-    assertEquals("127.0.0.1:9102", ClusterCommand.shiftPort("127.0.0.1:9100", 2));
-    assertEquals("127.0.0.1:0", ClusterCommand.shiftPort("127.0.0.1:0", 2));
+    assertEquals("127.0.0.1:9102", Members.shiftPort("127.0.0.1:9100", 2));
+    assertEquals("127.0.0.1:0", Members.shiftPort("127.0.0.1:0", 2));
   }
 }

@@ -32,6 +32,18 @@ final class ComposeFileTest {
   }
 
   @Test
+  void everyMemberHasAServiceOfItsNameAndPosition() throws Exception {
+    String compose = Files.readString(Path.of("..", "docker-compose.members.yml"));
+    var services = Pattern.compile("(?s)\n  ([\\w-]+):\n    <<.*?--members, \"(.*?)\", --store-id, \"(\\d)\"")
+        .matcher(compose).results().toList();
+    assertEquals(3, services.size());
+    for (var service : services) {
+      assertEquals(services.getFirst().group(2), service.group(2));
+      assertEquals(service.group(1), service.group(2).split(",", -1)[Integer.parseInt(service.group(3)) - 1]);
+    }
+  }
+
+  @Test
   void oneServiceBuildsTheImageAndEveryHeapIsLimited() throws Exception {
     String compose = Files.readString(Path.of("..", "docker-compose.yml"));
     assertEquals(1, Pattern.compile("(?m)^ +build:").matcher(compose).results().count());

@@ -23,6 +23,11 @@ public final class NodeOptions {
       description = "Topology file, HOCON or JSON. Default: an embedded node with default options.")
   public @Nullable Path config;
 
+  @Option(names = "--members", paramLabel = "HOST[:PORT],...",
+      description = "The stores of a cluster of equal processes, in the order of their IDs; port 20170 by default. "
+          + "Implies -Dresp.in_stores=true and -Draft.leaders=together.")
+  public @Nullable String members;
+
   @Option(names = "--workdir", paramLabel = "DIR", description = "Data directory of the node; nokv-data by default.")
   public @Nullable String workdir;
 
@@ -56,6 +61,7 @@ public final class NodeOptions {
       if (value.isEmpty() || value.startsWith("-") || word.indexOf('"') >= 0 || !names.add(name)) return null;
       switch (name) {
         case "--config" -> options.config = Path.of(value);
+        case "--members" -> options.members = value;
         case "--workdir" -> options.workdir = value;
         case "--store-id" -> {
           if (!value.chars().allMatch(digit -> digit >= '0' && digit <= '9') || value.length() > 18) return null;
@@ -81,20 +87,33 @@ public final class NodeOptions {
    */
   public NodeConfig read(PluginRegistry plugins) {
     var reader = new HoconTopologyReader();
+    if (members != null && config != null && !reader.read(config, ownOverrides(), plugins).topology().embedded()) {
+      throw new ConfigException(config + ": lists stores, and so does --members; remove one of the two");
+    }
     var given = overrides();
     NodeConfig node = config == null ? reader.defaults(given, plugins) : reader.read(config, given, plugins);
     if (addrScope == AddrScope.docker) node = node.withTopology(withDockerAddresses(node.topology()));
     if (storeId == null) return node;
     var ids = node.topology().stores().stream().map(store -> store.storeId()).toList();
     if (!ids.contains(storeId)) {
-      throw new ConfigException("--store-id " + storeId + " is not a store of " + node.source() + ", expected one of "
-          + ids);
+      throw new ConfigException("--store-id " + storeId + " is not a store of "
+          + (members == null ? node.source() : "--members") + ", expected one of " + ids);
     }
-    return node.withStoreId(storeId);
+    node = node.withStoreId(storeId);
+    return members == null ? node : new Members(members).withDefaults(node, storeId, workdir != null, plugins);
   }
 
-  /** Returns the overrides, including --workdir, which {@code ${workdir}} in the file stands for. */
+  /** Returns the overrides, including --members and --workdir, which {@code ${workdir}} in the file stands for. */
   public Map<String, String> overrides() {
+    Map<String, String> own = ownOverrides();
+    if (members == null) return own;
+    if (own.containsKey("stores")) throw new ConfigException("-Dstores and --members both list stores; remove one");
+    var given = new LinkedHashMap<>(new Members(members).overrides());
+    given.putAll(own);
+    return given;
+  }
+
+  private Map<String, String> ownOverrides() {
     var given = new LinkedHashMap<String, String>();
     for (int i = 0; System.getenv(PARENT_OPTION + i) instanceof String option; i++) {
       String[] keyAndValue = option.split("=", 2);

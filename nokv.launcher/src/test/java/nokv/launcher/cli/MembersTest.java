@@ -1,0 +1,123 @@
+package nokv.launcher.cli;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import nokv.api.ConfigException;
+import nokv.launcher.InProcessLauncher;
+import nokv.spi.NodeConfig;
+import nokv.spi.PluginRegistry;
+import nokv.spi.Topology;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What {@code --members} stands for, and what it refuses. No test opens a port or asks a name server. */
+final class MembersTest {
+  private static final PluginRegistry PLUGINS = PluginRegistry.installed();
+  private static final String MACHINES = "192.0.2.1,192.0.2.2,192.0.2.3";
+  private static final String LOCAL = "127.0.0.1:7001,127.0.0.1:7002,localhost:7003";
+  private static final String PASSWORD = " -Dresp.requirepass=secret";
+  private static final String CERTIFICATES = " -Dsecurity.tls_cert=c -Dsecurity.tls_key=k -Dsecurity.tls_ca=a";
+
+  private static NodeConfig read(String members, String more) {
+    return Objects.requireNonNull(NodeOptions.parsePlain(List.of(("--members " + members + " " + more).split(" "))))
+        .read(PLUGINS);
+  }
+
+  private static String value(NodeConfig config, String block, String name) {
+    return String.valueOf(config.blocks().get(block).get(name));
+  }
+
+  /** Returns why store 1 does not start; empty = it does. */
+  private static String refusal(String members, String more, boolean trusted) {
+    try {
+      new Members(members).checkPorts(read(members, "--store-id 1" + more), 1, trusted, PLUGINS);
+      return "";
+    } catch (ConfigException e) {
+      return String.valueOf(e.getMessage());
+    }
+  }
+
+  @Test
+  void aStoreListensOnItsOwnHostWithTheUsualPorts() {
+    NodeConfig config = read("a,[fd00::2]:7000,c", "--store-id 2");
+    assertEquals(List.of("a:20170", "[fd00::2]:7000", "c:20170"),
+        config.topology().stores().stream().map(Topology.Store::addr).toList());
+    assertEquals("[fd00::2]:6380", value(config, "resp", "listen_addr"));
+    assertEquals("127.0.0.1:9100", value(config, "metrics", "listen_addr"));
+    assertEquals("true", value(config, "resp", "in_stores"));
+    assertEquals("together", value(config, "raft", "leaders"));
+  }
+
+  @Test
+  void storesOnOneMachineShareNoPortAndNoDirectory() {
+    NodeConfig third = read(LOCAL, "--store-id 3");
+    assertEquals("localhost:6382", value(third, "resp", "listen_addr"));
+    assertEquals("127.0.0.1:9102", value(third, "metrics", "listen_addr"));
+    assertEquals(Path.of("nokv-data", "store-3").toString(), third.directory());
+  }
+
+  @Test
+  void optionsTakePrecedenceOverWhatTheListImplies() {
+    NodeConfig config = read(LOCAL,
+        "--store-id 3 --workdir nokv-data -Dresp.listen_addr=127.0.0.1:1 -Draft.leaders=spread");
+    assertEquals("127.0.0.1:1", value(config, "resp", "listen_addr"));
+    assertEquals("spread", value(config, "raft", "leaders"));
+    assertEquals("nokv-data", config.directory());
+  }
+
+  @Test
+  void aFourthStoreIsNoneOfTheFirstVoters() {
+    var regions = read(MACHINES + ",192.0.2.4", "--store-id 4").topology().regions();
+    assertEquals(List.of(1L, 2L, 3L), regions.getFirst().peers().stream().map(Topology.Peer::storeId).toList());
+  }
+
+  @Test
+  void beyondLoopbackBothPortsNeedProtectionOrTheExplicitWord() {
+    assertEquals("", refusal(LOCAL, "", false));
+    String neither = refusal(MACHINES, "", false);
+    assertTrue(neither.contains("192.0.2.1:6380") && neither.contains("192.0.2.1:20170")
+        && neither.contains("--trusted-network"), neither);
+    String password = refusal(MACHINES, PASSWORD, false);
+    assertTrue(password.contains("192.0.2.1:20170") && !password.contains(":6380"), password);
+    assertFalse(refusal(MACHINES, PASSWORD + CERTIFICATES, false).isEmpty(), "TLS alone admits every client");
+    String required = CERTIFICATES + " -Dsecurity.client_auth=require";
+    assertTrue(refusal(MACHINES, required, false).contains("192.0.2.1:6380"));
+    assertTrue(refusal(LOCAL, " -Dresp.listen_addr=0.0.0.0:6380", false).contains("0.0.0.0:6380"));
+    assertEquals("", refusal(MACHINES, PASSWORD + required, false));
+    assertEquals("", refusal(MACHINES, "", true));
+  }
+
+  @Test
+  void aStoreThatTheOthersCannotReachIsRefused() {
+    assertTrue(refusal("localhost,192.0.2.2,192.0.2.3", "", true).contains("loopback address here"));
+    assertTrue(refusal(MACHINES, " -Dresp.listen_addr=127.0.0.1:6380", true).contains("cannot reach it"));
+  }
+
+  @Test
+  void mistakesInTheListAreNamed() {
+    for (String list : List.of("a,b", "a,b,", "a,b,a:20170", "a,b,c:0", "a,b,c:65536", "a,b,::1", "a,b,0.0.0.0",
+        "a,b,c\"")) {
+      assertTrue(assertThrows(ConfigException.class, () -> new Members(list)).getMessage().startsWith("--members has"));
+    }
+    assertTrue(InProcessLauncher.fail(2, "serve", "--members", LOCAL).contains("select one with --store-id"));
+    assertTrue(InProcessLauncher.fail(2, "serve", "--members", LOCAL, "--store-id", "4").contains("of --members"));
+    assertTrue(InProcessLauncher.fail(2, "serve", "--trusted-network").contains("only with --members"));
+  }
+
+  @Test
+  void aFileMayAddOptionsButNoStores(@TempDir Path directory) throws IOException {
+    Path file = Files.writeString(directory.resolve("conf"), "workdir = /data\nresp.listen_addr = \"0.0.0.0:7\"");
+    NodeConfig config = read(MACHINES, "--store-id 1 --config " + file);
+    assertEquals("/data", config.directory());
+    assertEquals("0.0.0.0:7", value(config, "resp", "listen_addr"));
+    assertThrows(ConfigException.class, () -> read(MACHINES, "--config ../raft_config.example.json"));
+  }
+}
