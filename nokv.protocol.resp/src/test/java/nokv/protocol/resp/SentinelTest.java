@@ -72,6 +72,11 @@ final class SentinelTest {
     }
 
     @Override
+    public long replicaOf(String register) {
+      return 0;
+    }
+
+    @Override
     public CompletionStage<Void> handOver() {
       primary = 1 - primary;
       listeners.forEach(Runnable::run);
