@@ -77,7 +77,7 @@ final class SentinelCommands {
   private void closeSentinelClients() {
     for (Connection each : server.connections().all()) {
       if (!each.isAdmitted() || !each.session().cameBySentinel || each.isReplicating()) continue;
-      if (!each.session().subscriptions(SubscriptionKind.CHANNEL).contains(SWITCH)) each.close();
+      if (!each.session().subscriptions(SubscriptionKind.CHANNEL).contains(SWITCH)) each.closePatiently();
     }
   }
 

@@ -475,6 +475,11 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     close(false);
   }
 
+  /** Like {@link #close}, for a client that may still be sending: a reset must not destroy its last replies. */
+  public void closePatiently() {
+    close(true);
+  }
+
   private void close(boolean patiently) {
     ChannelHandlerContext ctx = channelContext;
     if (ctx == null) return;
