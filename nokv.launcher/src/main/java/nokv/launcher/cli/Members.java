@@ -24,8 +24,8 @@ import nokv.spi.Security;
 
 /**
  * The value of {@code --members}: a cluster of equal processes without a config file. The ID of a store is its position
- * in the list, from 1. A store listens only on its own host of the list, never on all interfaces: an operator who trusts
- * that network has said nothing about the others.
+ * in the list, from 1. A store listens only on its own host of the list, never on all interfaces: an operator who
+ * trusts that network has said nothing about the others.
  */
 public final class Members {
   private static final int DEFAULT_PORT = 20170;

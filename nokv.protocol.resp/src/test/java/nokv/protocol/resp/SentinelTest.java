@@ -132,7 +132,8 @@ final class SentinelTest {
       String replicas = words(call(i, "SENTINEL REPLICAS a"));
       assertTrue(replicas.contains(" port " + port(1)) && replicas.contains(" port " + port(2)), replicas);
       assertFalse(replicas.contains(" port " + port(0)), replicas);
-      assertTrue(call(i, "CLUSTER SLOTS").startsWith("*1\r\n*5\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:" + port(0)));
+      assertTrue(
+          call(i, "CLUSTER SLOTS").startsWith("*1\r\n*5\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:" + port(0)));
       assertEquals(2, words(call(i, "CLUSTER SHARDS")).split("role replica", -1).length - 1);
       assertEquals(2, call(i, "CLUSTER NODES").split("slave " + words(call(0, "CLUSTER MYID")), -1).length - 1);
       assertEquals(":" + (i + 1) + "\r\n", call(i, "INCR n"));

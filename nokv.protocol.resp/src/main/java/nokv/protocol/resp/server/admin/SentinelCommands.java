@@ -98,7 +98,8 @@ final class SentinelCommands {
       throw new RedisError("ERR FAILOVER requires connected replicas.");
     }
     if (call.count() == 2 && call.is(1, "ABORT")) throw new RedisError("ERR No failover in progress.");
-    if (call.count() > 1) throw new RedisError("ERR the cluster chooses the next primary; send FAILOVER without options");
+    if (call.count() > 1)
+      throw new RedisError("ERR the cluster chooses the next primary; send FAILOVER without options");
     if (!(gateways.ownStore() instanceof Primary own) || !own.isHere()) {
       throw new RedisError("ERR FAILOVER is not valid when server is a replica.");
     }

@@ -317,8 +317,8 @@ public final class GatewayRegistry {
   }
 
   /**
-   * Deletes the record of this gateway, which shows the others at once that it has ended. A primary hands over first, so
-   * that its clients find the next one when their connections end.
+   * Deletes the record of this gateway, which shows the others at once that it has ended. A primary hands over first,
+   * so that its clients find the next one when their connections end.
    */
   public void close() {
     if (closed || self == null) return;
