@@ -103,7 +103,7 @@ final class ConsistencyIT {
               machines.server(machines.processNames.get(servers.nextInt(machines.processNames.size()))), timestamps));
         }
 
-        changeRegions(machines.file(TestCluster.CLIENT).toString());
+        changeRegions(machines.file(TestCluster.CLIENT).toString(), gateways.isEmpty());
         Duration longest = clients.times().longest();
 
         var nemesis = new Nemesis(machines, SEED);
@@ -166,13 +166,17 @@ final class ConsistencyIT {
     }
   }
 
-  /** Runs every command that changes a region, in an order that finally restores the original regions. */
-  private static void changeRegions(String file) {
+  /**
+   * Runs every command that changes a region, in an order that finally restores the original regions.
+   *
+   * @param together true if all leaders follow that of the region of placement, from "m": only it can be transferred
+   */
+  private static void changeRegions(String file, boolean together) {
     region(file, "split", "--key", "c");
     region(file, "split", "--key", "s");
     List<? extends Config> split = regions(file);
-    region(file, "transfer", "--region", startingAt(split, "c"), "--store", "3");
-    region(file, "transfer", "--region", startingAt(split, "s"), "--store", "1");
+    region(file, "transfer", "--region", startingAt(split, together ? "m" : "c"), "--store", "3");
+    region(file, "transfer", "--region", startingAt(split, together ? "m" : "s"), "--store", "1");
     region(file, "remove-peer", "--region", "1", "--store", "2");
     region(file, "add-peer", "--region", "1", "--store", "2");
     region(file, "merge", "--region", "1");
