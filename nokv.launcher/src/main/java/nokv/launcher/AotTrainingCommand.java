@@ -46,7 +46,8 @@ final class AotTrainingCommand implements Callable<Integer> {
     int node = ports.next();
     startNode(ports.next(), "serve", "--workdir", directory.resolve("embedded").toString(),
         "-Dresp.listen_addr=127.0.0.1:" + node);
-    List<Integer> servers = nodeOnly ? List.of(node) : List.of(node, startCluster(ports));
+    var servers = new ArrayList<>(List.of(node));
+    if (!nodeOnly) servers.addAll(startCluster(ports));
     for (int server : servers) new AotTrainingLoad(server, rounds).run();
     for (int port : adminPorts) {
       for (String page : new String[] {"/metrics", "/stats"}) {
@@ -56,8 +57,8 @@ final class AotTrainingCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** Returns the port of the gateway. */
-  private int startCluster(Iterator<Integer> ports) throws IOException {
+  /** Returns the Redis ports of the gateway and of the stores, of which one is the primary. */
+  private List<Integer> startCluster(Iterator<Integer> ports) throws IOException {
     var stores = new StringJoiner(",");
     var peers = new StringJoiner(",");
     for (int id = 1; id <= STORES; id++) {
@@ -70,19 +71,22 @@ final class AotTrainingCommand implements Callable<Integer> {
           "regions": [{ "id": 1, "epoch": { "version": 1, "conf_version": 1 }, "peers": [%3$s] }] }
         """.formatted(ports.next(), stores, peers)).toString();
     int gateway = ports.next();
+    var servers = new ArrayList<>(List.of(gateway));
     for (int id = 1; id <= STORES; id++) {
+      servers.add(ports.next());
       startNode(ports.next(), "serve", "--config", file, "--store-id", Integer.toString(id), "--workdir",
-          directory.resolve("store-" + id).toString());
+          directory.resolve("store-" + id).toString(), "-Dresp.in_stores=true", "-Draft.leaders=together",
+          "-Dresp.listen_addr=127.0.0.1:" + servers.getLast());
     }
     startNode(ports.next(), "tso", "--config", file);
     startNode(ports.next(), "gateway", "--config", file, "-Dresp.listen_addr=127.0.0.1:" + gateway);
-    return gateway;
+    return servers;
   }
 
-  /** Returns two ports for each process: the stores, a node, a gateway and the timestamp service. */
+  /** Returns three ports for each process: the stores, a node, a gateway and the timestamp service. */
   private static List<Integer> freePorts() throws IOException {
     var sockets = new ArrayList<ServerSocket>();
-    for (int i = 0; i < 2 * (STORES + 3); i++) sockets.add(new ServerSocket(0));
+    for (int i = 0; i < 3 * (STORES + 3); i++) sockets.add(new ServerSocket(0));
     for (var socket : sockets) socket.close();
     return sockets.stream().map(ServerSocket::getLocalPort).toList();
   }
