@@ -57,7 +57,7 @@ final class AotTrainingCommand implements Callable<Integer> {
     return ExitCode.OK;
   }
 
-  /** Returns the Redis ports of the gateway and of the stores, of which one is the primary. */
+  /** Returns the Redis ports of the gateway and of store 1, which a new cluster has as its primary. */
   private List<Integer> startCluster(Iterator<Integer> ports) throws IOException {
     var stores = new StringJoiner(",");
     var peers = new StringJoiner(",");
@@ -71,22 +71,21 @@ final class AotTrainingCommand implements Callable<Integer> {
           "regions": [{ "id": 1, "epoch": { "version": 1, "conf_version": 1 }, "peers": [%3$s] }] }
         """.formatted(ports.next(), stores, peers)).toString();
     int gateway = ports.next();
-    var servers = new ArrayList<>(List.of(gateway));
+    int primary = ports.next();
     for (int id = 1; id <= STORES; id++) {
-      servers.add(ports.next());
       startNode(ports.next(), "serve", "--config", file, "--store-id", Integer.toString(id), "--workdir",
-          directory.resolve("store-" + id).toString(), "-Dresp.in_stores=true", "-Draft.leaders=together",
-          "-Dresp.listen_addr=127.0.0.1:" + servers.getLast());
+          directory.resolve("store-" + id).toString(), "-Dresp.in_stores=" + (id == 1), "-Draft.leaders=together",
+          "-Dresp.listen_addr=127.0.0.1:" + primary);
     }
     startNode(ports.next(), "tso", "--config", file);
     startNode(ports.next(), "gateway", "--config", file, "-Dresp.listen_addr=127.0.0.1:" + gateway);
-    return servers;
+    return List.of(gateway, primary);
   }
 
-  /** Returns three ports for each process: the stores, a node, a gateway and the timestamp service. */
+  /** Returns two ports for each process (the stores, a node, a gateway and the timestamp service), and one more. */
   private static List<Integer> freePorts() throws IOException {
     var sockets = new ArrayList<ServerSocket>();
-    for (int i = 0; i < 3 * (STORES + 3); i++) sockets.add(new ServerSocket(0));
+    for (int i = 0; i < 2 * (STORES + 3) + 1; i++) sockets.add(new ServerSocket(0));
     for (var socket : sockets) socket.close();
     return sockets.stream().map(ServerSocket::getLocalPort).toList();
   }
