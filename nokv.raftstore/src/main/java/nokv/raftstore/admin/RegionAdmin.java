@@ -218,7 +218,8 @@ public final class RegionAdmin {
       if (now.getLeader().getStoreId() == store) return CompletableFuture.completedFuture(now.getRegion());
       if (environment.clock().nanos() > limitNanos) {
         throw new UnavailableException("store " + store + " has not taken over region " + region + " within "
-            + TRANSFER_TIMEOUT.toSeconds() + " s; its peer may lag too far");
+            + TRANSFER_TIMEOUT.toSeconds() + " s; its peer may lag too far. With raft.leaders = together, all regions "
+            + "follow the primary; change that with SENTINEL FAILOVER");
       }
       return pause().thenCompose(paused -> awaitLeader(region, store, limitNanos));
     });
