@@ -24,7 +24,6 @@ import nokv.protocol.resp.commands.rdb.ValueCode;
 import nokv.protocol.resp.commands.stream.StreamDump;
 import nokv.protocol.resp.commands.string.StringValue;
 import nokv.protocol.resp.commands.type.RedisType;
-import nokv.protocol.resp.commands.zset.SortedSetType;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.redis.CommandException;
 import nokv.redis.ValueType;
@@ -134,7 +133,7 @@ final class RestoreKeyCommand {
       }
     });
     if (parts.isEmpty()) throw new RdbFormatException();
-    if (type != Type.LIST) checkElements(type, parts);
+    checkElements(RedisType.of(type), parts);
     return new Value(parts, keys -> {
       keys.remove(key);
       for (List<byte[]> part : parts) RedisType.of(type).append(keys, key, part);
@@ -181,13 +180,14 @@ final class RestoreKeyCommand {
     call.reply().ok();
   }
 
-  /** Checks that no element occurs twice, and that all scores are numbers. */
-  private static void checkElements(Type type, List<List<byte[]>> parts) {
+  /** Checks that no element occurs twice, and that the type accepts all. */
+  private static void checkElements(RedisType type, List<List<byte[]>> parts) {
+    parts.forEach(type::check);
+    if (type.itemsPerName() == 0) return;
     var seen = new TreeSet<byte[]>(Arrays::compareUnsigned);
     for (List<byte[]> part : parts) {
-      for (int i = 0; i < part.size(); i += type == Type.SET ? 1 : 2) {
+      for (int i = 0; i < part.size(); i += type.itemsPerName()) {
         if (!seen.add(part.get(i))) throw new RdbFormatException();
-        if (type == Type.ZSET) SortedSetType.score(part.get(i + 1));
       }
     }
   }

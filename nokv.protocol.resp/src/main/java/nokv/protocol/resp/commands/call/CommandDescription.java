@@ -62,6 +62,14 @@ public record CommandDescription(List<String> lines) {
     return line.startsWith(kind) && line.charAt(kind.length()) == ' ';
   }
 
+  /** See {@link RedisCommand#event}. */
+  @Nullable
+  String event() {
+    String event = fact("event");
+    if (event == null) return name().replace('|', '-');
+    return event.equals("none") ? null : event.equals("own") ? "" : event;
+  }
+
   /** Returns the running time. */
   public String complexity() {
     return Objects.requireNonNullElse(fact("time"), "O(1)");

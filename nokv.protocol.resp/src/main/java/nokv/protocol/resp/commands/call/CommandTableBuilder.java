@@ -31,7 +31,8 @@ public final class CommandTableBuilder implements CommandBinder {
   private static final String FILE = "/nokv/protocol/resp/commands/commands.txt";
   /** Access of a command for which the code determines it, call by call. */
   static final String VARIES = "VARIES";
-  private static final Set<String> FACTS = Set.of("time", "tips", "deprecated", "differs", "refused", "elements");
+  private static final Set<String> FACTS = Set.of("time", "tips", "deprecated", "differs", "refused", "elements",
+      "event");
 
   private final Map<String, RedisCommand.Handler> handlers = new HashMap<>();
   private final Map<String, Function<byte[][], Access>> accesses = new HashMap<>();
@@ -194,7 +195,7 @@ public final class CommandTableBuilder implements CommandBinder {
     String shownGroup = module == null ? group : "module";
     if (execution.isEmpty()) {
       return new RedisCommand(name, -2, Set.of(), List.of(), shownGroup, listed, Set.of("slow"), args -> Access.NONE,
-          CommandTableBuilder::container, null, description, subcommands);
+          CommandTableBuilder::container, null, null, description, subcommands);
     }
     int bar = execution.indexOf(" | ");
     String[] words = (bar < 0 ? execution : execution.substring(0, bar)).split(" ");
@@ -220,7 +221,7 @@ public final class CommandTableBuilder implements CommandBinder {
     if (module != null && flags.contains(Flag.BLOCKING)) access = atLeastUpdate(access);
     return new RedisCommand(name, Integer.parseInt(words[0]), flags, List.copyOf(specs), shownGroup, listed,
         categories(group, flags, words), access, handler(description),
-        Prefetch.Elements.of(description.fact("elements")), description, subcommands);
+        Prefetch.Elements.of(description.fact("elements")), description.event(), description, subcommands);
   }
 
   private static Function<byte[][], Access> always(Access access) {

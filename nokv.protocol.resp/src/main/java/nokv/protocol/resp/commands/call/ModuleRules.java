@@ -22,6 +22,7 @@ final class ModuleRules {
     require(entry.lines().size() > 1, "expected a second line that begins with two spaces");
     String deprecated = entry.fact("deprecated");
     require(deprecated == null || deprecated.contains(" "), "expected a version and a replacement after deprecated");
+    require(entry.fact("event") == null, "a module names its events with call.nameEvents");
     if (entry.execution().isEmpty()) return;
     String[] words = words(entry);
     require(words.length > 1 && words[0].matches("-?[1-9][0-9]{0,5}"),

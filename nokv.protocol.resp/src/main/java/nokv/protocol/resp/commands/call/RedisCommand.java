@@ -20,12 +20,14 @@ import org.jspecify.annotations.Nullable;
  * @param categories its ACL categories, without @
  * @param access its access to the store, depending on the arguments
  * @param elements the arguments that name elements of its first key; null = none are declared
+ * @param event the keyspace event of each key that it changes; empty = its handler names them, null = it has none
  * @param description what COMMAND DOCS and the command reference say about it
  * @param subcommands empty, except for a container such as CLIENT
  */
 public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec> keySpecs, String group,
     @Nullable String module, Set<String> categories, Function<byte[][], Access> access, Handler handler,
-    Prefetch.@Nullable Elements elements, CommandDescription description, List<RedisCommand> subcommands) {
+    Prefetch.@Nullable Elements elements, @Nullable String event, CommandDescription description,
+    List<RedisCommand> subcommands) {
   /**
    * Executes one call. Throws {@code RedisError} for an error reply and {@link nokv.api.NoKVException} if the store
    * fails.

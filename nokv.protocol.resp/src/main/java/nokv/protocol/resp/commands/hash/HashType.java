@@ -74,6 +74,11 @@ public final class HashType extends RedisType {
   }
 
   @Override
+  public int itemsPerName() {
+    return 2;
+  }
+
+  @Override
   public void digest(StoredValue value, DatasetDigest digest) {
     digest.mix(4);
     value.collection().forEach(FIELD, each -> {

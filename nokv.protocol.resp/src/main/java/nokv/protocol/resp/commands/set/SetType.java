@@ -43,6 +43,11 @@ public final class SetType extends RedisType {
   }
 
   @Override
+  public int itemsPerName() {
+    return 1;
+  }
+
+  @Override
   public void digest(StoredValue value, DatasetDigest digest) {
     digest.mix(2);
     value.collection().forEach(MEMBER, each -> digest.xor(each.element()));

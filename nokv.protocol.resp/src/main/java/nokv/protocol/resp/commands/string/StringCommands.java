@@ -169,6 +169,7 @@ final class StringCommands {
   private static void getex(Call call) {
     var args = call.reader(2);
     boolean persist = args.accepts("PERSIST");
+    if (persist) call.nameEvents("persist");
     ExpireOption option = persist ? null : args.acceptsAny(ExpireOption.values(), 1);
     while (args.hasNext()) { // the same option may be repeated, and its last value counts
       if (option != null) args.next();

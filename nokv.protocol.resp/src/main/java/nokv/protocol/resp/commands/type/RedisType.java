@@ -50,6 +50,14 @@ public abstract class RedisType extends StoredType {
     throw new UnsupportedOperationException(getClass().getSimpleName() + " has a decoder of its own");
   }
 
+  /** Returns how many of those items an element has, of which the first is its unique name; 0 = it has no name. */
+  public int itemsPerName() {
+    return 0;
+  }
+
+  /** Throws {@code RdbFormatException} if {@link #append} would refuse one of the items. */
+  public void check(List<byte[]> items) {}
+
   /** Adds Redis's number of the type and then the value to a digest, as Redis does. */
   public abstract void digest(StoredValue value, DatasetDigest digest);
 

@@ -54,6 +54,16 @@ public final class SortedSetType extends RedisType {
   }
 
   @Override
+  public int itemsPerName() {
+    return 2;
+  }
+
+  @Override
+  public void check(List<byte[]> items) {
+    for (int i = 1; i < items.size(); i += 2) score(items.get(i));
+  }
+
+  @Override
   public void digest(StoredValue value, DatasetDigest digest) {
     digest.mix(3);
     value.collection().forEach(RedisCollection.ZSET_MEMBER,
@@ -80,7 +90,7 @@ public final class SortedSetType extends RedisType {
   }
 
   /** Parses the score of a dump. Throws {@link RdbFormatException} if it is not a number. */
-  public static double score(byte[] text) {
+  private static double score(byte[] text) {
     try {
       return RedisNumbers.parseDouble(text, RedisError.NOT_FLOAT);
     } catch (RedisError e) {

@@ -179,10 +179,10 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
   public void add(List<byte[]> items) {
     Target current = target;
     if (current == null) return;
-    Type type = Objects.requireNonNull(current.type);
-    List<byte[]> fitting = type == Type.LIST ? items : withoutLongElements(current, items, type == Type.SET ? 1 : 2);
+    RedisType type = RedisType.of(Objects.requireNonNull(current.type));
+    List<byte[]> fitting = type.itemsPerName() == 0 ? items : withoutLongElements(current, items, type.itemsPerName());
     if (fitting.isEmpty()) return;
-    add(size(fitting), (keys, key) -> RedisType.of(type).append(keys, key, fitting));
+    add(size(fitting), (keys, key) -> type.append(keys, key, fitting));
   }
 
   /** @param step the number of items of each element, the first of which is a part of its key in the store */

@@ -23,7 +23,7 @@ public record KeyNotifier(ServerSettings settings, PubSub pubSub, ChangeListener
     int events = settings.keyspaceEvents();
     boolean recorded = events != 0;
     for (ChangeListener each : listeners) recorded |= each.isActive();
-    call.changes.recordCommand(recorded, events == 0 ? null : KeyspaceEvents.name(command.name(), call.args()),
+    call.changes.recordCommand(recorded, events == 0 ? null : command.event(),
         (events & KeyspaceEventFlags.NEW) != 0);
     if ((events & KeyspaceEventFlags.MISSED) != 0) noteMissing(call, command);
     return events;

@@ -9,11 +9,10 @@ import nokv.protocol.resp.commands.data.KeyEvents;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
 import nokv.protocol.resp.wire.ByteString;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes keyspace notifications, see {@link KeyspaceEventFlags}. While they are on, {@link Keyspace} records one
- * event for each changed key, named here after the command; commands with several kinds of events name the others
+ * event for each changed key, named by the command table; commands with several kinds of events name the others
  * themselves.
  */
 final class KeyspaceEvents {
@@ -61,40 +60,6 @@ final class KeyspaceEvents {
 
   private static byte[] channelName(String space, int database, byte[] what) {
     return ByteString.concat(ByteString.ascii("__" + space + "@" + database + "__:"), what);
-  }
-
-  /**
-   * Returns the name of the events for the keys that a command changes; empty = it names them itself, null = it has
-   * none.
-   */
-  static @Nullable String name(String command, byte[][] args) {
-    return switch (command) {
-      case "flushall", "flushdb", "swapdb" -> null;
-      case "copy", "move", "rename", "renamenx", "restore", "restore-asking", "lmove", "blmove", "rpoplpush",
-          "brpoplpush", "pfcount", "pfdebug", "xack", "xautoclaim", "xclaim", "xgroup|createconsumer",
-          "xreadgroup", "xcfgset", "xidmprecord", "xnack", "increx" ->
-        "";
-      case "expireat", "pexpire", "pexpireat" -> "expire";
-      case "getex" -> args.length > 2 && ByteString.isWord(args[2], "PERSIST") ? "persist" : "expire";
-      case "delex", "delifeq" -> "del";
-      case "xackdel", "xdelex" -> "xdel";
-      case "bitop", "getset", "mset", "msetex", "msetnx", "psetex", "setex", "setnx" -> "set";
-      case "bitfield" -> "setbit";
-      case "decr", "decrby", "incr" -> "incrby";
-      case "pfmerge" -> "pfadd";
-      case "hmset", "hsetex", "hsetnx" -> "hset";
-      case "hgetdel" -> "hdel";
-      case "blpop" -> "lpop";
-      case "brpop" -> "rpop";
-      case "lpushx" -> "lpush";
-      case "rpushx" -> "rpush";
-      case "sort" -> "sortstore";
-      case "bzpopmax" -> "zpopmax";
-      case "bzpopmin" -> "zpopmin";
-      case "geoadd" -> "zadd";
-      case "georadius", "georadiusbymember" -> "georadiusstore";
-      default -> command.replace('|', '-');
-    };
   }
 
   private static int eventKind(String event) {
