@@ -53,6 +53,7 @@ abstract class FilterCall<F extends Filter> {
 
   final F stored() {
     if (!exists() || value == null) throw new CommandException(NOT_FOUND);
+    require(value.header().length > 0, "ERR the import of this filter has not finished");
     return parser.apply(value.header());
   }
 

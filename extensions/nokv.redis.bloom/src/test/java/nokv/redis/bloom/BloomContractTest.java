@@ -90,6 +90,14 @@ final class BloomContractTest extends RedisModuleContract {
     assertTrue(primary.info("master_repl_offset") - before < 1000);
   }
 
+  /** An import stores the header last. */
+  @Test
+  void aHalfImportedFilterSaysSo() throws IOException {
+    RawClient client = startServer();
+    assertEquals("+OK\r\n", client.call("RESTORE-RECORDS b MBbloom-- 1 \"\" PUT page bits"));
+    assertEquals("-ERR the import of this filter has not finished\r\n", client.call("BF.EXISTS b a"));
+  }
+
   @Test
   void aDeletionCompactsNoLargeFilter() throws IOException {
     RawClient client = startServer();

@@ -87,6 +87,7 @@ public record ImportJob(ReplicationContext context, PrimaryFollower follower) {
     }
     var result = new LinkedHashMap<String, Object>();
     result.put("ok", true);
+    if (PartialImportRecord.deleteKey(context) instanceof String key) result.put("deleted_incomplete_key", key);
     ImportMark.update(context.store(), imports -> {
       result.put("accepted", List.copyOf(imports.keySet()));
       imports.clear();

@@ -107,6 +107,9 @@ final class KeyLoader extends StreamLoader implements RdbFileReader.Contents {
       if (!current.skipped) PartialImportRecord.put(keys, current.database, current.key);
     });
     applier.commit();
+    applier.add(0, keys -> {
+      if (!current.skipped) PartialImportRecord.requireKey(keys, current.database, current.key);
+    });
   }
 
   /** Treats an existing key as the selection says. Returns false if it stays. */

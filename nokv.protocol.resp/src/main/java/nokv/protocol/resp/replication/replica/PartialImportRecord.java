@@ -2,18 +2,21 @@ package nokv.protocol.resp.replication.replica;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicReference;
+import nokv.api.InvalidArgumentException;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.SystemRecords;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.spi.Keys;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The record of a key whose value is being written by several commits, see {@code docs/reference/formats/redis.md}. It
- * exists from the first of them to the last. If a later start finds it, the import was interrupted, and the key is
- * deleted.
+ * exists from the first of them to the last. If the start of a node, another import or {@code import --accept} finds
+ * it, the import was interrupted, and the key is deleted.
  */
 public final class PartialImportRecord {
   private static final Logger LOG = LoggerFactory.getLogger(PartialImportRecord.class);
@@ -30,9 +33,18 @@ public final class PartialImportRecord {
     SystemRecords.put(keys, RECORD, null);
   }
 
-  /** Deletes the key that an interrupted import has left incomplete, if there is one. */
-  public static void deleteKey(ReplicationContext context) {
-    if (SystemRecords.get(context.keyspaces().get(), RECORD) == null) return;
+  /** Fails an import whose key {@link #deleteKey} has deleted: the rest of its value would pass for all of it. */
+  static void requireKey(Keyspace keys, int database, byte[] key) {
+    keys.database(database);
+    if (SystemRecords.get(keys, RECORD) != null || keys.exists(key)) return;
+    throw new InvalidArgumentException("key \"" + Keys.format(key) + "\" was deleted in the middle of its import, by "
+        + "another import or by --accept; repeat this one with --skip");
+  }
+
+  /** Deletes the key that an interrupted import has left incomplete, and returns its name; null = there is none. */
+  public static @Nullable String deleteKey(ReplicationContext context) {
+    if (SystemRecords.get(context.keyspaces().get(), RECORD) == null) return null;
+    var deleted = new AtomicReference<String>();
     ChangeApplier.commit(context, keys -> {
       byte[] record = SystemRecords.get(keys, RECORD);
       if (record == null) return;
@@ -40,8 +52,10 @@ public final class PartialImportRecord {
       keys.database(record[1]);
       keys.remove(key);
       delete(keys);
+      keys.changes.afterCommit(() -> deleted.set(Keys.format(key)));
       keys.changes.afterCommit(() -> LOG.warn("deleted key \"{}\", because its import was interrupted in the middle of "
           + "its value; repeat the import", Keys.format(key)));
     });
+    return deleted.get();
   }
 }

@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -308,6 +309,23 @@ final class FileImportTest {
       assertEquals("*1\r\n$1\r\na\r\n", client.call("KEYS *"));
       assertThrows(CorruptException.class, () -> load(restarted, selection(Existing.REPLACE), damaged));
       assertEquals(List.of("*1\r\n$1\r\na\r\n"), List.of(client.call("KEYS *")));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void acceptingDeletesAHalfReadValueAndFailsAnImportThatStillWritesIt(boolean cluster) throws IOException {
+    Path file = file("list.rdb", "REDIS0010\1\1l\u0080\0\1\0\0" + ("<" + "x".repeat(60)).repeat(1 << 16) + END);
+    try (var served = TestServer.inMemory(cluster); var client = served.client()) {
+      var context = RedisReplication.of(served.frontend()).context();
+      var accepted = new HashMap<String, Object>();
+      var running = new FileImport(context, selection(Existing.REFUSE), false, bytes -> {
+        if (!accepted.isEmpty() || !context.keyspaces().get().exists(text("l"))) return;
+        accepted.putAll(run(served, (done, all) -> {}, Map.of("accept", "true")));
+      });
+      assertThrows(InvalidArgumentException.class, () -> running.run(List.of(file)));
+      assertEquals("l", accepted.get("deleted_incomplete_key"));
+      assertEquals(":0\r\n", client.call("EXISTS l"));
     }
   }
 }
