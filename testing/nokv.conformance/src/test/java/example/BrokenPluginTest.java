@@ -66,7 +66,7 @@ final class BrokenPluginTest {
   void theMessageNamesThePluginAndThePromiseItBreaks() {
     Map<String, String> failures = failures(ClockOracleTest.class);
     failures.replaceAll((test, message) -> message.replaceAll("\\d{10,}", "N"));
-    String contract = "plugin \"clock\" does not keep the contract of nokv.spi.Oracle: ";
+    String contract = "plugin \"clock\" does not keep the contract of Oracle: ";
     assertEquals(Map.of(
         "anotherTestOfTheAuthor()", "unchanged",
         "storeTimeKeepsASteadyRateWhileTheClockIsSet()", contract

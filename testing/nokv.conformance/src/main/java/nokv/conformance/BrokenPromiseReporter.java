@@ -18,7 +18,7 @@ final class BrokenPromiseReporter implements TestExecutionExceptionHandler {
     if (!ofTheKit || failure instanceof TestAbortedException) throw failure;
     String kind = test.getDeclaringClass().getSimpleName().replace("Contract", "");
     String name = ((ProviderContract<?>) context.getRequiredTestInstance()).provider().name();
-    throw new AssertionError("plugin \"" + name + "\" does not keep the contract of nokv.spi." + kind + ": "
+    throw new AssertionError("plugin \"" + name + "\" does not keep the contract of " + kind + ": "
         + sentence(test.getName()) + ". Instead: " + reason(failure), failure);
   }
 

@@ -15,6 +15,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import nokv.redis.RedisModule;
+import nokv.redis.RedisValue;
 import nokv.spi.Environment;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -30,7 +31,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Contract of a {@link RedisModule}, its commands and its types. The tests send the example commands of the subclass to
  * servers in memory, so {@code nokv.protocol.resp}, {@code nokv.engine.lsm}, {@code nokv.vlog} and {@code nokv.vfs}
- * must be on the class path. The servers' clock stands still, so that equal commands have equal replies.
+ * must be on the class path. The servers' clock stands still and each sample has the same seed, so that equal
+ * commands have equal replies.
  *
  * <p>Preview.
  */
@@ -69,14 +71,22 @@ public abstract class RedisModuleContract extends ProviderContract<RedisModule> 
     opened.push(threads);
     NodeConfig config = withOptions(NodeConfig.embedded("unused")).with("resp", "listen_addr", "127.0.0.1:0")
         .withPlugins(new NodeConfig.Plugins("mem", "vlog", "lsm", "local", "local", List.of()));
-    var node = Node.assemble(config, stoppedClock.in(threads.environment()),
-        PluginRegistry.installed().with(RedisModule.class, module));
+    Environment real = threads.environment();
+    var repeatable = new Environment(stoppedClock, real.io(), real.background(), real.timer(),
+        () -> isSampling() ? 1 : real.random().getAsLong(), real.memory(), real.metrics(), real.syncs());
+    var node = Node.assemble(config, repeatable, PluginRegistry.installed().with(RedisModule.class, module));
     opened.push(node);
     ProtocolFrontend frontend = node.frontend("resp");
     Stages.await(frontend.ready());
     var client = new RawClient(frontend.address());
     opened.push(client);
     return client;
+  }
+
+  /** Returns true within a method of a value. Other random numbers, such as the IDs of servers, must differ. */
+  private static boolean isSampling() {
+    return StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
+        .walk(frames -> frames.anyMatch(frame -> RedisValue.class.isAssignableFrom(frame.getDeclaringClass())));
   }
 
   @AfterEach

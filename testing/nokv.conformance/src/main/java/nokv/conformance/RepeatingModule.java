@@ -12,6 +12,7 @@ import nokv.redis.CommandBinder.Handler;
 import nokv.redis.RedisCall;
 import nokv.redis.RedisModule;
 import nokv.redis.Reply;
+import nokv.redis.Scan;
 import nokv.redis.ValueType;
 import nokv.spi.Environment;
 import nokv.spi.Option;
@@ -78,6 +79,7 @@ record RepeatingModule(RedisModule module) implements RedisModule {
         (self, method, args) -> method.getName().equals("resp3") ? (Object) false : null);
     return proxy(RedisCall.class, (self, method, args) -> switch (method.getName()) {
       case "reply" -> nowhere;
+      case "scan" -> proxy(Scan.class, (_, _, _) -> null);
       case "addEvent", "afterCommit" -> null;
       case "awaitKeys", "replyLater" -> true;
       default -> {
