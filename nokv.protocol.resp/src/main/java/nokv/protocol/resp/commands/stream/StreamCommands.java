@@ -243,7 +243,7 @@ final class StreamCommands {
     call.reply().array(ids.ids.length);
     for (StreamId id : ids.ids) {
       boolean present = exists.test(id);
-      boolean kept = !references.release(id) || ids.references == Policy.ACKED && stream.groupCount == 0;
+      boolean kept = !references.release(id);
       if (present && !kept && stream.delete(id)) deleted++;
       // XDELEX of Redis looks at the references first, so it also reports an absent entry as kept.
       if (kept && (present || referencesFirst)) call.reply().integer(EntryIds.KEPT);

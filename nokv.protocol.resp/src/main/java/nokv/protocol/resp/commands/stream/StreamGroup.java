@@ -322,7 +322,7 @@ public final class StreamGroup {
   /** Records that the entry was delivered: moves {@link #lastId} to it and counts it. */
   public void advance(StreamId id) {
     if (!id.isAfter(lastId)) return;
-    if (entriesRead != UNKNOWN && !stream.hasDeletedFrom(id)) entriesRead++;
+    if (isCountExact()) entriesRead++;
     else if (stream.entriesAdded > 0) entriesRead = stream.countUpTo(id);
     lastId = id;
   }
@@ -334,8 +334,14 @@ public final class StreamGroup {
   public @Nullable Long lag() {
     if (stream.hasChanges()) return null;
     if (stream.entriesAdded == 0) return 0L;
-    if (entriesRead != UNKNOWN && !stream.hasDeletedFrom(lastId)) return stream.entriesAdded - entriesRead;
+    if (isCountExact()) return stream.entriesAdded - entriesRead;
     long upTo = stream.countUpTo(lastId);
     return upTo < 0 ? null : Long.valueOf(stream.entriesAdded - upTo);
+  }
+
+  /** Returns true if {@link #entriesRead} is known, and no entry was deleted or trimmed before it was delivered. */
+  private boolean isCountExact() {
+    return entriesRead != UNKNOWN && stream.entriesAdded - entriesRead <= stream.size()
+        && !stream.hasDeletedFrom(lastId);
   }
 }

@@ -120,7 +120,11 @@ final class StringCommands {
   private static void delex(Call call) {
     if (call.count() != 2 && call.count() != 4) throw RedisError.arity(call.name());
     ValueCondition condition = call.count() == 2 ? null : ValueCondition.parse(call.reader(2));
-    if (call.count() == 4 && condition == null) {
+    Entry compared = call.count() == 2 ? null : call.entry(1);
+    if (compared != null && Metadata.type(compared.value()) != Metadata.Type.STRING) {
+      throw new RedisError("ERR Key should be of string type if conditions are specified");
+    }
+    if (compared != null && condition == null) {
       throw new RedisError("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
     }
     delete(call, condition);
