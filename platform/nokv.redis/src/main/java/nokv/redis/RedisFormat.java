@@ -45,6 +45,15 @@ public interface RedisFormat {
   }
 
   /**
+   * Returns true if the module in Redis implements COPY. Otherwise replicas get each copy whole, by RESTORE.
+   *
+   * @return by default false
+   */
+  default boolean supportsCopy() {
+    return false;
+  }
+
+  /**
    * Writes a value, like {@code rdb_save} of a Redis module.
    *
    * @param value read-only

@@ -49,6 +49,11 @@ final class DumpFormat implements RedisFormat {
   }
 
   @Override
+  public boolean supportsCopy() {
+    return true;
+  }
+
+  @Override
   public void dump(RedisValue value, DumpOutput out) {
     var document = Document.of(value, new Budget(out::reserve));
     out.reserve(3 * document.bytes()); // its records, its text, and a copy of the exact length

@@ -219,9 +219,13 @@ public final class ChangeSet {
     return dataSize.isMeasured();
   }
 
-  /** Records that a key has become a {@link StagedCopy}, whose elements this commit does not write. */
-  void addCopy(WrittenRecords.Copy copy, long addedBytes) {
-    if (records != null) records.addCopy(copy);
+  /**
+   * Records that a key has become a {@link StagedCopy}, whose elements this commit does not write.
+   *
+   * @param copy null = replicas get the new value as its dump
+   */
+  void addCopy(WrittenRecords.@Nullable Copy copy, long addedBytes) {
+    if (records != null && copy != null) records.addCopy(copy);
     if (dataSize.isMeasured()) growthBytes += addedBytes;
   }
 

@@ -12,6 +12,8 @@ import nokv.api.KvStore;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.wire.RedisError;
+import nokv.redis.RedisFormat;
+import nokv.redis.ValueType;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -182,8 +184,14 @@ public final class StagedCopy extends StagedElements {
         source.expiryMillis());
     keys.database(selected);
     markPublished(keys);
-    keys.changes.addCopy(new WrittenRecords.Copy(from, to, moves), moves ? 0 : stagedBytes);
+    boolean repeatable = moves || canReplicasCopy(RedisCollection.of(keys, RedisKey.userKey(from), source));
+    keys.changes.addCopy(repeatable ? new WrittenRecords.Copy(from, to, moves) : null, moves ? 0 : stagedBytes);
     return true;
+  }
+
+  private static boolean canReplicasCopy(RedisCollection value) {
+    return !(value instanceof ModuleCollection module && module.loadedType() instanceof ValueType type
+        && type.format() instanceof RedisFormat format) || format.supportsCopy();
   }
 
   @Override

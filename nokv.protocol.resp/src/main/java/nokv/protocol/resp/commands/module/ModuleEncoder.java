@@ -35,6 +35,7 @@ record ModuleEncoder(ChangedKey change) {
       change.sendExpiry(true);
       return;
     }
+    change.out().moduleTypes.add(after.typeName);
     ValueType type = after.loadedType();
     if (type != null && type.format() instanceof RedisFormat format) {
       if (!format.isComplete(after.header)) {

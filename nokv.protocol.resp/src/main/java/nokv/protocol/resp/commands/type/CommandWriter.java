@@ -2,7 +2,9 @@ package nokv.protocol.resp.commands.type;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import nokv.protocol.resp.wire.RedisNumbers;
 
 /**
@@ -23,6 +25,8 @@ public final class CommandWriter {
   private int commands;
   private int firstDatabase;
   private int database;
+  /** The types of modules that a replica needs for these commands. */
+  public final Set<String> moduleTypes = new HashSet<>();
 
   public CommandWriter() {
     begin();
@@ -33,6 +37,7 @@ public final class CommandWriter {
     if (buffer.length > MAX_KEPT_BYTES) buffer = new byte[FIRST_BYTES];
     size = MULTI.length;
     commands = 0;
+    moduleTypes.clear();
     firstDatabase = -1;
     database = -1;
   }

@@ -5,6 +5,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -89,6 +91,8 @@ public class ReplicationServer implements Replication {
   /** End of the stream when acknowledgements were last requested. */
   private long requestedOffset = -1;
   private volatile boolean positionWritten;
+  /** The types of modules that the stream has carried since a replica last got a file. */
+  private final Set<String> sentTypes = new TreeSet<>();
 
   /** Creates a server without replicas. */
   public ReplicationServer(ReplicationContext context) {
@@ -258,6 +262,11 @@ public class ReplicationServer implements Replication {
 
   synchronized void append(CommandWriter commands) {
     if (!active) return;
+    if (!commands.moduleTypes.isEmpty() && sentTypes.addAll(commands.moduleTypes)) {
+      // A replica sends no errors, so this server cannot find it out.
+      LOG.warn("replicas receive values of the types {}. A Redis that lacks one discards each commit with it, also its "
+          + "other keys; start it with --propagation-error-behavior panic-on-replicas to notice that", sentTypes);
+    }
     if (stream.append(commands)) trim();
     for (Replica replica : replicas) replica.onAppended();
   }
@@ -429,6 +438,7 @@ public class ReplicationServer implements Replication {
   private void attach(Replica replica) {
     synchronized (this) {
       stream.forgetDatabase();
+      sentTypes.clear();
       replica.position(stream.end());
       replicas.add(replica);
       if (!active) activate();
@@ -514,6 +524,7 @@ public class ReplicationServer implements Replication {
           + TimeUnit.NANOSECONDS.toSeconds(replica.lagNanos(now)));
     }
     if (settings.minReplicas() > 0) fields.put("min_slaves_good_slaves", goodReplicas());
+    if (!sentTypes.isEmpty()) fields.put("repl_module_types", String.join(",", sentTypes));
     fields.put("master_failover_state", "no-failover");
     fields.put("master_replid", id);
     fields.put("master_replid2", previousId.isEmpty() ? "0".repeat(ID_DIGITS) : previousId);

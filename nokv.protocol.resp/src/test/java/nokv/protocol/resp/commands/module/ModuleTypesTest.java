@@ -215,6 +215,22 @@ final class ModuleTypesTest extends ModuleServers {
         "RESTORE-RECORDS NOTE note 1  DEL name7", "MEMO.TITLE MEMO t", "PEXPIREAT MEMO 9000000000000")) {
       assertEquals(sent, TestReplica.text(replica.command()));
     }
+    assertTrue(client.call("INFO replication").contains("repl_module_types:Memo,note\r\n"));
+  }
+
+  /** Redis refuses COPY for a module that does not implement it, and its replica then lacks the key. */
+  @Test
+  void aReplicaIsNotAskedToCopyALargeValueOfARedisModule() throws IOException {
+    TestServer server = start(store, new NotesModule());
+    RawClient client = client(server);
+    for (String type : List.of("NOTE", "MEMO")) client.call(type + ".PUT " + type + entries(4200));
+    TestReplica replica = closeLater(new TestReplica(server));
+    replica.synchronize();
+    for (String command : List.of("COPY NOTE a", "COPY MEMO b", "RENAME MEMO c", "SET end 1")) client.call(command);
+    var sent = new ArrayList<String>();
+    while (!sent.contains("SET")) sent.add(TestReplica.text(replica.command()).split(" ", 2)[0]);
+    sent.retainAll(List.of("COPY", "RESTORE", "RENAME"));
+    assertEquals(List.of("COPY", "RESTORE", "RENAME"), sent);
   }
 
   /** The values exceed one part of a file and one command of the stream. */
@@ -225,12 +241,13 @@ final class ModuleTypesTest extends ModuleServers {
     if (cluster) useGateways();
     RawClient primary = client(start(store, new NotesModule()));
     for (String type : List.of("NOTE", "MEMO")) {
-      primary.call(type + ".PUT " + type + entries(1200));
+      primary.call(type + ".PUT " + type + entries(4200));
       primary.call(type + ".TITLE " + type + " title");
       primary.call("PEXPIREAT " + type + " 9000000000000");
     }
     replica.call("REPLICAOF 127.0.0.1 " + primary.socket().getPort());
-    for (String change : List.of("PING", "RENAME X X2", "X.REMOVE X2" + entries(1200), "X.PUT X2 a 1")) {
+    for (String change : List.of("PING", "COPY X X2", "X.PUT X2 b 2", "COPY X X2 REPLACE", "RENAME X X2",
+        "X.REMOVE X2" + entries(4200), "X.PUT X2 a 1")) {
       for (String type : List.of("NOTE", "MEMO")) primary.call(change.replaceAll("\\bX", type));
       String expected = state(primary);
       Await.until("the replica follows", () -> state(replica).equals(expected));
