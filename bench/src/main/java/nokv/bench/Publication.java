@@ -55,7 +55,8 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
       namesByOrigin.computeIfAbsent(block.lines().toList().getLast(), _ -> new ArrayList<>()).add(name);
     }
     var text = new StringBuilder(summary.markdown())
-        .append("\nMedians ± the largest deviation of a round. `./nokv-bench publish TABLE` repeats a row.\n");
+        .append("\nMedians ± the largest deviation of a round. ")
+        .append("`./nokv-bench publish TABLE` measures and rewrites a row.\n");
     namesByOrigin.forEach((origin, names) -> text
         .append(namesByOrigin.size() == 1 ? "" : String.join(", ", names) + ": ").append(origin).append('\n'));
     return text.toString();

@@ -82,7 +82,7 @@ final class PublicationTest {
         | writes | NoKV / peer | 1 | 2 | 0.50 | `b` |
         | writes | NoKV / peer | 3 | 2 | 1.50 | `c` |
 
-        Medians ± the largest deviation of a round. `./nokv-bench publish TABLE` repeats a row.
+        Medians ± the largest deviation of a round. `./nokv-bench publish TABLE` measures and rewrites a row.
         `a`, `c`: Commit new.
         `b`: Commit old.
 
