@@ -38,6 +38,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 class EngineModelTest {
   private static final int KEYS = 60;
   private static final int[] FAMILIES = {0, 3};
+  /** The model's time grows with the square of this, so more seeds find more than more steps. */
+  private static final int LONG_STEPS = 10_000;
 
   private record Event(long order, int family, byte[] key, byte[] end, long version, Kind kind, long expiry,
       byte[] value) {
@@ -77,7 +79,7 @@ class EngineModelTest {
   @Tag("long")
   @Test
   void readsMatchAListOfAllWritesInALongRun() {
-    LongRun.forSeeds(10, seed -> new EngineModelTest().run(seed, 40_000));
+    LongRun.forSeeds(40, seed -> new EngineModelTest().run(seed, LONG_STEPS));
   }
 
   @Tag("slow")
@@ -91,7 +93,7 @@ class EngineModelTest {
   @Test
   void readsOfAnEncryptedStoreMatchAListOfAllWritesInALongRun() {
     encrypted = true;
-    run(LongRun.seed(), 40_000);
+    run(LongRun.seed(), LONG_STEPS);
   }
 
   private void run(long runSeed, int steps) {
@@ -128,8 +130,8 @@ class EngineModelTest {
     else if (dice < 850) pin();
     else if (dice < 900) checkPins();
     else if (dice < 910) unpin();
-    else if (dice < 930) node.await(node.engine.flush());
-    else if (dice < 940) node.await(node.engine.compact(random.nextInt(3) == 0 ? KeyRange.ALL : range()));
+    else if (dice < 930) node.awaitThrottled(node.engine.flush());
+    else if (dice < 940) node.awaitThrottled(node.engine.compact(random.nextInt(3) == 0 ? KeyRange.ALL : range()));
     else if (dice < 960) retain();
     else if (dice < 990) node.runTasks();
     else if (dice < 993) reopen();
@@ -169,7 +171,7 @@ class EngineModelTest {
     batch.setVersion(version);
     int entries = random.nextInt(10) == 0 ? random.nextInt(2, 30) : 1;
     for (int i = 0; i < entries; i++) add(batch, version, entries == 1);
-    node.engine.write(batch);
+    node.write(batch);
     if (random.nextInt(3) == 0) node.runTasks();
   }
 

@@ -77,7 +77,16 @@ public final class SingleThreadedNode implements AutoCloseable {
 
   /** Writes a batch. Runs background tasks only while the write waits for them. */
   public void write(EngineBatch batch) {
-    var future = engine.writeAsync(batch).toCompletableFuture();
+    runUntilDone(engine.writeAsync(batch).toCompletableFuture());
+  }
+
+  /** Like {@link #await}, but lets time pass: a flush begins with a write, which may be throttled. */
+  void awaitThrottled(CompletionStage<?> stage) {
+    runUntilDone(stage.toCompletableFuture());
+    runTasks();
+  }
+
+  private void runUntilDone(CompletableFuture<?> future) {
     while (!future.isDone()) {
       if (runTask()) continue;
       assertNotEquals(0, clock.waitingTimers(), "nothing left to do, but the write is not complete");
