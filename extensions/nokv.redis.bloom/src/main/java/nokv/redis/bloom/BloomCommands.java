@@ -95,11 +95,11 @@ final class BloomCommands extends FilterCall<BloomFilter> {
   private void add(int from, boolean many) {
     BloomFilter filter = exists() ? stored() : create();
     List<Boolean> results = filter.add(pages(), call.args(from));
-    pages().save(filter.header(), call.args(0));
-    boolean full = from + results.size() < call.count();
-    if (many) reply.array(results.size() + (full ? 1 : 0));
+    int end = from + results.size();
+    pages().save(filter.header(), call.args(0).subList(0, end)); // a refused item would be an error at replicas
+    if (many) reply.array(results.size() + (end < call.count() ? 1 : 0));
     results.forEach(reply::bool);
-    if (!full) return;
+    if (end == call.count()) return;
     // Redis also sends its replicas the adds that it has refused; an error would mark the copy as incomplete.
     if (call.sourceVersion() > 0) reply.bool(false);
     else if (many) reply.error("ERR non scaling filter is full");

@@ -78,7 +78,7 @@ final class BloomContractTest extends RedisModuleContract {
   }
 
   @Test
-  void anAddCostsAReplicaOnlyItsCommand() throws IOException {
+  void anAddCostsAReplicaOnlyItsAcceptedItems() throws IOException {
     RawClient primary = startServer();
     RawClient replica = startServer();
     primary.call("BF.RESERVE b 0.01 100000");
@@ -87,6 +87,9 @@ final class BloomContractTest extends RedisModuleContract {
     long before = primary.info("master_repl_offset");
     primary.call("BF.ADD b a");
     Await.result("the item arrives", () -> replica.call("BF.EXISTS b a"), ":1\r\n"::equals);
+    primary.call("BF.RESERVE full 0.0001 2 NONSCALING");
+    assertTrue(primary.call("BF.MADD full a b " + "refused".repeat(200)).contains("is full"));
+    Await.result("the accepted items arrive", () -> replica.call("BF.CARD full"), ":2\r\n"::equals);
     assertTrue(primary.info("master_repl_offset") - before < 1000);
   }
 
