@@ -31,6 +31,8 @@ final class AdminPageIT {
       redis.set("<img src=x onerror=console.log(1)>", "<script>console.log(2)</script>");
       String origin = "http://127.0.0.1:" + server.port("admin") + "/";
 
+      // The requests of the page change some figures, such as the hits of caches.
+      var before = ConfigFactory.parseString(server.get("/stats"));
       browser.open(origin, "[data-stat]");
       String shown = browser.evaluate("JSON.stringify([...document.querySelectorAll('[data-stat]')].map("
           + "each => ({name: each.dataset.stat, value: each.dataset.value})))");
@@ -39,7 +41,8 @@ final class AdminPageIT {
       assertTrue(figures.size() > 20, shown);
       for (var figure : figures) {
         String name = figure.getString("name");
-        assertEquals(stats.getDouble(name), figure.getDouble("value"), name);
+        assertEquals(stats.getDouble(name), figure.getDouble("value"),
+            Math.abs(stats.getDouble(name) - before.getDouble(name)), name);
       }
 
       browser.await("document.querySelector('.headline dd').textContent === '51'");
