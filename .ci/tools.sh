@@ -20,5 +20,7 @@ from_debian redis-tools python3-redis python3-celery python3-rq python3-django p
 export NOKV_CLIENTS=required
 # The Redis that tests compare with. Debian's is too old.
 from_conda NOKV_REDIS_SERVER redis-8.8 redis-server=8.8 redis-server
+# The newest Valkey, whose files must be readable.
+from_conda NOKV_VALKEY_SERVER valkey valkey-server valkey-server
 # The server for S3 that tests start on 127.0.0.1.
 from_conda NOKV_SEAWEEDFS seaweedfs seaweedfs=4 weed
