@@ -101,8 +101,11 @@ class SharedMemoryTest {
       long flushes = busyMetrics.counter("flush.count").getCount();
       assertTrue(flushed / flushes > BUDGET / 8 / 3, flushes + " flushes of " + flushed + " bytes");
 
-      for (int i = 0; i < 20_000; i++) busy.get(key(i));
-      assertTrue(gauge(busyMetrics, "cache.bytes") > BUDGET / 4 / 3, "cached " + gauge(busyMetrics, "cache.bytes"));
+      // A compaction that ends after the reads evicts the blocks of its inputs.
+      Await.until("the busy store has more than an equal share of the cache", () -> {
+        for (int i = 0; i < 20_000; i++) busy.get(key(i));
+        return gauge(busyMetrics, "cache.bytes") > BUDGET / 4 / 3;
+      });
       assertArrayEquals(new byte[VALUE_BYTES], idle.get(key(1)));
       assertArrayEquals(key(1), second.get(key(1)));
     }

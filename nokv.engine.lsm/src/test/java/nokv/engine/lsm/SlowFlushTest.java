@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
 import java.lang.foreign.MemorySegment;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -87,6 +88,15 @@ class SlowFlushTest {
     }
   }
 
+  /** A clock that leaves out the pauses in which the garbage of other tests is collected. */
+  private static long nanosOutsideCollections() {
+    long nanos = System.nanoTime();
+    for (var collector : ManagementFactory.getGarbageCollectorMXBeans()) {
+      nanos -= TimeUnit.MILLISECONDS.toNanos(collector.getCollectionTime());
+    }
+    return nanos;
+  }
+
   @Test
   void writersAreThrottledToTheFlushRateAndNeverStalled() throws Exception {
     var options = Map.of("sync", "none", "memtable_size", "1MiB", "memtables", "2");
@@ -94,10 +104,10 @@ class SlowFlushTest {
       var flushes = environment.metrics().timer("flush.time");
       int stops = 0;
       for (int i = 1; flushes.getCount() < FLUSHES; i++) {
-        long start = System.nanoTime();
+        long start = nanosOutsideCollections();
         engine.write(new EngineBatch().put(0, ("key" + i).getBytes(), i, 0, 0, new byte[500]));
         // The first flush measures the disk.
-        if (flushes.getCount() > 0 && System.nanoTime() - start > flushes.getSnapshot().getMin() / 2) stops++;
+        if (flushes.getCount() > 0 && nanosOutsideCollections() - start > flushes.getSnapshot().getMin() / 2) stops++;
       }
       assertTrue(stops <= 2, stops + " writes waited for half a flush or longer, in " + FLUSHES + " flushes");
     });
