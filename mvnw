@@ -59,10 +59,10 @@ find_maven || {
   echo "nokv: getting Maven $version …" >&2
   get_maven "$@" && find_maven || { echo "nokv: $installed could not get Maven $version, see above." >&2; exit 1; }
 }
-# Compiling uses one processor, so two modules are built at a time, unless the call has its own -T. Not with the long
-# tests, some of which measure, and not for a release, which the last module checks.
+# Compiling uses one processor, and many tests wait, so three modules are built at a time, unless the call has its own
+# -T. Not with the long tests, some of which measure, and not for a release, which the last module checks.
 case " $* ${MAVEN_ARGS:-} " in
   *" -T"* | *" --threads"* | *test.excludedGroups=none* | *" deploy "*) ;;
-  *) set -- -T2 "$@" ;;
+  *) set -- -T3 "$@" ;;
 esac
 exec "$maven" "$@"

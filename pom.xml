@@ -129,6 +129,11 @@
       has saved the processor time that it took to compile. The engine's tests and the long ones run with both compilers.
     -->
     <test.jit>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.jit>
+    <!--
+      For unit tests, except in long runs. Tests of memory limits fill a share of the heap, so a fixed heap makes them
+      cost the same on every machine. Shallow inlining halves the work of the optimizing compiler.
+    -->
+    <test.jvm_limits>-Xmx2g -XX:MetaspaceSize=256m -XX:MaxInlineLevel=3 -XX:FreqInlineSize=70</test.jvm_limits>
   </properties>
 
   <!-- The only place of every version; the reason for each dependency is in docs/internals/dependencies.md. -->
@@ -292,7 +297,7 @@
           <configuration>
             <!-- Unit tests run on the class path; the module path is tested by starting the real distribution (nokv.launcher). -->
             <useModulePath>false</useModulePath>
-            <argLine>${test.jit} -Dnokv.long_run=${test.long_run} ${test.argLine}</argLine>
+            <argLine>${test.jit} ${test.jvm_limits} -Dnokv.long_run=${test.long_run} ${test.argLine}</argLine>
             <excludedGroups>${test.excludedGroups}</excludedGroups>
             <groups>${test.groups}</groups>
             <trimStackTrace>false</trimStackTrace>
@@ -362,7 +367,7 @@
       <activation><property><name>test.excludedGroups</name><value>none</value></property></activation>
       <properties>
         <test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism>
-        <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.long_run>true</test.long_run>
+        <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.jvm_limits/><test.long_run>true</test.long_run>
         <test.skip_older>false</test.skip_older><aot.training>full</aot.training>
       </properties>
     </profile>

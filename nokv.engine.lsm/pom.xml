@@ -10,6 +10,8 @@
   <properties>
     <!-- Only the optimizing compiler reorders memory accesses enough to show the races of lock-free code. -->
     <test.jit>-XX:TieredStopAtLevel=4</test.jit>
+    <test.classes>concurrent</test.classes>
+    <test.parallelism>3</test.parallelism>
   </properties>
 
   <dependencies>

@@ -50,6 +50,9 @@ redis() { # redis HOST WORD...: prints the first line of the reply, as soon as t
 nobody() { setpriv --reuid=nobody --regid=nogroup --clear-groups "$@"; }
 hidden() { ! nobody test -r "$1" || fail "every account can read $1"; }
 
+# These servers live for seconds, too short for optimized code or an AOT cache.
+export JAVA_OPTS=-XX:TieredStopAtLevel=1
+printf '%s\n' "JAVA_OPTS=$JAVA_OPTS" NOKV_TRAINING=none >/etc/default/nokv
 install
 [ "$(redis 127.0.0.1 SET k v)" = +OK ] || fail "the service does not start with the installation"
 hidden /var/lib/nokv; hidden /etc/nokv/nokv.conf
