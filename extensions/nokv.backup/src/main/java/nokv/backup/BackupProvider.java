@@ -37,7 +37,7 @@ public final class BackupProvider implements ServiceProvider {
   @Override
   public List<Option> options() {
     return List.of(Option.of(STAGING, Type.TEXT, "",
-        "Where a backup for a [bucket](../guide/backup.md#in-a-bucket) is kept until it is uploaded. It needs room for "
+        "Where a backup for a [bucket](../guide/buckets.md) is kept until it is uploaded. It needs room for "
             + "a full one. Unset = a private directory in `/var/tmp`."));
   }
 

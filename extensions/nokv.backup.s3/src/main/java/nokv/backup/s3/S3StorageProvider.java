@@ -9,7 +9,7 @@ import nokv.spi.Option.Type;
 import nokv.spi.Options;
 import nokv.spi.Vfs;
 
-/** Provides {@code s3://BUCKET/PREFIX}, see {@code docs/guide/backup.md}. */
+/** Provides {@code s3://BUCKET/PREFIX}, see {@code docs/guide/buckets.md}. */
 public final class S3StorageProvider implements BackupStorageProvider {
   @Override
   public String name() {
@@ -20,7 +20,7 @@ public final class S3StorageProvider implements BackupStorageProvider {
   public List<Option> options() {
     return List.of(
         Option.of("endpoint", Type.TEXT, "",
-            "URL of a server for [backups in a bucket](../guide/backup.md#in-a-bucket), such as "
+            "URL of a server for [backups in a bucket](../guide/buckets.md), such as "
                 + "`https://s3.example.com`. Unset = `AWS_ENDPOINT_URL`, or Amazon S3."),
         Option.of("region", Type.TEXT, "",
             "Region of the bucket. Unset = that of the AWS tools; with an endpoint, by default `us-east-1`."),
