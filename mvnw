@@ -65,4 +65,10 @@ case " $* ${MAVEN_ARGS:-} " in
   *" -T"* | *" --threads"* | *test.excludedGroups=none* | *" deploy "*) ;;
   *) set -- -T3 "$@" ;;
 esac
+# With the serial collector, compiling takes a sixth less processor time. The JVM refuses two collectors, so it is not
+# set if the user may have chosen one.
+case "${MAVEN_OPTS:-} ${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-} $(cat /etc/mavenrc /usr/local/etc/mavenrc ~/.mavenrc 2>/dev/null || true)" in
+  *GC* | *@* | *OptionsFile*) ;;
+  *) export MAVEN_OPTS="${MAVEN_OPTS:-} -XX:+UseSerialGC" ;;
+esac
 exec "$maven" "$@"
