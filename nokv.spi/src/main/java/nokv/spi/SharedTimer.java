@@ -99,7 +99,7 @@ final class SharedTimer implements Timer, AutoCloseable {
     task.scheduled = THREAD.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
     if (closed) {
       task.cancel();
-      throw new RejectedExecutionException("the environment was closed");
+      throw new TaskGroup.EnvironmentClosedException();
     }
     return task;
   }

@@ -17,6 +17,15 @@ final class TaskGroup implements Executor {
   private final AtomicLong tasks = new AtomicLong();
   private volatile boolean closed;
 
+  /** The refusal of a task after the close. */
+  static final class EnvironmentClosedException extends RejectedExecutionException {
+    private static final long serialVersionUID = 1;
+
+    EnvironmentClosedException() {
+      super("the environment was closed");
+    }
+  }
+
   TaskGroup(Executor threads) {
     this.threads = threads;
   }
@@ -28,12 +37,14 @@ final class TaskGroup implements Executor {
     tasks.incrementAndGet();
     if (closed) {
       end();
-      throw new RejectedExecutionException("the environment was closed");
+      throw new EnvironmentClosedException();
     }
     try {
       threads.execute(() -> {
         try {
           ScopedValue.where(CURRENT, this).run(task);
+        } catch (EnvironmentClosedException e) {
+          // The task has tried to start its next step during the close. That is how periodic work ends.
         } finally {
           end();
         }

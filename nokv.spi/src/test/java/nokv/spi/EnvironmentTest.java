@@ -1,5 +1,6 @@
 package nokv.spi;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -58,6 +59,23 @@ class EnvironmentTest {
       assertTrue(other.await(30, TimeUnit.SECONDS));
       assertFalse(fired.get());
     }
+  }
+
+  @Test
+  void aTaskThatCannotContinueAfterClosingEndsQuietlyButOtherFailuresAreReported() {
+    var group = new TaskGroup(Runnable::run);
+    var timer = new SharedTimer(group);
+    assertThrows(RejectedExecutionException.class, () -> group.execute(() -> {
+      throw new RejectedExecutionException("a queue is full");
+    }));
+    assertDoesNotThrow(() -> group.execute(() -> {
+      timer.close();
+      timer.schedule(Duration.ofHours(1), () -> {});
+    }));
+    assertDoesNotThrow(() -> group.execute(() -> {
+      group.close();
+      group.execute(() -> {});
+    }));
   }
 
   @Test
