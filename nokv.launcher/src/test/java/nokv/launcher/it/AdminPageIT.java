@@ -41,8 +41,10 @@ final class AdminPageIT {
       assertTrue(figures.size() > 20, shown);
       for (var figure : figures) {
         String name = figure.getString("name");
-        assertEquals(stats.getDouble(name), figure.getDouble("value"),
-            Math.abs(stats.getDouble(name) - before.getDouble(name)), name);
+        double least = Math.min(before.getDouble(name), stats.getDouble(name));
+        double most = Math.max(before.getDouble(name), stats.getDouble(name));
+        double value = figure.getDouble("value");
+        assertTrue(least <= value && value <= most, name + " is " + value + ", not from " + least + " to " + most);
       }
 
       browser.await("document.querySelector('.headline dd').textContent === '51'");

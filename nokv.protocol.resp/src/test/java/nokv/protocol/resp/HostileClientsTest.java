@@ -329,7 +329,7 @@ final class HostileClientsTest {
         deaf.add(client);
         client.send("GET large\r\n".repeat(50));
       }
-      for (int i = 0; i < 5; i++) readsWholeUnlessPaused(served, large);
+      for (int i = 0; i < 5; i++) assertEquals(large.length() + 13, other.call("GET large").length());
       Await.result("five clients are closed while another one is served", () -> {
         isServed(other, 1);
         return served.figure("connections_evicted");
@@ -337,18 +337,6 @@ final class HostileClientsTest {
     } finally {
       closeAll(deaf);
     }
-  }
-
-  /** A client counts as idle after a second, also if a garbage collection has stopped this process for that long. */
-  private static void readsWholeUnlessPaused(TestServer served, String large) throws Exception {
-    Await.until("a reading client gets its whole reply", () -> {
-      try (var reader = served.client()) {
-        long start = System.nanoTime();
-        boolean whole = reader.call("GET large").length() == large.length() + 13;
-        assertTrue(whole || System.nanoTime() - start >= 1_000_000_000, "a reading client was closed");
-        return whole;
-      }
-    });
   }
 
   @Test
