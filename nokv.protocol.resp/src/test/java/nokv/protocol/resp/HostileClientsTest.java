@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -13,6 +14,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
+import nokv.testkit.ManualClock;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Test;
 
@@ -336,6 +338,29 @@ final class HostileClientsTest {
       }, closed -> closed >= 5);
     } finally {
       closeAll(deaf);
+    }
+  }
+
+  @Test
+  void aPauseOfTheServerDoesNotCountAsTimeInWhichAReplyIsUnread() throws Exception {
+    var clock = ManualClock.running();
+    var timer = new ManualClock();
+    try (var served = TestServer.withTime(clock, timer); var client = served.client()) {
+      String large = "x".repeat(16 << 20);
+      assertEquals("+OK\r\n", client.call("SET large " + large));
+      assertEquals("+OK\r\n", client.call("CONFIG SET maxmemory-clients 1mb"));
+      client.send("GET large\r\n");
+      Await.result("the reply begins", () -> client.socket().getInputStream().available(), bytes -> bytes > 0);
+      Thread.sleep(200); // lets the socket fill, so that nothing is sent after the pause
+      clock.advance(Duration.ofSeconds(10));
+      timer.advance(Duration.ofSeconds(1));
+      assertEquals(large.length() + 13, client.reply().length());
+
+      client.send("GET large\r\n");
+      Await.result("the client is closed while the server runs", () -> {
+        timer.advance(Duration.ofSeconds(1));
+        return served.figure("connections_evicted");
+      }, closed -> closed == 1);
     }
   }
 

@@ -13,10 +13,12 @@ import nokv.protocol.resp.commands.data.Modules;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.server.admin.AllCommands;
 import nokv.protocol.resp.settings.RespOptions;
+import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
+import nokv.spi.Timer;
 import nokv.spi.Topology;
 import nokv.testkit.RawClient;
 
@@ -96,6 +98,16 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
     var config = NodeConfig.embedded("unused");
     for (int i = 0; i < options.length; i += 2) config = config.with("resp", options[i], options[i + 1]);
     return open(store, shared, ownsStore, config);
+  }
+
+  /** Starts a server whose clock and timer the test advances separately. */
+  static TestServer withTime(Clock clock, Timer timer) {
+    var threads = Environment.system(2, 64 << 20, new MetricRegistry());
+    Environment real = threads.environment();
+    var manual = new Environment(clock, real.io(), real.background(), timer, real.random(), real.memory(),
+        real.metrics());
+    return open(NoKV.options().vfs("mem").set("engine.sync", "none").open(), false, true,
+        NodeConfig.embedded("unused"), new Environment.Owned(manual, threads));
   }
 
   /** Starts a server whose caches use nearly the whole heap, so that the memory for clients is at its minimum. */

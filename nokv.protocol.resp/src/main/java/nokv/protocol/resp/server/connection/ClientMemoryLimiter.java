@@ -51,8 +51,11 @@ public final class ClientMemoryLimiter {
   static final int LARGE_ARGUMENT_BYTES = 1 << 20;
   /** The argument as received, and its copy in the record that is written. */
   private static final int COPIES_PER_ARGUMENT = 2;
-  /** An idle client may be closed after this time if others wait for its memory. */
-  private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+  /**
+   * A client that is idle for a second may be closed if others need its memory. That time is counted in ticks, not by
+   * the clock: a pause of the process or the machine, in which no client can read, then counts as one tick at most.
+   */
+  static final int TICKS_PER_SECOND = 4;
   private static final long WAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /** The memory usage of one connection. Changed on its event loop, read by all threads. */
@@ -62,15 +65,15 @@ public final class ClientMemoryLimiter {
     private volatile long unread;
     private volatile long reserved;
     /** When the client last sent or read something; recorded only while it holds much memory. */
-    private volatile long lastActiveNanos;
+    private volatile long lastActiveTick;
     private long keptBytes;
 
     void markActive() {
-      lastActiveNanos = clock.nanos();
+      lastActiveTick = ticks.get();
     }
 
-    boolean isIdle(long sinceNanos) {
-      return lastActiveNanos - sinceNanos < 0;
+    boolean isIdle() {
+      return ticks.get() - lastActiveTick > TICKS_PER_SECOND;
     }
 
     /** Adds to what the connection keeps, or subtracts if negative. Returns false if there is no room. */
@@ -175,6 +178,7 @@ public final class ClientMemoryLimiter {
   private final AtomicLong reserved = new AtomicLong();
   private final AtomicLong replying = new AtomicLong();
   private final AtomicLong kept = new AtomicLong();
+  private final AtomicLong ticks = new AtomicLong();
   private final ThreadLocal<ReadReservation> threadReservation = ThreadLocal.withInitial(ReadReservation::new);
   private final Queue<MemoryWait> waits = new ArrayDeque<>();
   private volatile boolean hasWaits;
@@ -355,13 +359,18 @@ public final class ClientMemoryLimiter {
     }
   }
 
+  /** Counts a tick. Returns true if it completes a second. */
+  boolean tick() {
+    return ticks.incrementAndGet() % TICKS_PER_SECOND == 0;
+  }
+
   /** Called once a second: ends waits that last too long, and closes idle clients whose memory others wait for. */
   void enforceTimeouts() {
     long now = clock.nanos();
     if (held.get() > heldLimit()) enforceLimit(null);
     if (!hasWaits) return;
     for (Connection each : connections.all())
-      if (each.isIdleHoldingMemory(now - IDLE_NANOS)) each.eventLoop().execute(each::evict);
+      if (each.isIdleHoldingMemory()) each.eventLoop().execute(each::evict);
     List<MemoryWait> refused = new ArrayList<>();
     synchronized (waits) {
       for (MemoryWait first; (first = waits.peek()) != null && now - first.sinceNanos > WAIT_TIMEOUT_NANOS;) {
@@ -400,11 +409,10 @@ public final class ClientMemoryLimiter {
    */
   private @Nullable Connection findLargestClient(@Nullable EventLoop here) {
     long part = heldLimit() / Math.max(1, connections.size());
-    long idleSince = clock.nanos() - IDLE_NANOS;
     Connection greatest = null;
     long most = 0;
     for (Connection each : connections.all()) {
-      long bytes = each.idleBytes(idleSince);
+      long bytes = each.idleBytes();
       if (bytes <= part || each.isDraining()) continue;
       long weight = each.eventLoop().equals(here) ? 2 * bytes : bytes;
       if (weight <= most) continue;

@@ -214,16 +214,16 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   }
 
   /** Returns the memory that stays in use until the client acts. Thread-safe. */
-  long idleBytes(long idleSince) {
-    boolean idle = memoryUsage.isIdle(idleSince);
+  long idleBytes() {
+    boolean idle = memoryUsage.isIdle();
     return memoryUsage.requestBytes(blockedRequest == null && !(idle && dispatcher.isPaused()))
         + (idle ? memoryUsage.unreadBytes() : 0);
   }
 
   /** Returns true if the client is idle while holding memory that others may wait for. Thread-safe. */
-  boolean isIdleHoldingMemory(long idleSince) {
+  boolean isIdleHoldingMemory() {
     return (memoryUsage.isReserved() || memoryUsage.unreadBytes() > ClientMemoryLimiter.LARGE_ARGUMENT_BYTES)
-        && memoryUsage.isIdle(idleSince)
+        && memoryUsage.isIdle()
         && (!dispatcher.isExecuting() || blockedRequest != null || dispatcher.isPaused());
   }
 

@@ -11,14 +11,15 @@ import nokv.spi.PeriodicTask;
  * connections once a second, so requests have no extra cost and a timeout is up to a second late.
  */
 public final class IdleClientReaper {
-  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration TICK = Duration.ofSeconds(1).dividedBy(ClientMemoryLimiter.TICKS_PER_SECOND);
 
   private IdleClientReaper() {}
 
   /** Starts the checks. */
   public static PeriodicTask start(Connections connections, ClientMemoryLimiter memory, FileDescriptorLimit descriptors,
       ServerSettings settings, Environment environment) {
-    return PeriodicTask.start(environment, "idle clients", CHECK_INTERVAL, () -> {
+    return PeriodicTask.start(environment, "idle clients", TICK, () -> {
+      if (!memory.tick()) return;
       long timeoutSeconds = settings.number("timeout");
       long since = environment.clock().nanos() - TimeUnit.SECONDS.toNanos(timeoutSeconds);
       if (timeoutSeconds > 0) for (Connection each : connections.all()) each.closeIfIdle(since);
