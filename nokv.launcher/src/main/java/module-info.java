@@ -12,6 +12,7 @@ module nokv.launcher {
   requires info.picocli;
   requires java.logging;
   requires java.management;
+  requires jdk.management;
   requires org.jline.reader;
   requires org.slf4j;
 

@@ -61,6 +61,7 @@ final class NodeServices {
       CompilerPriority.lower();
     }
     var threads = process.register(ProcessEnvironment.ofServer(config, plugins, new MetricRegistry()));
+    HeapGrowth.limit(threads.environment());
     for (String warning : PluginLoader.missingFolders()) {
       threads.environment().events().report(EventLog.Level.WARNING, "option-unused", warning);
     }

@@ -1,0 +1,72 @@
+package nokv.launcher;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import com.sun.management.HotSpotDiagnosticMXBean;
+import java.io.File;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Goal: G1 may grow the heap only for live objects. Method: a JVM that marks only on request prints its ratio after
+ * each step. {@code MemoryIT} measures the effect on a server.
+ */
+final class HeapGrowthTest {
+  @Test
+  void theRatioAppliesOnlyWhileObjectsThatSurvivedAMarkingFillTheHeap() throws IOException {
+    assertEquals(List.of("empty 0", "filled 0", "marked 40", "collected 0"), ratios("-XX:+UseG1GC"));
+  }
+
+  @Test
+  void theUsersRatioAndThatOfAnotherCollectorStay() throws IOException {
+    assertEquals(List.of("empty 30", "filled 30", "marked 30", "collected 30"),
+        ratios("-XX:+UseG1GC", "-XX:MinHeapFreeRatio=30"));
+    assertEquals(List.of("empty 40", "filled 40", "marked 40", "collected 40"), ratios("-XX:+UseSerialGC", "-Xmn8m"));
+  }
+
+  private static List<String> ratios(String... options) throws IOException {
+    String path = String.join(File.pathSeparator, System.getProperty("java.class.path"),
+        System.getProperty("jdk.module.path", ""), "target/test-classes");
+    var command = new ArrayList<>(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        "-XX:InitiatingHeapOccupancyPercent=100", "-XX:-G1UseAdaptiveIHOP", "-XX:+ExplicitGCInvokesConcurrent",
+        "-Xms100m", "-Xmx100m", "-cp", path));
+    command.addAll(List.of(options));
+    command.add(Steps.class.getName());
+    Process jvm = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    try (var output = jvm.inputReader()) {
+      return output.lines().toList();
+    } finally {
+      jvm.destroyForcibly();
+    }
+  }
+
+  /** Fills its heap with an array that is so large that it is old at once. */
+  static final class Steps {
+    static byte[] cache = {};
+    private final ManualClock clock = new ManualClock();
+
+    void main() {
+      HeapGrowth.limit(clock.environment());
+      print("empty");
+      cache = new byte[70 << 20];
+      print("filled");
+      System.gc();
+      print("marked");
+      cache = new byte[0];
+      System.gc();
+      print("collected");
+    }
+
+    private void print(String step) {
+      clock.advance(Duration.ofSeconds(2));
+      var jvm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
+      System.out.println(step + " " + jvm.getVMOption("MinHeapFreeRatio").getValue());
+    }
+  }
+}
