@@ -44,8 +44,12 @@ final class ProcessCommands {
     result.put("processes", describe(answers));
     List<Long> silent = ids.get().stream().filter(store -> !answers.containsKey(store)).toList();
     if (!silent.isEmpty()) result.put("stores_that_do_not_answer", silent);
-    long lacking = votersByRegion(answers).values().stream().filter(voters -> voters < replicas.getAsInt()).count();
+    Map<Long, Integer> regions = votersByRegion(answers);
+    long lacking = regions.values().stream().filter(voters -> voters < replicas.getAsInt()).count();
     if (lacking > 0) result.put("regions_with_too_few_replicas", lacking);
+    if (lacking > 0 || regions.isEmpty() || !silent.isEmpty()) {
+      result.put("warning", "stores or replicas are missing; do not stop or empty another store");
+    }
     return result;
   }
 

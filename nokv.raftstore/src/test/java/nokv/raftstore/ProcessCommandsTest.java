@@ -1,7 +1,9 @@
 package nokv.raftstore;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.Map;
@@ -24,6 +26,21 @@ final class ProcessCommandsTest {
     assertEquals(1L, lackingBeside(StoreStatus.getDefaultInstance()));
     assertEquals(1L, lackingBeside(withPeer(2, true)));
     assertNull(lackingBeside(withPeer(2, false)));
+  }
+
+  @Test
+  void theOperatorIsWarnedUntilEveryStoreAnswersAndEveryReplicaVotes() {
+    StoreStatus empty = StoreStatus.getDefaultInstance();
+    assertTrue(warns(Map.of(1L, withPeer(1, false), 2L, empty), 2));
+    assertTrue(warns(Map.of(1L, withPeer(1, false), 2L, withPeer(2, true)), 2));
+    assertTrue(warns(Map.of(1L, empty, 2L, empty), 2));
+    assertTrue(warns(Map.of(1L, withPeer(1, false)), 1));
+    assertFalse(warns(Map.of(1L, withPeer(1, false), 2L, withPeer(2, false)), 2));
+    assertFalse(warns(Map.of(1L, withPeer(1, false), 2L, empty), 1));
+  }
+
+  private static boolean warns(Map<Long, StoreStatus> answers, int replicas) {
+    return ProcessCommands.list(() -> answers, () -> List.of(1L, 2L), () -> replicas).containsKey("warning");
   }
 
   private static Object lackingBeside(StoreStatus second) {
