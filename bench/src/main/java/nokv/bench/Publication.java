@@ -2,6 +2,7 @@ package nokv.bench;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 
@@ -39,8 +40,15 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
     return failed;
   }
 
+  /** Returns the lowest and the highest ratio, so that the choice of a row hides no loss; "" for a single one. */
+  private static String ratioRange(Table table) {
+    List<String> ratios = table.rows().stream().map(row -> row.get(3)).filter(ratio -> ratio.matches("[0-9.]+"))
+        .sorted(Comparator.comparingDouble(Double::parseDouble)).toList();
+    return ratios.size() < 2 ? "" : " " + ratios.getFirst() + "–" + ratios.getLast();
+  }
+
   private String summary() throws IOException {
-    var summary = new Table(List.of("per second", "compared", "NoKV", "other", "ratio", "table"));
+    var summary = new Table(List.of("per second", "compared", "NoKV", "other", "ratio", "table, its ratios"));
     var namesByOrigin = new LinkedHashMap<String, List<String>>();
     for (PublishedTable published : tables) {
       String block = manual.read(published.name());
@@ -50,7 +58,8 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
       String compared = table.header().get(1) + " / " + table.header().get(2);
       for (List<String> row : table.rows()) {
         String words = published.headlines().get(row.getFirst());
-        if (words != null) summary.rows().add(List.of(words, compared, row.get(1), row.get(2), row.get(3), name));
+        if (words == null) continue;
+        summary.rows().add(List.of(words, compared, row.get(1), row.get(2), row.get(3), name + ratioRange(table)));
       }
       namesByOrigin.computeIfAbsent(block.lines().toList().getLast(), _ -> new ArrayList<>()).add(name);
     }

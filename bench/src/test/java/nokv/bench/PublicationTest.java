@@ -76,7 +76,7 @@ final class PublicationTest {
         before
         <!--bench:summary-->
 
-        | per second | compared | NoKV | other | ratio | table |
+        | per second | compared | NoKV | other | ratio | table, its ratios |
         |---|---|---|---|---|---|
         | writes | NoKV / peer | 3 | 2 | 1.50 | `a` |
         | writes | NoKV / peer | 1 | 2 | 0.50 | `b` |
@@ -89,6 +89,18 @@ final class PublicationTest {
         <!--/bench:summary-->
         after
         """, Files.readString(pages.readme().file()));
+  }
+
+  @Test
+  void theReadmeShowsTheRatiosOfRowsThatItLeavesOut() throws Exception {
+    Report report = report(3, 1);
+    Map.of("worst", 100.0, "best", 0.5, "failed", 0.0).forEach((row, peer) -> {
+      report.add(row, "nokv", Map.of(Report.RATE, 6.0));
+      report.add(row, "peer", Map.of(Report.RATE, peer));
+    });
+    var pages = publication(block("summary"));
+    pages.publish(TABLES, "new", _ -> report.markdown());
+    assertTrue(pages.readme().read("summary").contains("| 3.00 | `a` 0.06–12.00 |"));
   }
 
   @Test
