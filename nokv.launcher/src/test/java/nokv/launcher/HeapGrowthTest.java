@@ -3,14 +3,12 @@ package nokv.launcher;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
-import java.io.File;
-import java.io.IOException;
 import java.lang.management.ManagementFactory;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import nokv.testkit.ManualClock;
+import nokv.testkit.Program;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -19,31 +17,24 @@ import org.junit.jupiter.api.Test;
  */
 final class HeapGrowthTest {
   @Test
-  void theRatioAppliesOnlyWhileObjectsThatSurvivedAMarkingFillTheHeap() throws IOException {
+  void theRatioAppliesOnlyWhileObjectsThatSurvivedAMarkingFillTheHeap() throws Exception {
     assertEquals(List.of("empty 0", "filled 0", "marked 40", "collected 0"), ratios("-XX:+UseG1GC"));
   }
 
   @Test
-  void theUsersRatioAndThatOfAnotherCollectorStay() throws IOException {
+  void theUsersRatioAndThatOfAnotherCollectorStay() throws Exception {
     assertEquals(List.of("empty 30", "filled 30", "marked 30", "collected 30"),
         ratios("-XX:+UseG1GC", "-XX:MinHeapFreeRatio=30"));
     assertEquals(List.of("empty 40", "filled 40", "marked 40", "collected 40"), ratios("-XX:+UseSerialGC", "-Xmn8m"));
   }
 
-  private static List<String> ratios(String... options) throws IOException {
-    String path = String.join(File.pathSeparator, System.getProperty("java.class.path"),
-        System.getProperty("jdk.module.path", ""), "target/test-classes");
-    var command = new ArrayList<>(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+  private static List<String> ratios(String... options) throws Exception {
+    var command = new ArrayList<>(List.of(Program.jdkTool("java"),
         "-XX:InitiatingHeapOccupancyPercent=100", "-XX:-G1UseAdaptiveIHOP", "-XX:+ExplicitGCInvokesConcurrent",
-        "-Xms100m", "-Xmx100m", "-cp", path));
+        "-Xms100m", "-Xmx100m", "-cp", System.getProperty("java.class.path")));
     command.addAll(List.of(options));
     command.add(Steps.class.getName());
-    Process jvm = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
-    try (var output = jvm.inputReader()) {
-      return output.lines().toList();
-    } finally {
-      jvm.destroyForcibly();
-    }
+    return Program.run(new ProcessBuilder(command)).successfulOutput().lines().toList();
   }
 
   /** Fills its heap with an array that is so large that it is old at once. */
