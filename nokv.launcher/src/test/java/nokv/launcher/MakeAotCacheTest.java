@@ -98,7 +98,9 @@ final class MakeAotCacheTest {
     Path home = distribution("nokv");
     Files.writeString(home.resolve("bin/nokv-launcher"), STAND_IN + "echo 1 >owner\n");
     var builder = new ProcessBuilder(home + "/bin/make-aot-cache", home + "/nokv.aot", "the key");
-    assertEquals(1, Program.run(builder).code());
+    Program.Result result = Program.run(builder);
+    assertEquals(1, result.code());
+    assertTrue(result.errors().contains("another build"), result.errors());
     assertEquals(Set.of("bin", "nokv.aot.new"), names(home));
   }
 
