@@ -29,6 +29,7 @@ import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
+import nokv.service.Failures;
 import nokv.spi.Backup;
 import nokv.spi.BackupChain;
 import nokv.spi.Command;
@@ -374,7 +375,7 @@ final class UnfinishedMarkTest {
     for (String backup : List.of("later", "full")) {
       StoredFiles.flipBit(shared.disk, backup + "/000001.sst", 20);
       String[] chain = backup.equals("full") ? new String[] {"full"} : new String[] {"full", "later"};
-      String message = assertThrows(CorruptException.class, () -> restore(TARGET, 0, chain)).getMessage();
+      String message = Failures.describe(assertThrows(CorruptException.class, () -> restore(TARGET, 0, chain)));
       assertTrue(message.startsWith(backup) && message.contains("another copy") && !message.contains("Run "), message);
     }
   }

@@ -142,8 +142,10 @@ final class ExportedTables implements TableExport {
       // The table belongs to no store that could be checked or repaired.
       String message = String.valueOf(e.getMessage());
       if (!message.startsWith(path)) throw e;
-      throw new CorruptException(message.replace(TableReader.REMEDY,
-          "Use another copy of this file, or another backup or export."), e);
+      var reworded = new CorruptException(message.replace(TableReader.REMEDY,
+          "Use another copy of this file, or another backup or export."));
+      reworded.addSuppressed(e); // commands would print a cause, with its advice
+      throw reworded;
     }
   }
 
