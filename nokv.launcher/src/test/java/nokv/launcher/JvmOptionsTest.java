@@ -5,8 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import nokv.testkit.Program;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -23,6 +25,22 @@ final class JvmOptionsTest {
       "check, JDK_JAVA_OPTIONS, -XX:+UseParallelGC, ''", "serve, NOKV_OPTS, @options, ''"})
   void theJvmGetsOneCollectorAndCachesNoMachineCode(String command, String variable, String value, String collector)
       throws Exception {
+    List<String> options = options(command, variable, value);
+    assertEquals(collector, String.join(" ", options.stream().filter(each -> each.matches("-XX:.Use\\w+GC")).toList()));
+    assertTrue(options.contains("-XX:-AOTAdapterCaching"));
+  }
+
+  @Test
+  void aBurstOfGarbageGrowsTheHeapByLessThanATenth() throws Exception {
+    var command = new ArrayList<>(List.of(Program.jdkTool("java")));
+    options("serve", "NOKV_OPTS", "").stream().filter(each -> each.startsWith("-XX:")).forEach(command::add);
+    command.addAll(List.of("-Xms128m", "-Xmx8g", "-Xmn16m", "-XX:G1HeapRegionSize=1m",
+        "-cp", System.getProperty("java.class.path"), Burst.class.getName()));
+    double growth = Double.parseDouble(Program.run(new ProcessBuilder(command)).successfulOutput().strip());
+    assertTrue(growth < 1.1, () -> "the heap has grown by a factor of " + growth);
+  }
+
+  private List<String> options(String command, String variable, String value) throws Exception {
     Path bin = Files.createDirectories(home.resolve("bin"));
     Files.copy(Path.of("src/main/dist/bin/nokv-launcher"), bin.resolve("nokv-launcher"));
     Files.writeString(bin.resolve("find-jdk.sh"), "JAVA_HOME=$home");
@@ -32,8 +50,17 @@ final class JvmOptionsTest {
     builder.environment().keySet().retainAll(List.of("PATH"));
     builder.environment().put("NOKV_AOT", "");
     builder.environment().put(variable, value);
-    List<String> options = Program.run(builder).successfulOutput().lines().toList();
-    assertEquals(collector, String.join(" ", options.stream().filter(each -> each.matches("-XX:.Use\\w+GC")).toList()));
-    assertTrue(options.contains("-XX:-AOTAdapterCaching"));
+    return Program.run(builder).successfulOutput().lines().toList();
+  }
+
+  /** Allocates 200 MB, of which the last one is live, and prints by which factor the heap has grown. */
+  static final class Burst {
+    static final byte[][] RECENT = new byte[10_000][];
+
+    void main() {
+      double before = (double) Runtime.getRuntime().totalMemory();
+      for (int i = 0; i < 2_000_000; i++) RECENT[i % RECENT.length] = new byte[88];
+      System.out.println(Runtime.getRuntime().totalMemory() / before);
+    }
   }
 }
