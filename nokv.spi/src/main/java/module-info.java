@@ -9,6 +9,7 @@ module nokv.spi {
   exports nokv.spi;
   exports nokv.spi.assembly to nokv.launcher, nokv.service;
   exports nokv.spi.feed;
+  exports nokv.spi.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
   exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.service;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
