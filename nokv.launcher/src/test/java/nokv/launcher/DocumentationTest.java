@@ -25,7 +25,7 @@ final class DocumentationTest {
   private static final Pattern HEADING = Pattern.compile("(?m)^#+ +(.+)$");
   /** Names in other products, and names that stand for any. */
   private static final String FOREIGN = """
-      InternalKeyKind kMinOverlappingRatio addBulk ReJSON XxxProvider
+      InternalKeyKind kMinOverlappingRatio addBulk ReJSON XxxProvider failoverDetector
       Cache Stores timestampedKeyValueStoreBuilder timestampedKeyValueStoreWithHeadersBuilder
       """;
 
