@@ -45,6 +45,8 @@ final class Candidate implements NodeRole {
   }
 
   private void vote(Message.VoteResponse response) {
+    // A pre-vote is granted for the next term. One for this term answers an earlier campaign.
+    if (pre && !response.rejected() && response.term() == node.term()) return;
     votes.putIfAbsent(response.from(), !response.rejected());
     switch (node.configuration().quorum().voteResult(votes)) {
       case WON -> {

@@ -136,7 +136,7 @@ final class Leader implements NodeRole {
       case Message.AppendResponse response -> {
         peer.recentlyActive(true);
         if (response.rejected()) onAppendRejected(peer, response);
-        else onAppendAcknowledged(peer, response.index());
+        else if (!response.onlyAnnouncesTerm()) onAppendAcknowledged(peer, response.index());
       }
       case Message.HeartbeatResponse response -> onHeartbeatResponse(peer, response.round());
       default -> {}
@@ -297,13 +297,14 @@ final class Leader implements NodeRole {
     if (peer != null && peer.state() == Progress.State.REPLICATE) peer.becomeProbe();
   }
 
-  void snapshotSent(long id, boolean sent) {
+  void snapshotEnded(long id) {
     var peer = peers.find(id);
     if (peer == null || peer.state() != Progress.State.SNAPSHOT) return;
-    if (!sent) peer.snapshotFailed();
+    // Probes after the snapshot even if that has failed. A peer refuses a snapshot whose entries it has, and only an
+    // append finds that out.
     peer.becomeProbe();
     // If the snapshot was sent, the peer's acknowledgement resumes replication. If it failed, the next heartbeat
-    // response triggers a retry.
+    // response triggers the probe.
     peer.pause();
   }
 

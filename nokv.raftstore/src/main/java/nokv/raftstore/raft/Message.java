@@ -41,6 +41,11 @@ public sealed interface Message {
     static AppendResponse accepted(long from, long to, long term, long index) {
       return new AppendResponse(from, to, term, index, false, 0, 0);
     }
+
+    /** Returns true for the response to a message of an earlier term, which says nothing about the sender's log. */
+    boolean onlyAnnouncesTerm() {
+      return !rejected && index == 0;
+    }
   }
 
   /**

@@ -111,11 +111,6 @@ final class Progress {
     sentCommit = index;
   }
 
-  /** Records that the snapshot failed; probing restarts after {@code match}. */
-  void snapshotFailed() {
-    pendingSnapshot = 0;
-  }
-
   /** Records an append of {@code entries} entries, starting at {@code next}. */
   void sent(int entries, long bytes) {
     switch (state) {

@@ -418,9 +418,9 @@ public final class RaftNode {
     if (role instanceof Leader leading) leading.unreachable(peer);
   }
 
-  /** Reports the result of sending a snapshot to a peer. */
-  public void reportSnapshot(long peer, boolean sent) {
-    if (role instanceof Leader leading) leading.snapshotSent(peer, sent);
+  /** Reports that the transfer of a snapshot to a peer has ended, with or without success. */
+  public void reportSnapshot(long peer) {
+    if (role instanceof Leader leading) leading.snapshotEnded(peer);
   }
 
   // Output

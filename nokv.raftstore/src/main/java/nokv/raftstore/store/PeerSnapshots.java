@@ -82,7 +82,7 @@ final class PeerSnapshots {
     prepared = null;
     if (taken == null || to == null || taken.snapshot != install.snapshot()) {
       if (taken != null) taken.pinned.pin().close();
-      loop.post(() -> report(install.to(), false));
+      loop.post(() -> report(install.to()));
       return;
     }
     peers.snapshotQueue.onSending();
@@ -94,19 +94,19 @@ final class PeerSnapshots {
     peers.snapshotQueue.onSent();
     long id = to.getPeerId();
     if (error == null) {
-      report(id, true);
+      report(id);
       return;
     }
     if (peers.snapshotQueue.isTimeToLog(to.getStoreId(), loop.ticks())) {
       LOG.info("cannot send a snapshot of region {} to store {}, will retry: {}", peer.region().getId(),
           to.getStoreId(), Stages.cause(error).getMessage());
     }
-    loop.postLater(RETRY_DELAY, () -> report(id, false));
+    loop.postLater(RETRY_DELAY, () -> report(id));
   }
 
-  private void report(long to, boolean arrived) {
+  private void report(long to) {
     if (peer.isClosed()) return;
-    peer.node.reportSnapshot(to, arrived);
+    peer.node.reportSnapshot(to);
     peer.scheduleWork();
   }
 

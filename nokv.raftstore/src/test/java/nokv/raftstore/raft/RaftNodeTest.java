@@ -156,4 +156,45 @@ class RaftNodeTest {
     assertEquals(LogEntry.Kind.CHANGE, storage.entry(2).kind());
     assertEquals(LogEntry.Kind.DATA, storage.entry(3).kind());
   }
+
+  /** Returns the leader of term 3, whose log begins after entry 5. */
+  private RaftNode leaderWithTruncatedLog() {
+    var snapshot = new SnapshotMetadata(5, 2, THREE, DATA);
+    storage.store(new HardState(2, 1, 5), snapshot, List.of());
+    storage.applied(snapshot);
+    var options = new RaftOptions(1, 10, 1, false, true, false, false, false, true, 1 << 20, 1 << 20, 1 << 20, 16, 0);
+    return elected(new RaftNode(options, storage, 5, new Random(1)));
+  }
+
+  @Test
+  void theResponseToAnAppendOfAnEarlierTermCausesNoSnapshot() {
+    var node = leaderWithTruncatedLog();
+    node.step(Message.AppendResponse.accepted(2, 1, 3, 0));
+    assertEquals(List.of(), work(node));
+  }
+
+  @Test
+  void aPeerIsProbedBeforeItGetsAnotherSnapshot() {
+    var node = leaderWithTruncatedLog();
+    for (int attempt = 0; attempt < 2; attempt++) {
+      node.step(new Message.AppendResponse(2, 1, 3, 5, true, 0, 0));
+      assertInstanceOf(Message.InstallSnapshot.class, work(node).getFirst());
+      node.reportSnapshot(2);
+      node.step(new Message.HeartbeatResponse(2, 1, 3, 0));
+      assertEquals(5, assertInstanceOf(Message.Append.class, work(node).getFirst()).previousIndex());
+    }
+    node.step(Message.AppendResponse.accepted(2, 1, 3, 6));
+    assertEquals(6, node.committed());
+  }
+
+  @Test
+  void aPreVoteOfAnEarlierCampaignStartsNoElection() {
+    var node = node(THREE, false, new HardState(2, 1, 0));
+    node.campaign(CampaignType.PRE);
+    work(node);
+    node.step(new Message.VoteResponse(2, 1, 2, true, false));
+    assertEquals(2, node.term());
+    node.step(new Message.VoteResponse(2, 1, 3, true, false));
+    assertEquals(3, node.term());
+  }
 }

@@ -130,7 +130,7 @@ final class RaftSimulation {
       case 0 -> raft.transferLeadership(other);
       case 1 -> raft.forgetLeader();
       case 2 -> raft.reportUnreachable(other);
-      case 3, 4 -> raft.reportSnapshot(other, random.nextBoolean());
+      case 3, 4 -> raft.reportSnapshot(other);
       case 5 -> raft.campaign();
       case 6, 7, 8 -> {
         if (changes) propose(raft, change());
@@ -172,7 +172,7 @@ final class RaftSimulation {
 
   private void send(Message message) {
     if (!calm && random.nextDouble() < loss) {
-      reportSnapshot(message, false);
+      reportSnapshot(message);
       return;
     }
     int copies = calm || random.nextInt(20) > 0 ? 1 : 2;
@@ -196,17 +196,17 @@ final class RaftSimulation {
     var node = nodes.get((int) message.to() - 1);
     boolean arrives = node.isUp() && message.from() != cutOff && message.to() != cutOff;
     if (arrives) node.step(message);
-    reportSnapshot(message, arrives);
+    reportSnapshot(message);
   }
 
   /**
-   * Reports the result of a snapshot transfer, as every transport has to. Until then the leader sends nothing to the
+   * Reports the end of a snapshot transfer, as every transport has to. Until then the leader sends nothing to the
    * peer.
    */
-  private void reportSnapshot(Message message, boolean sent) {
+  private void reportSnapshot(Message message) {
     if (!(message instanceof Message.InstallSnapshot)) return;
     var sender = nodes.get((int) message.from() - 1);
-    if (sender.isUp()) sender.raft().reportSnapshot(message.to(), sent);
+    if (sender.isUp()) sender.raft().reportSnapshot(message.to());
   }
 
   long committed() {
