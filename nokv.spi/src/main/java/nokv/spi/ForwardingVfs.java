@@ -123,6 +123,11 @@ public abstract class ForwardingVfs implements Vfs {
     }
 
     @Override
+    public boolean isCached(long position, long length) {
+      return inner.isCached(position, length);
+    }
+
+    @Override
     public void write(long position, MemorySegment source) {
       inner.write(position, source);
     }

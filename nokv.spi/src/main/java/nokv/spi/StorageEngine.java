@@ -11,6 +11,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
@@ -58,7 +59,8 @@ public interface StorageEngine extends AutoCloseable {
   }
 
   /**
-   * Announces keys that {@link #getEntry} will read soon. An engine may look them up together. Never waits for a file.
+   * Announces keys that {@link #getEntry} will read soon. An engine may look them up together, and start to load them
+   * in parallel. Never waits for the disk.
    *
    * @param family ID of the column family
    * @param keys the user keys
@@ -76,6 +78,21 @@ public interface StorageEngine extends AutoCloseable {
    */
   @Nullable
   Version find(int family, byte[] key, long version);
+
+  /**
+   * Checks for a conflict: returns the newest version of a key as {@link #find} sees it, if that is above a given one.
+   * An engine need not read the value, nor files that have only older versions. May block on reads of other files.
+   * Preview: this method may change in any release.
+   *
+   * @param version the greatest version to ignore; at least 0
+   * @param family ID of the column family
+   * @param key the user key
+   * @return the newest version, of any kind; 0 if there is none above {@code version}
+   */
+  default long newestVersionAfter(long version, int family, byte[] key) {
+    Version newest = find(family, key, Timestamp.MAX);
+    return newest != null && newest.version() > version ? newest.version() : 0;
+  }
 
   /**
    * Opens a cursor over the live entries that a reader at {@code readTimestamp} sees.

@@ -133,6 +133,18 @@ public interface ValueStore extends AutoCloseable {
   byte[] read(ValuePointer pointer);
 
   /**
+   * Returns whether {@link #read} would be served from memory, like {@link VfsFile#isCached}. After false, the engine
+   * may read the value even while its segment is dropped; that read must return the value or throw. Preview: this
+   * method may change in any release.
+   *
+   * @param pointer the location
+   * @return false if the read would wait for a device or a network; by default true
+   */
+  default boolean isCached(ValuePointer pointer) {
+    return true;
+  }
+
+  /**
    * Returns true if a record is complete and its checksum matches.
    *
    * @param pointer the location

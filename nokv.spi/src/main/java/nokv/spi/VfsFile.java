@@ -32,6 +32,21 @@ public interface VfsFile extends AutoCloseable {
   int read(long position, MemorySegment target);
 
   /**
+   * Returns whether a {@link #read} would be served from memory, such as the kernel's page cache. If not, the engine
+   * reads on a thread for which no other client waits. Preview: this method may change in any release.
+   *
+   * <p>Implementers: neither wait nor throw, whatever the range and also after {@link #close}. A wrong answer costs only
+   * time: true may stall an event loop, and false takes a thread switch.
+   *
+   * @param position offset in bytes
+   * @param length length in bytes
+   * @return false if the read would wait for a device or a network; by default true
+   */
+  default boolean isCached(long position, long length) {
+    return true;
+  }
+
+  /**
    * Writes all of {@code source}. The position may be beyond the end; the gap reads as zeros. After a failure, a prefix
    * may have been written, and the rest of the range is undefined. {@link VfsException.Cause#NO_SPACE} leaves the file
    * usable.

@@ -74,6 +74,7 @@ final class OsFile implements VfsFile {
   private final String path;
   private final FileChannel channel;
   private final AsynchronousFileChannel interruptSafeChannel;
+  private final PageCacheProbe pageCache;
   private final boolean writable;
   private final Executor syncExecutor;
   private volatile boolean closed;
@@ -97,6 +98,7 @@ final class OsFile implements VfsFile {
     this.path = path;
     this.channel = channel;
     this.interruptSafeChannel = steady;
+    this.pageCache = new PageCacheProbe(channel);
     this.writable = writable;
     this.syncExecutor = syncs;
   }
@@ -165,6 +167,11 @@ final class OsFile implements VfsFile {
     } finally {
       if (interrupted) Thread.currentThread().interrupt();
     }
+  }
+
+  @Override
+  public boolean isCached(long position, long length) {
+    return pageCache.isCached(position, length);
   }
 
   @Override
@@ -290,8 +297,14 @@ final class OsFile implements VfsFile {
     checkWritable("truncate");
     allocatedBytes = Math.min(allocatedBytes, size);
     try {
-      if (size <= interruptSafeChannel.size()) interruptSafeChannel.truncate(size);
-      else write(size - 1, ZEROS.asSlice(0, 1));
+      if (size > interruptSafeChannel.size()) {
+        write(size - 1, ZEROS.asSlice(0, 1));
+        return;
+      }
+      // The probe maps the size that it has seen, and FileChannel.map would extend a file that has shrunk since.
+      synchronized (pageCache) {
+        interruptSafeChannel.truncate(size);
+      }
     } catch (IOException e) {
       throw exception("truncate to " + size + " bytes", e);
     }
@@ -351,6 +364,7 @@ final class OsFile implements VfsFile {
   @Override
   public void close() {
     closed = true;
+    pageCache.close();
     unmap(retiredWindow.getAndSet(null));
     unmap(window);
     window = null;

@@ -184,6 +184,12 @@ final class ValueLog implements ValueStore {
   }
 
   @Override
+  public boolean isCached(ValuePointer pointer) {
+    ValueLogSegment segment = segment(pointer.bucket(), pointer.segment());
+    return segment == null || segment.file.isCached(pointer.offset(), pointer.length());
+  }
+
+  @Override
   public boolean verify(ValuePointer pointer) {
     ValueLogSegment segment = segment(pointer.bucket(), pointer.segment());
     return segment != null && segment.verify(pointer);

@@ -26,6 +26,7 @@ import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.repair.LostFileDirectory;
 import nokv.engine.lsm.table.BlockCache;
+import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.table.TableReader;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
@@ -117,8 +118,8 @@ final class EngineRecovery {
     Manifest manifest = closeOnFailure(readManifest());
     var engine = new LsmEngine[1];
     // No table becomes obsolete before the engine exists.
-    var files = new TableFileManager(directory, manifest, memory.cache(), segmentRefCounts, options.verifyTables(),
-        manager -> engine[0].deleteObsoleteTables());
+    var files = new TableFileManager(directory, manifest, memory.cache(), new Fetcher(environment.syncs()),
+        segmentRefCounts, options.verifyTables(), manager -> engine[0].deleteObsoleteTables());
     List<TableAtLevel> tables = openTables(manifest, files);
     lastSequence = manifest.flushedSequence();
     Wal wal = replay(manifest);

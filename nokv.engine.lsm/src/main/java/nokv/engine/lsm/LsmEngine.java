@@ -45,12 +45,14 @@ import nokv.engine.lsm.read.ForwardCursor;
 import nokv.engine.lsm.read.KeySampler;
 import nokv.engine.lsm.read.PinnedSuperVersion;
 import nokv.engine.lsm.read.PointReader;
+import nokv.engine.lsm.read.Prefetcher;
 import nokv.engine.lsm.read.RecentVersions;
 import nokv.engine.lsm.read.ReverseCursor;
 import nokv.engine.lsm.read.RowCache;
 import nokv.engine.lsm.read.RowCacheTable;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.ValueCache;
+import nokv.engine.lsm.read.ValueReader;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.engine.lsm.wal.Wal;
@@ -62,6 +64,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.ValueStore;
 import nokv.spi.Version;
 import nokv.spi.Vfs;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
@@ -89,6 +92,7 @@ final class LsmEngine implements StorageEngine {
   private final DiskSpace space;
   private final JobScheduler scheduler;
   private final PointReader reader;
+  private final Prefetcher prefetcher;
   private final HotKeyTracker hotKeys;
   private final RowCache rowCache;
   private final ValueCache valueCache;
@@ -137,7 +141,8 @@ final class LsmEngine implements StorageEngine {
     rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), environment.io(),
         () -> apply(new EngineBatch(0)));
     valueCache = new ValueCache(tableFiles.cache(), environment.memory());
-    reader = new PointReader(values, rowCache, valueCache);
+    reader = new PointReader(new ValueReader(values, valueCache, tableFiles.fetcher(), environment.memory()), rowCache);
+    prefetcher = new Prefetcher(versions, reader, rowCache, tableFiles.fetcher());
     hotKeys = new HotKeyTracker(environment, options.keyWriteLimit());
     shadowedValues = new ShadowedValues(environment, scheduler, versions);
     var flushRate = new FlushRateEstimator(environment.clock(), memory::memtableBytes);
@@ -228,7 +233,20 @@ final class LsmEngine implements StorageEngine {
 
   @Override
   public void prefetch(int family, List<byte[]> keys) {
-    rowCache.prefetch(family, keys);
+    prefetcher.prefetch(family, keys, maxVersion(), memtableWriter.visible());
+  }
+
+  @Override
+  public long newestVersionAfter(long version, int family, byte[] key) {
+    int stripe = SuperVersion.stripe();
+    SuperVersion superVersion = versions.enter(stripe);
+    try {
+      return reader.newestVersionAfter(superVersion, family, key, version, memtableWriter.visible());
+    } catch (IllegalStateException | NoKVException e) {
+      throw readFailure(e);
+    } finally {
+      superVersion.leave(stripe);
+    }
   }
 
   @Override
@@ -270,8 +288,8 @@ final class LsmEngine implements StorageEngine {
   public EngineCursor versionsAfter(long version, int family, KeyRange range, @Nullable Pin pin) {
     PinnedSuperVersion pinned = pinOrShare(pin);
     try {
-      // A pinned cursor copies the whole range once, so its blocks are not worth caching.
-      return new AllVersionsCursor(reader, pinned, family, range, version, pin == null);
+      // A pinned cursor copies the whole range once, so its blocks are not worth caching. But a miss needs the cache.
+      return new AllVersionsCursor(reader, pinned, family, range, version, pin == null || MemoryOnly.isActive());
     } catch (RuntimeException e) {
       pinned.close();
       throw readFailure(e);
@@ -343,7 +361,7 @@ final class LsmEngine implements StorageEngine {
   public long write(EngineBatch batch) {
     CommitQueue commits = writable(commitQueue);
     admit(batch);
-    return commits.write(batch);
+    return MemoryOnly.isActive() ? MemoryOnly.callOutside(() -> commits.write(batch)) : commits.write(batch);
   }
 
   @Override
@@ -354,7 +372,7 @@ final class LsmEngine implements StorageEngine {
     } catch (BusyException | DiskFullException e) {
       return CompletableFuture.failedFuture(e);
     }
-    return commits.writeAsync(batch);
+    return MemoryOnly.isActive() ? MemoryOnly.callOutside(() -> commits.writeAsync(batch)) : commits.writeAsync(batch);
   }
 
   /**
@@ -375,7 +393,8 @@ final class LsmEngine implements StorageEngine {
 
   @Override
   public CompletionStage<Long> apply(EngineBatch batch) {
-    return writable(commitQueue).apply(batch);
+    CommitQueue commits = writable(commitQueue);
+    return MemoryOnly.isActive() ? MemoryOnly.callOutside(() -> commits.apply(batch)) : commits.apply(batch);
   }
 
   /** @throws ReadOnlyException the store was opened read-only and does not have this part */
@@ -563,6 +582,7 @@ final class LsmEngine implements StorageEngine {
     if (wal != null) parts.add(wal);
     parts.add(tableFiles::close);
     parts.add(versions);
+    parts.add(tableFiles.fetcher());
     parts.add(this::closeQueue);
     parts.add(hotKeys);
     parts.add(scheduler);

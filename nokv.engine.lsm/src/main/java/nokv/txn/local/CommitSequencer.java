@@ -9,14 +9,12 @@ import nokv.api.ClosedException;
 import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
-import nokv.api.Timestamp;
 import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Oracle;
 import nokv.spi.StorageEngine;
-import nokv.spi.Version;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
@@ -232,8 +230,8 @@ final class CommitSequencer {
     for (CommitBatch other : inFlight) {
       if (other.version() > start && other.touches(family, key)) throw conflict(family, key, other.version(), start);
     }
-    Version newest = engine.find(family, key, Timestamp.MAX);
-    if (newest != null && newest.version() > start) throw conflict(family, key, newest.version(), start);
+    long newest = engine.newestVersionAfter(start, family, key);
+    if (newest != 0) throw conflict(family, key, newest, start);
   }
 
   private void checkUnchanged(int family, KeyRange range, long start) {

@@ -141,6 +141,12 @@ final class FaultRule {
     return Pattern.compile(regex.toString(), Pattern.DOTALL);
   }
 
+  /** Returns true if the rule may delay reads of a file. */
+  boolean delaysReads(String ofPath) {
+    return action == Action.DELAY && (operation == null || operation == FileOperation.READ)
+        && path.matcher(ofPath).matches();
+  }
+
   /** Counts the operation if it matches. Returns true if the rule applies to it. */
   boolean isDue(FileOperation given, String onPath, @Nullable String orPath) {
     if (operation == null ? !action.appliesTo(given) : operation != given) return false;

@@ -294,12 +294,14 @@ public final class FaultVfs implements Vfs {
   private final class FaultFile implements VfsFile {
     private final VfsFile file;
     private final @Nullable FileUndoLog fileUndoLog;
+    private final boolean delaysReads;
     private volatile boolean syncFailed;
     private boolean closed;
 
     FaultFile(VfsFile file, @Nullable FileUndoLog tracked) {
       this.file = file;
       this.fileUndoLog = tracked;
+      this.delaysReads = rules.stream().anyMatch(rule -> rule.delaysReads(file.path()));
     }
 
     @Override
@@ -316,6 +318,11 @@ public final class FaultVfs implements Vfs {
     public int read(long position, MemorySegment target) {
       injectFaults(FileOperation.READ, path());
       return whilePowered(FileOperation.READ, path(), () -> file.read(position, target));
+    }
+
+    @Override
+    public boolean isCached(long position, long length) {
+      return !delaysReads && file.isCached(position, length);
     }
 
     @Override

@@ -82,6 +82,11 @@ final class EncryptedContent {
     }
   }
 
+  boolean isCached(long position, long length) {
+    long skipped = position % BLOCK_BYTES;
+    return stored.isCached(offset + position - skipped, skipped + length + BLOCK_BYTES);
+  }
+
   private int readStored(long start, byte[] blocks, int length) {
     MemorySegment target = MemorySegment.ofArray(blocks).asSlice(0, length);
     long stamp = lock.tryOptimisticRead();

@@ -112,6 +112,13 @@ final class EncryptedFile extends ForwardingVfs.File {
   }
 
   @Override
+  public boolean isCached(long position, long length) {
+    return content instanceof EncryptedContent existing
+        ? existing.isCached(position, length)
+        : inner.isCached(position, length);
+  }
+
+  @Override
   public void write(long position, MemorySegment source) {
     contentToChange(position).write(position, source);
   }

@@ -14,6 +14,7 @@ import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.manifest.ValueSegmentReference;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Compression;
+import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.TableProperties;
@@ -31,6 +32,7 @@ public final class TableFileManager {
   private final StoreDirectory directory;
   private final Manifest manifest;
   private final BlockCache cache;
+  private final Fetcher fetcher;
   private final ValueSegmentRefCounts valueRefCounts;
   private final boolean verify;
   private final Consumer<TableFileManager> onObsolete;
@@ -43,11 +45,12 @@ public final class TableFileManager {
    * @param verify true if new tables are read back
    * @param onObsolete schedules a call of {@link #deleteObsolete}
    */
-  public TableFileManager(StoreDirectory directory, Manifest manifest, BlockCache cache,
+  public TableFileManager(StoreDirectory directory, Manifest manifest, BlockCache cache, Fetcher fetcher,
       ValueSegmentRefCounts valueRefCounts, boolean verify, Consumer<TableFileManager> onObsolete) {
     this.directory = directory;
     this.manifest = manifest;
     this.cache = cache;
+    this.fetcher = fetcher;
     this.valueRefCounts = valueRefCounts;
     this.verify = verify;
     this.onObsolete = onObsolete;
@@ -65,6 +68,10 @@ public final class TableFileManager {
     return cache;
   }
 
+  public Fetcher fetcher() {
+    return fetcher;
+  }
+
   public TableBuilder newTable(Compression compression) {
     long number = manifest.allocateFileNumber();
     return new TableBuilder(this, number, new TableWriter(directory.vfs().open(path(number), Vfs.Mode.CREATE),
@@ -75,7 +82,7 @@ public final class TableFileManager {
   public TableFile open(TableMeta meta) {
     TableReader reader;
     try {
-      reader = TableReader.open(directory.vfs().open(path(meta.number()), Vfs.Mode.READ), cache);
+      reader = TableReader.open(directory.vfs().open(path(meta.number()), Vfs.Mode.READ), cache, fetcher);
     } catch (VfsException e) {
       if (e.kind() != VfsException.Cause.NOT_FOUND) throw e;
       throw new CorruptException(path(meta.number()) + " is missing, but the manifest names it. Nothing was changed. "
@@ -93,7 +100,7 @@ public final class TableFileManager {
   TableFile openWritten(long number, long order) {
     TableReader reader = null;
     try {
-      reader = TableReader.open(directory.vfs().open(path(number), Vfs.Mode.READ), cache);
+      reader = TableReader.open(directory.vfs().open(path(number), Vfs.Mode.READ), cache, fetcher);
       if (verify) reader.verify();
       return new TableFile(describe(number, order, reader), reader, this);
     } catch (Throwable e) {

@@ -9,8 +9,6 @@ import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.ValueHeader;
 import nokv.spi.Kind;
-import nokv.spi.ValuePointer;
-import nokv.spi.ValueStore;
 import nokv.spi.Version;
 import org.jspecify.annotations.Nullable;
 
@@ -30,14 +28,12 @@ import org.jspecify.annotations.Nullable;
 /** Reads single keys from a super version. Thread-safe. */
 public final class PointReader {
   private static final byte[] NOTHING = {};
-  private final ValueStore values;
+  private final ValueReader values;
   private final RowCache rows;
-  private final ValueCache cachedValues;
 
-  public PointReader(ValueStore values, RowCache rows, ValueCache cachedValues) {
+  public PointReader(ValueReader values, RowCache rows) {
     this.values = values;
     this.rows = rows;
-    this.cachedValues = cachedValues;
   }
 
   /**
@@ -85,32 +81,48 @@ public final class PointReader {
         readValue(header));
   }
 
-  byte[] readValue(ValueHeader header) {
-    if (!header.isPointer()) return header.value();
-    ValuePointer pointer = header.pointer();
-    byte[] value = cachedValues.get(pointer);
-    if (value == null) {
-      value = values.read(pointer);
-      cachedValues.onRead(pointer, value);
+  /** See {@link nokv.spi.StorageEngine#newestVersionAfter}. */
+  public long newestVersionAfter(SuperVersion superVersion, int family, byte[] key, long after, long sequence) {
+    PointLookup found = search(superVersion, family, key, after, Timestamp.MAX, sequence, false);
+    long newest = found == null ? 0 : found.foundVersion();
+    if (superVersion.hasRangeTombstones()
+        && superVersion.newestRangeTombstone(family, key, Timestamp.MAX, sequence) instanceof RangeTombstone delete) {
+      newest = Math.max(newest, delete.version());
     }
-    return value;
+    return newest > after ? newest : 0;
   }
 
-  ValueStore values() {
+  /** Finds the newest entry of a key. Returns true if its value needs the disk, and starts that fetch. */
+  boolean prefetch(SuperVersion superVersion, int family, byte[] key, long sequence) {
+    PointLookup found = search(superVersion, family, key, Timestamp.MAX, sequence, true);
+    return found != null && found.header().isPointer() && values.prefetch(found.header().pointer());
+  }
+
+  byte[] readValue(ValueHeader header) {
+    return header.isPointer() ? values.read(header.pointer()) : header.value();
+  }
+
+  ValueReader values() {
     return values;
   }
 
   private static @Nullable PointLookup search(SuperVersion superVersion, int family, byte[] key, long version,
       long sequence, boolean passOver) {
+    return search(superVersion, family, key, AbstractCursor.NO_VERSION, version, sequence, passOver);
+  }
+
+  /** @param after tables without a version above this one are skipped */
+  private static @Nullable PointLookup search(SuperVersion superVersion, int family, byte[] key, long after,
+      long version, long sequence, boolean passOver) {
     var search = new SourceSearch(family, key, version, sequence, passOver);
     if (search.searchIn(superVersion.active)) return search.best;
     for (FlushableMemtable buffer : superVersion.sealed) if (search.searchIn(buffer)) return search.best;
     for (TableFile table : superVersion.levels.level(0)) {
-      if (table.meta.span().contains(family, key) && search.searchIn(table)) return search.best;
+      if (table.meta.span().contains(family, key) && search.searchIn(table, after)) return search.best;
     }
     for (int level = 1; level < LevelLayout.LEVELS; level++) {
       TableFile table = superVersion.levels.find(level, family, key);
-      if (table != null && search.searchIn(table)) return search.best;
+      if (table != null && search.searchIn(table, after)) return search.best;
     }
     return search.best;
   }
@@ -140,8 +152,8 @@ public final class PointReader {
       return buffer.get(lookup) && accept(buffer.outOfOrder());
     }
 
-    boolean searchIn(TableFile table) {
-      return table.get(lookup) && accept(table.meta.outOfOrder());
+    boolean searchIn(TableFile table, long after) {
+      return table.meta.maxVersion() > after && table.get(lookup) && accept(table.meta.outOfOrder());
     }
 
     private boolean accept(boolean outOfOrder) {

@@ -47,7 +47,7 @@ public final class RecentVersions {
       byte[] key = entry.userKey();
       if (!range.contains(key)) continue;
       entry.header(header);
-      byte[] value = header.isPointer() ? reader.values().read(header.pointer()) : header.value();
+      byte[] value = header.isPointer() ? reader.values().readOnce(header.pointer()) : header.value();
       if (!visitor.test(new EngineBatch.Entry(family, key, entry.version(), header.kind(), header.startTimestamp(),
           header.expiryMillis(), value))) {
         return false;

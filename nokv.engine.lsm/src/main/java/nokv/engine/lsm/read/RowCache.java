@@ -84,6 +84,11 @@ public final class RowCache {
     return row;
   }
 
+  /** Returns true if {@link #get} would find a row. Counts no hit. */
+  boolean contains(int family, byte[] key, long readTimestamp, long visible) {
+    return rowTable.get(family, key, readTimestamp, validFrom, visible) != null;
+  }
+
   /** Prefetches rows of keys that are about to be read: see {@link RowCacheTable#prefetch}. */
   public void prefetch(int family, List<byte[]> keys) {
     prefetch(rowTable, keys.size(), i -> InternalKey.hash(family, keys.get(i)));

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Caches values of the value store that are read again and again: a copy is cheaper than system calls and a checksum.
- * The block cache lends the memory. A pointer always refers to the same value, so no entry becomes invalid. Thread-safe.
+ * It also holds those that were fetched from the disk. The block cache lends the memory. A pointer always refers to the
+ * same value, so no entry becomes invalid. Thread-safe.
  */
 public final class ValueCache {
   /** Values take at most this part of the block cache's memory, and one value this part of theirs. */
@@ -26,6 +27,8 @@ public final class ValueCache {
     final byte[] value;
     /** True if it was read since it entered the queue or was last passed over. The race is harmless. */
     boolean used;
+    /** True if it was fetched for a reader that has yet to come back. That read is no second use. */
+    boolean awaited;
 
     CachedValue(ValuePointer pointer, byte[] value) {
       this.pointer = pointer;
@@ -57,7 +60,8 @@ public final class ValueCache {
   byte @Nullable [] get(ValuePointer pointer) {
     CachedValue found = values.get(pointer);
     if (found == null) return null;
-    if (!found.used) found.used = true;
+    if (found.awaited) found.awaited = false;
+    else if (!found.used) found.used = true;
     memory.beforeRead(pointer.length());
     hits.increment();
     return found.value.clone();
@@ -71,12 +75,29 @@ public final class ValueCache {
     else if (weight(value) <= limit() / SHARE_OF_ONE) add(new CachedValue(pointer, value.clone()));
   }
 
+  /** Returns the cached value itself without counting a use, or null. */
+  byte @Nullable [] peek(ValuePointer pointer) {
+    return values.get(pointer) instanceof CachedValue found ? found.value : null;
+  }
+
+  /** Returns true if the value is small enough to be cached. */
+  boolean fits(ValuePointer pointer) {
+    return (long) pointer.length() + OVERHEAD_BYTES <= limit() / SHARE_OF_ONE;
+  }
+
+  /** Caches a value that {@link #fits} and has come from the disk. The caller must not change it. */
+  void onFetch(ValuePointer pointer, byte[] value) {
+    var fetched = new CachedValue(pointer, value);
+    fetched.awaited = true;
+    add(fetched);
+  }
+
   private long limit() {
     return (blocks.limitBytes() + bytes) / SHARE;
   }
 
   private synchronized void add(CachedValue added) {
-    long limit = limit();
+    long limit = Math.max(0, limit());
     if (closed || values.putIfAbsent(added.pointer, added) != null) return;
     queue.add(added);
     borrow(weight(added.value));

@@ -27,6 +27,6 @@ record VersionCopy(long version, long sequence, Kind kind, long startTimestamp, 
   }
 
   byte[] value(PointReader reader) {
-    return pointer != null ? reader.values().read(pointer) : inline.clone();
+    return pointer != null ? reader.values().readOnce(pointer) : inline.clone();
   }
 }

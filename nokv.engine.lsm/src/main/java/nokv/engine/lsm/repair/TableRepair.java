@@ -24,6 +24,7 @@ import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.manifest.ValueSegmentReference;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Compression;
+import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.IteratorEntry;
 import nokv.engine.lsm.table.RangeTombstone;
@@ -222,8 +223,8 @@ final class TableRepair {
   private List<TableMeta> write(TableSalvage source, IntactEntryFilter selection,
       CompactionRunner.OutputOptions target) {
     var unstarted = Manifest.rebuild(vfs, directory.path(), List.of(new ManifestChange.NextFile(nextFile)));
-    var files = new TableFileManager(directory, unstarted, new BlockCache(0), new ValueSegmentRefCounts(), true,
-        TableFileManager::deleteObsolete);
+    var files = new TableFileManager(directory, unstarted, new BlockCache(0), Fetcher.direct(),
+        new ValueSegmentRefCounts(), true, TableFileManager::deleteObsolete);
     var unused = new JobValueWriter(values, new ReentrantLock(), files.valueRefCounts(),
         (family, key) -> ValueStore.Temperature.WARM);
     var ranges = Objects.requireNonNullElse(source.rangeTombstones(), List.<RangeTombstone>of());

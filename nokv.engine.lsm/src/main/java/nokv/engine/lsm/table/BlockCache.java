@@ -38,6 +38,8 @@ public final class BlockCache {
   abstract static sealed class CacheEntry permits Block, IndexPartition {
     /** The mark. The race is intended: if a mark is lost, the next reader sets it again. */
     boolean used;
+    /** True if it was fetched for a reader that has yet to come back. That read is no second use. */
+    boolean awaited;
     /** True if it is in the queue {@code young}; guarded by the cache's lock. */
     boolean inYoungQueue;
 
@@ -59,9 +61,15 @@ public final class BlockCache {
     Slots(int count) {
       entries = new AtomicReferenceArray<>(count);
     }
+
+    /** Returns the cached object without counting a use, or null. */
+    @Nullable
+    T peek(int number) {
+      return entries.get(number);
+    }
   }
 
-  private record Slot(Slots<?> of, int number) {
+  record Slot(Slots<?> of, int number) {
     @Nullable
     CacheEntry entry() {
       return of.entries.get(number);
@@ -90,7 +98,13 @@ public final class BlockCache {
     T kept = slots.entries.getOpaque(number);
     if (kept == null) return null;
     // Check before writing: otherwise all readers would contend for this cache line.
-    if (!kept.used) kept.used = true;
+    if (!kept.used) {
+      if (kept.awaited) {
+        kept.awaited = false;
+        return kept;
+      }
+      kept.used = true;
+    }
     if (kept instanceof Block) hits.increment();
     return kept;
   }

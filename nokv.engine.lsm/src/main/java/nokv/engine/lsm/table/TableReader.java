@@ -7,10 +7,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import nokv.api.TooNewException;
 import nokv.engine.lsm.table.TableFormat.Footer;
 import nokv.engine.lsm.table.TableFormat.Handle;
 import nokv.spi.VfsFile;
+import nokv.spi.fetch.MemoryOnly;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * read through the cache. Thread-safe. The caller closes it when no reader uses it any more.
  *
  * <p>Every method that reads blocks throws {@link nokv.api.CorruptException}, with file and offset, if a checksum is
- * wrong, and {@link nokv.spi.VfsException} if the file cannot be read.
+ * wrong, and {@link nokv.spi.VfsException} if the file cannot be read. Reads through the cache throw
+ * {@link nokv.spi.fetch.MissException} as {@link Fetcher#fetch} does.
  */
 public final class TableReader implements AutoCloseable {
   /** Ends the message about a damaged table of a store. */
@@ -27,9 +30,11 @@ public final class TableReader implements AutoCloseable {
   /** Read-ahead is smaller for scans than for compactions, because there may be many scans at once. */
   private static final int SCAN_AHEAD_BYTES = 64 << 10;
   private static final int MERGE_AHEAD_BYTES = 256 << 10;
+  private static final int MAX_BLOCKS_AHEAD = SCAN_AHEAD_BYTES / TableWriter.BLOCK_BYTES;
 
   private final VfsFile file;
   private final BlockCache cache;
+  private final Fetcher fetcher;
   private final long size;
   private final Footer footer;
   private final TableProperties properties;
@@ -38,9 +43,10 @@ public final class TableReader implements AutoCloseable {
   private final TableIndex index;
   private final BlockCache.Slots<IndexPartition> partitions;
 
-  private TableReader(VfsFile file, BlockCache cache) {
+  private TableReader(VfsFile file, BlockCache cache, Fetcher fetcher) {
     this.file = file;
     this.cache = cache;
+    this.fetcher = fetcher;
     this.size = file.size();
     if (size < TableFormat.HEADER_BYTES + TableFormat.FOOTER_BYTES)
       throw TableFormat.corrupt(file.path(), size, "it is too short for a table");
@@ -59,6 +65,7 @@ public final class TableReader implements AutoCloseable {
   private TableReader(VfsFile file, Footer footer) {
     this.file = file;
     this.cache = new BlockCache(0);
+    this.fetcher = Fetcher.direct();
     this.size = file.size();
     this.footer = footer;
     properties = TableProperties.decode(new byte[0]);
@@ -91,8 +98,13 @@ public final class TableReader implements AutoCloseable {
    * @throws nokv.api.TooOldException this release no longer reads it
    */
   public static TableReader open(VfsFile file, BlockCache cache) {
+    return open(file, cache, Fetcher.direct());
+  }
+
+  /** Like the other {@link #open}, for a table of a running engine. */
+  public static TableReader open(VfsFile file, BlockCache cache, Fetcher fetcher) {
     try {
-      return new TableReader(file, cache);
+      return new TableReader(file, cache, fetcher);
     } catch (Throwable e) {
       file.close();
       throw e;
@@ -253,9 +265,12 @@ public final class TableReader implements AutoCloseable {
   }
 
   private final class CachedSource implements TableIterator.BlockSource {
-    private final ReadAheadBuffer ahead = new ReadAheadBuffer(file, footer.dataEnd(), SCAN_AHEAD_BYTES);
+    private final ReadAheadBuffer ahead = new ReadAheadBuffer(file, fetcher, footer.dataEnd(), SCAN_AHEAD_BYTES);
     /** End of the last block that was not in the cache. */
     private long missed;
+    /** Number of the last block, and how many steps to the next block have led there. */
+    private int last = -1;
+    private int steps;
 
     @Override
     public IndexPartition partition(int number) {
@@ -264,23 +279,38 @@ public final class TableReader implements AutoCloseable {
 
     @Override
     public Block block(IndexPartition part, int number) {
+      steps = last >= 0 && number == (last + 1) % IndexPartition.BLOCKS_PER_PARTITION ? steps + 1 : 0;
+      last = number;
       Block block = cache.get(part.blocks, number);
       if (block != null) return block;
       Handle handle = part.index.handle(number);
       // Adjacent misses indicate a scan of uncached data, which takes up to twice as long with one read per block.
-      block = handle.offset() == missed ? blockIn(ahead.block(handle), handle) : TableReader.this.block(handle);
+      boolean adjacent = handle.offset() == missed;
       missed = handle.end();
-      cache.put(part.blocks, number, block);
-      return block;
+      if (adjacent && !(MemoryOnly.isActive() && ahead.needsDisk(handle))) {
+        block = blockIn(ahead.block(handle), handle);
+        cache.put(part.blocks, number, block);
+        return block;
+      }
+      if (steps > 1 && MemoryOnly.isActive() && needsFetch(handle)) fetchAhead(part, number);
+      return missingBlock(part, number);
+    }
+
+    /** A miss ends the cursor and its buffer. With the next blocks in the cache, each attempt gets twice as far. */
+    private void fetchAhead(IndexPartition part, int number) {
+      int end = Math.min(number + 1 + Math.min(steps, MAX_BLOCKS_AHEAD), part.index.blocks());
+      for (int next = number + 1; next < end; next++) {
+        if (part.blocks.peek(next) == null) fetcher.start(new BlockCache.Slot(part.blocks, next), loader(part, next));
+      }
     }
   }
 
   private final class UncachedSource implements TableIterator.BlockSource {
-    private final ReadAheadBuffer ahead = new ReadAheadBuffer(file, footer.dataEnd(), MERGE_AHEAD_BYTES);
+    private final ReadAheadBuffer ahead = new ReadAheadBuffer(file, fetcher, footer.dataEnd(), MERGE_AHEAD_BYTES);
 
     @Override
     public IndexPartition partition(int number) {
-      return readPartition(number);
+      return needsFetch(index.handle(number)) ? fetcher.await(() -> readPartition(number)) : readPartition(number);
     }
 
     @Override
@@ -296,6 +326,20 @@ public final class TableReader implements AutoCloseable {
 
   private IndexPartition partition(int number) {
     IndexPartition part = cache.get(partitions, number);
+    if (part != null) return part;
+    boolean slow = needsFetch(index.handle(number))
+        || (!footer.hasPartitions() && needsFetch(footer.handles()[TableFormat.PARTITIONS]));
+    return slow
+        ? fetcher.fetch(new BlockCache.Slot(partitions, number), () -> loadPartition(number))
+        : loadPartition(number);
+  }
+
+  private boolean needsFetch(Handle handle) {
+    return fetcher.isNeeded() && !file.isCached(handle.offset(), handle.end() - handle.offset());
+  }
+
+  private IndexPartition loadPartition(int number) {
+    IndexPartition part = partitions.peek(number);
     if (part == null) {
       part = readPartition(number);
       cache.put(partitions, number, part);
@@ -313,8 +357,26 @@ public final class TableReader implements AutoCloseable {
 
   private Block dataBlock(IndexPartition part, int number) {
     Block block = cache.get(part.blocks, number);
+    return block != null ? block : missingBlock(part, number);
+  }
+
+  private Block missingBlock(IndexPartition part, int number) {
+    return needsFetch(part.index.handle(number))
+        ? fetcher.fetch(new BlockCache.Slot(part.blocks, number), loader(part, number))
+        : loadBlock(part, number, false);
+  }
+
+  private Supplier<Block> loader(IndexPartition part, int number) {
+    boolean awaited = MemoryOnly.isActive();
+    return () -> loadBlock(part, number, awaited);
+  }
+
+  private Block loadBlock(IndexPartition part, int number, boolean awaited) {
+    // Another fetch may have ended since the reader has looked.
+    Block block = part.blocks.peek(number);
     if (block == null) {
       block = block(part.index.handle(number));
+      block.awaited = awaited;
       cache.put(part.blocks, number, block);
     }
     return block;

@@ -1,0 +1,74 @@
+package nokv.engine.lsm.read;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import nokv.engine.lsm.table.Fetcher;
+import nokv.spi.MemoryBudget;
+import nokv.spi.ValuePointer;
+import nokv.spi.ValueStore;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
+
+/** Reads values of the value store through the {@link ValueCache} and the {@link Fetcher}. Thread-safe. */
+public final class ValueReader {
+  private final ValueStore values;
+  private final ValueCache cache;
+  private final Fetcher fetcher;
+  private final MemoryBudget memory;
+
+  public ValueReader(ValueStore values, ValueCache cache, Fetcher fetcher, MemoryBudget memory) {
+    this.values = values;
+    this.cache = cache;
+    this.fetcher = fetcher;
+    this.memory = memory;
+  }
+
+  /** Returns a value, which the caller owns. */
+  byte[] read(ValuePointer pointer) {
+    return read(pointer, true);
+  }
+
+  /** Like {@link #read}, for a pass over many values. Only a miss adds the value to the cache. */
+  byte[] readOnce(ValuePointer pointer) {
+    return read(pointer, false);
+  }
+
+  private byte[] read(ValuePointer pointer, boolean worthCaching) {
+    byte[] value = cache.get(pointer);
+    if (value != null) return value;
+    if (fetcher.isNeeded() && !values.isCached(pointer)) return fetch(pointer, worthCaching);
+    value = values.read(pointer);
+    if (worthCaching) cache.onRead(pointer, value);
+    return value;
+  }
+
+  private byte[] fetch(ValuePointer pointer, boolean worthCaching) {
+    if (MemoryOnly.isActive()) throw new MissException(start(pointer));
+    boolean shared = worthCaching && cache.fits(pointer);
+    // The limiter knows the client by its thread, so it lets every read of a worker pass.
+    if (shared || Thread.currentThread().isVirtual()) memory.beforeRead(pointer.length());
+    return shared ? fetcher.fetch(pointer, () -> load(pointer)).clone() : fetcher.await(() -> values.read(pointer));
+  }
+
+  /** Starts to fetch a value unless it is in memory. Returns false if it is. */
+  boolean prefetch(ValuePointer pointer) {
+    if (cache.peek(pointer) != null || values.isCached(pointer)) return false;
+    start(pointer);
+    return true;
+  }
+
+  /** A value that is too large for the cache is left to a blocking read, whose caller accounts for the memory. */
+  private CompletionStage<?> start(ValuePointer pointer) {
+    return cache.fits(pointer) ? fetcher.start(pointer, () -> load(pointer)) : CompletableFuture.completedFuture(null);
+  }
+
+  private byte[] load(ValuePointer pointer) {
+    // Another fetch may have ended since the reader has looked.
+    byte[] value = cache.peek(pointer);
+    if (value == null) {
+      value = values.read(pointer);
+      cache.onFetch(pointer, value);
+    }
+    return value;
+  }
+}

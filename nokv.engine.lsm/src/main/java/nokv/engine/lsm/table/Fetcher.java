@@ -1,0 +1,192 @@
+package nokv.engine.lsm.table;
+
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import nokv.api.ClosedException;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How reads wait for the disk
+ *
+ * Problem: a disk needs up to milliseconds for a read, and serves thousands a second only if many are in flight. An
+ * event loop that waits for one delays all its clients, and a virtual thread occupies its carrier.
+ *
+ * Idea: a reader asks the file system whether the bytes are in memory, and reads them itself if they are. Otherwise the
+ * read becomes a fetch, which all readers of these bytes share, and which puts its result into a cache. A reader in
+ * MemoryOnly throws MissException, and a virtual thread parks. A platform thread runs the fetch itself unless it has
+ * begun, so a simulation never waits for its own thread.
+ *
+ * Invariants:
+ * - A fetch holds no reference to its table or segment. If that is deleted, the fetch fails. A failure is reported only
+ *   to a blocking reader that has started the fetch; other readers try again.
+ * - Only workers run the continuations of a miss, because a reader may hold locks.
+ */
+/** Runs the reads of one engine that wait for the disk. Thread-safe. */
+public final class Fetcher implements AutoCloseable {
+  /** Reads in flight: 64,000 a second from a volume that takes a millisecond for each. */
+  public static final int MAX_WORKERS = 64;
+  /** Beyond this, only blocking readers add fetches. Their threads limit those. */
+  static final int MAX_QUEUED = 4096;
+
+  private final Executor threads;
+  private final Map<Object, Fetch<?>> unfinished = new ConcurrentHashMap<>();
+  /** Guarded by this, like {@link #workers}. */
+  private final ArrayDeque<Fetch<?>> queue = new ArrayDeque<>();
+  private int workers;
+  private final AtomicLong started = new AtomicLong();
+  private volatile boolean closed;
+
+  /** @param threads platform threads, which may wait for the device */
+  public Fetcher(Executor threads) {
+    this.threads = threads;
+  }
+
+  /** Returns a fetcher without threads, for tools that read tables outside of an engine. */
+  public static Fetcher direct() {
+    return new Fetcher(Runnable::run);
+  }
+
+  /**
+   * Returns false if this thread can read without asking whether the bytes are in memory, which costs a system call:
+   * it may wait, and there is no fetch to share.
+   */
+  public boolean isNeeded() {
+    return Thread.currentThread().isVirtual() || !unfinished.isEmpty() || MemoryOnly.isActive();
+  }
+
+  /**
+   * Returns data that are not in memory. Other readers may get the same object.
+   *
+   * @param id equal for loads of the same data
+   * @param load reads the data and caches them
+   * @throws MissException in {@link MemoryOnly}
+   */
+  public <T> T fetch(Object id, Supplier<T> load) {
+    if (MemoryOnly.isActive()) throw new MissException(start(id, load));
+    var own = new Fetch<>(id, load);
+    Fetch<T> shared = submit(own);
+    try {
+      return shared.await();
+    } catch (RuntimeException e) {
+      if (shared == own) throw e;
+      return await(load);
+    }
+  }
+
+  /** Waits for a read whose result no cache keeps, also in {@link MemoryOnly}. */
+  public <T> T await(Supplier<T> read) {
+    return Thread.currentThread().isVirtual() ? submit(new Fetch<>(new Object(), read)).await() : read.get();
+  }
+
+  /**
+   * Starts a load like {@link #fetch}, unless the queue is full. The stage never fails. It completes when the load has
+   * ended, or when the queue has room.
+   */
+  public CompletionStage<?> start(Object id, Supplier<?> load) {
+    synchronized (this) {
+      if (queue.size() >= MAX_QUEUED) return queue.getLast().ended;
+    }
+    return submit(new Fetch<>(id, load)).ended;
+  }
+
+  /** Returns an unfinished fetch of the same data, or else queues and returns this one. */
+  @SuppressWarnings("unchecked") // equal IDs have results of one type
+  private <T> Fetch<T> submit(Fetch<T> fetch) {
+    Fetch<?> earlier = unfinished.putIfAbsent(fetch.id, fetch);
+    if (earlier != null) return (Fetch<T>) earlier;
+    started.incrementAndGet();
+    synchronized (this) {
+      if (workers == MAX_WORKERS) {
+        queue.add(fetch);
+        return fetch;
+      }
+      workers++;
+    }
+    try {
+      threads.execute(() -> work(fetch));
+    } catch (RejectedExecutionException | OutOfMemoryError e) {
+      // The environment is closed, or the process may start no further thread.
+      work(fetch);
+    }
+    return fetch;
+  }
+
+  private void work(Fetch<?> first) {
+    for (Fetch<?> fetch = first; fetch != null; fetch = next()) {
+      fetch.finish();
+      fetch.ended.complete(null);
+    }
+  }
+
+  private synchronized @Nullable Fetch<?> next() {
+    if (queue.isEmpty()) workers--;
+    return queue.poll();
+  }
+
+  /** Number of fetches so far. */
+  public long started() {
+    return started.get();
+  }
+
+  /** Number of fetches that are running or queued. */
+  public int pending() {
+    return unfinished.size();
+  }
+
+  /** Waits for the running fetches. Queued and later ones fail without a read. */
+  @Override
+  public void close() {
+    closed = true;
+    for (Fetch<?> fetch : unfinished.values()) fetch.finish();
+  }
+
+  private final class Fetch<T> {
+    final Object id;
+    final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
+    private final Supplier<T> load;
+    private final AtomicBoolean begun = new AtomicBoolean();
+    /** Apart from {@link #ended}, because a thread that waits for a future helps to run its continuations. */
+    private final CompletableFuture<@Nullable T> result = new CompletableFuture<>();
+    private @Nullable Throwable failure;
+
+    Fetch(Object id, Supplier<T> load) {
+      this.id = id;
+      this.load = load;
+    }
+
+    /** Runs the load, or waits for the thread that does. */
+    void finish() {
+      if (begun.getAndSet(true)) {
+        result.join();
+        return;
+      }
+      T loaded = null;
+      try {
+        if (closed) throw new ClosedException("the store was closed");
+        loaded = load.get();
+      } catch (Throwable e) {
+        failure = e;
+      }
+      unfinished.remove(id);
+      result.complete(loaded);
+    }
+
+    T await() {
+      if (!Thread.currentThread().isVirtual()) finish();
+      T loaded = result.join();
+      if (loaded != null) return loaded;
+      if (failure instanceof Error error) throw error;
+      throw failure instanceof RuntimeException e ? e : new IllegalStateException(failure);
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package nokv.vfs;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.nio.channels.FileChannel;
+import java.util.concurrent.Semaphore;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds out which parts of a file are in the kernel's page cache. It maps the file and asks
+ * {@link MemorySegment#isLoaded}, which is {@code mincore}. Unlike {@code preadv2} with {@code RWF_NOWAIT}, that needs
+ * neither native access nor a further descriptor. The mapping is never read, so it takes no memory, and a truncated
+ * file or a failing disk cannot raise a signal. Thread-safe.
+ */
+final class PageCacheProbe {
+  /** A growing file is mapped again after this much. Until then its new end counts as cached: it was just written. */
+  private static final long GROWTH_BYTES = 4 << 20;
+  /** Half of the mappings that Linux allows a process by default. The JVM crashes if it gets none. */
+  private static final Semaphore MAPPINGS = new Semaphore(32_000);
+
+  private final FileChannel channel;
+  private volatile MemorySegment mapped = MemorySegment.NULL;
+  private @Nullable Arena arena;
+  private boolean closed;
+
+  PageCacheProbe(FileChannel channel) {
+    this.channel = channel;
+  }
+
+  /** Returns false if a page of the range is not cached, or if the file cannot be mapped. */
+  boolean isCached(long position, long length) {
+    if (!covers(position + length) && !map(position + length)) return false;
+    MemorySegment memory = mapped;
+    long inside = Math.min(length, memory.byteSize() - position);
+    try {
+      return position < 0 || inside <= 0 || memory.asSlice(position, inside).isLoaded();
+    } catch (IllegalStateException | UncheckedIOException e) {
+      // Another thread has replaced the mapping or closed the file.
+      return false;
+    }
+  }
+
+  private boolean covers(long end) {
+    long bytes = mapped.byteSize();
+    return bytes > 0 && end <= bytes + GROWTH_BYTES;
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed by the next call, or by close()
+  private synchronized boolean map(long end) {
+    if (covers(end)) return true;
+    if (closed || (arena == null && !MAPPINGS.tryAcquire())) return false;
+    Arena previous = arena;
+    arena = Arena.ofShared();
+    // A pending interrupt would close the channel.
+    boolean interrupted = Thread.interrupted();
+    try {
+      mapped = channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size(), arena);
+      return true;
+    } catch (IOException e) {
+      close();
+      return false;
+    } finally {
+      if (previous != null) previous.close();
+      if (interrupted) Thread.currentThread().interrupt();
+    }
+  }
+
+  synchronized void close() {
+    closed = true;
+    if (arena == null) return;
+    arena.close();
+    arena = null;
+    MAPPINGS.release();
+  }
+}
