@@ -86,7 +86,7 @@ final class KeyChangeGroupsTest {
     }
   }
 
-  /** Each group stores what is pending in it. With the smaller limit that is too much even for one. */
+  /** Each group stores what is pending in it. With the smaller limit even one has to stage it. */
   @ParameterizedTest
   @ValueSource(strings = {"4MiB", "1MiB"})
   void groupsThatWakeTogetherDoNotShareTheLimitOfATransaction(String limit) throws IOException {
@@ -100,8 +100,7 @@ final class KeyChangeGroupsTest {
       for (int i = 0; i < 6; i++) readers.get(i).send("XREADGROUP GROUP g" + i + " c STREAMS " + STREAM + " >\r\n");
       for (RawClient each : readers) {
         String reply = each.reply();
-        if (limit.equals("1MiB")) assertTrue(reply.startsWith("-ERR Too many writes"), reply);
-        else assertTrue(KeyChangesTest.entries(reply).size() > 10);
+        assertTrue(KeyChangesTest.entries(reply).size() > 10);
       }
     } finally {
       for (RawClient each : readers) each.close();

@@ -100,6 +100,24 @@ public final class Footprint {
     checkSize(records * WriteSet.OVERHEAD_BYTES + keyAndValueBytes);
   }
 
+  /**
+   * Returns the size limit. Preview: this method may change in any release.
+   *
+   * @return bytes
+   */
+  public long maxBytes() {
+    return maxBytes;
+  }
+
+  /**
+   * Returns what the reads and writes so far leave of the limit. Preview: this method may change in any release.
+   *
+   * @return bytes, as {@link WriteSet#byteSize} counts them
+   */
+  public long freeBytes() {
+    return maxBytes - writes.byteSize() - readBytes();
+  }
+
   private void addWrite(int family, byte[] key, WriteSet.Write write) {
     if (readOnly)
       throw new InvalidArgumentException("the transaction is read-only; begin a read-write transaction to write");

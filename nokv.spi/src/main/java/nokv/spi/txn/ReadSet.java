@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import org.jspecify.annotations.Nullable;
@@ -19,9 +20,27 @@ public final class ReadSet {
   private final Set<FamilyKey> keys = new HashSet<>();
   private final List<Passed> ranges = new ArrayList<>();
   private long byteSize;
+  private int excludedFamily;
+  private @Nullable BiPredicate<byte[], byte[]> excluded;
 
   /** Creates an empty read set. */
   public ReadSet() {}
+
+  /**
+   * Leaves out some of the following reads, for which the caller reads another key that changes with them. Preview:
+   * this method may change in any release.
+   *
+   * @param family ID of the column family
+   * @param reads tests the start and the end of a range; a single key is both
+   */
+  public void exclude(int family, BiPredicate<byte[], byte[]> reads) {
+    excludedFamily = family;
+    excluded = reads;
+  }
+
+  private boolean isExcluded(int family, byte[] start, byte @Nullable [] end) {
+    return excluded != null && family == excludedFamily && end != null && excluded.test(start, end);
+  }
 
   /**
    * Adds a key.
@@ -30,12 +49,14 @@ public final class ReadSet {
    * @param key the user key; copied
    */
   public void addKey(int family, byte[] key) {
+    if (isExcluded(family, key, key)) return;
     if (keys.add(new FamilyKey(family, key.clone()))) byteSize += key.length + OVERHEAD_BYTES;
   }
 
   /** Adds the range of a cursor. The cursor reports its position to the returned object. */
   Passed addRange(int family, KeyRange range, Direction direction) {
     var passed = new Passed(family, range, direction);
+    if (isExcluded(family, range.start(), range.end())) return passed;
     ranges.add(passed);
     byteSize += range.start().length + 2 * OVERHEAD_BYTES;
     return passed;

@@ -91,9 +91,8 @@ final class RestoreKeyCommand {
     try {
       value.write().accept(call.keys);
     } catch (TransactionTooLargeException e) {
-      throw new TransactionTooLargeException("the value exceeds the limit of a transaction. Only a node restores such "
-          + "a value, outside MULTI and scripts. Copy the key with nokv-launcher import --match, or raise "
-          + "txn.max_transaction_size (raft.max_transaction_size in a cluster)");
+      throw new TransactionTooLargeException(
+          e.getMessage() + ". nokv-launcher import --match copies a key of any size");
     }
     return true;
   }

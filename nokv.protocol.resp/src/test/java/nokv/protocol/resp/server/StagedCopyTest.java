@@ -155,9 +155,9 @@ final class StagedCopyTest {
     assertEquals(digest, client.call("DEBUG DIGEST"));
   }
 
-  /** A gateway of an earlier release would delete elements that it finds without their key. */
+  /** A flush of another gateway could delete the elements of a staged copy. */
   @Test
-  void aGatewayWritesNoElementAheadOfItsKey() throws IOException {
+  void aGatewayLeavesTheCopyToItsTransaction() throws IOException {
     stop();
     server = TestServer.gateway(new ForwardingKvStore(NoKV.options().vfs("mem").open()) {
       @Override

@@ -130,6 +130,7 @@ public abstract class Call implements RedisCall {
    */
   public Call beginBlockable(Request request, ReplyWriter reply, @Nullable ByteString written) {
     begin(request, reply);
+    if (written == null) keys.beginRequest();
     this.blockable = true;
     this.written = written;
     return this;

@@ -49,6 +49,7 @@ public final class ChangeSet {
   private final List<Change> changes = new ArrayList<>();
   private final List<Command> commands = new ArrayList<>();
   private final List<List<KeyRange>> orphans = new ArrayList<>();
+  private final List<KeyRange> trimmed = new ArrayList<>();
   private @Nullable WrittenRecords records;
   private boolean recordsKeys;
   private long growthBytes;
@@ -74,6 +75,7 @@ public final class ChangeSet {
     changes.clear();
     commands.clear();
     orphans.clear();
+    trimmed.clear();
     events.beginCommit();
     growthBytes = 0;
     expiredFields = 0;
@@ -162,6 +164,11 @@ public final class ChangeSet {
     return deletions;
   }
 
+  /** Returns the records that the commit leaves beyond the ends of lists and streams. */
+  List<KeyRange> trimmed() {
+    return trimmed;
+  }
+
   // ---- writes
 
   /** @param value null = deleted */
@@ -243,6 +250,10 @@ public final class ChangeSet {
   /** @param elements of one collection, to which no key refers after the commit */
   void addOrphans(List<KeyRange> elements) {
     orphans.add(elements);
+  }
+
+  void addTrimmed(KeyRange records) {
+    trimmed.add(records);
   }
 
   // ---- the current command

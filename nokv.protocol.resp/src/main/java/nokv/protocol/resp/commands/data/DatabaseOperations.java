@@ -49,8 +49,12 @@ public final class DatabaseOperations {
       if (writes != null) {
         deleteInParts(keys, database, cursor, writes);
       } else {
+        byte[] previous = {};
         while (cursor.next()) {
           if (!isOf(cursor.key(), database)) continue;
+          if (missingMetadata(previous, cursor.key()) instanceof byte[] key)
+            keys.view.write(Keyspace.REDIS, key, null, 0);
+          previous = cursor.key();
           keys.changes.addDeletedBytes(cursor.key().length + cursor.valueView().byteSize());
           keys.view.write(Keyspace.REDIS, cursor.key(), null, 0);
         }
@@ -61,12 +65,15 @@ public final class DatabaseOperations {
   }
 
   private static void deleteInParts(Keyspace keys, int database, Cursor cursor, WriteBatch writes) {
+    byte[] previous = {};
     for (int run = 0; cursor.next(); run++) {
       byte[] encoded = cursor.key();
       if (!isOf(encoded, database)) {
         run = 0;
         continue;
       }
+      if (missingMetadata(previous, encoded) instanceof byte[] key) writes.delete(Keyspace.REDIS, key);
+      previous = encoded;
       if (keys.changes.countsBytes()) {
         keys.changes.addDeletedBytes(encoded.length + cursor.valueView().byteSize());
       } else if (run >= MIN_RUN && !keys.view.sharedStore) {
@@ -81,6 +88,19 @@ public final class DatabaseOperations {
       long bytes = writes.byteSize() + (long) RECORD_BYTES * writes.size();
       if (bytes >= FLUSH_BATCH_BYTES) writePart(keys, writes, database);
     }
+  }
+
+  /**
+   * Returns the metadata key to delete before a record, or null. It may be absent so far, but a
+   * {@link StagingTransaction} must not make it refer to elements that are deleted.
+   *
+   * @param previous the record that was deleted last
+   */
+  private static byte @Nullable [] missingMetadata(byte[] previous, byte[] encoded) {
+    int offset = RedisKey.elementOffset(encoded);
+    int kind = offset - Long.BYTES - 1;
+    if (offset == 0 || Arrays.mismatch(previous, encoded) >= kind) return null;
+    return RedisKey.metadataKey(encoded, kind - RedisKey.DATABASE_END);
   }
 
   /** Opens a cursor over at least the records of a database; -1 = of all. */

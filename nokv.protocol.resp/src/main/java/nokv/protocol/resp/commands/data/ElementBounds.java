@@ -95,6 +95,19 @@ public final class ElementBounds {
     }
   }
 
+  /** Counts the deletion of all elements up to one, inclusive, which must be shorter than a bound. */
+  public void deleteThrough(byte[] element, long count) {
+    deleted = (int) ((deleted + count) & Integer.MAX_VALUE);
+    low = Arrays.copyOf(element, element.length + 1);
+    first = null;
+    narrowed = true;
+  }
+
+  /** Returns the lower bound, inclusive. */
+  public byte[] low() {
+    return low;
+  }
+
   public void setFirst(byte[] element) {
     first = element;
   }

@@ -95,7 +95,7 @@ public final class KeyScan {
           // elements without a key belong to nothing; `OrphanCollector` deletes them
           if (owner == null || !Arrays.equals(owner.encoded, RedisKey.metadataKey(encoded, terminator))) continue;
           long version = ByteBuffer.wrap(encoded).getLong(owner.encoded.length);
-          if (version != live && StagedCopy.isOne(version)) continue; // may become the value of this key
+          if (version != live && Staging.isRandom(version)) continue; // may become the value of this key
           bytes += size;
           owner.add(encoded);
           continue;

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -21,6 +22,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Clock;
 import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.Footprint;
 import nokv.spi.txn.KeyHistory;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Keyspace {
   public static final ColumnFamily REDIS = ColumnFamily.REDIS;
+  private static final int MAX_LIMITED_WRITES = 4096;
 
   public final StoreView view;
   public final ChangeSet changes;
@@ -43,6 +46,8 @@ public final class Keyspace {
   private final Set<ByteString> createdCollections = new HashSet<>();
   private int db;
   private long writtenBytes;
+  /** Records that the current request has written under the {@link #limit}. */
+  private int limitedWrites;
   private boolean showsExpired;
   private @Nullable CompletionStage<byte @Nullable []> fetched;
 
@@ -76,6 +81,15 @@ public final class Keyspace {
     fetched = null;
     changes.end();
     view.use(view.store, null, null);
+  }
+
+  /**
+   * Returns a transaction that writes many elements in small commits, see {@link StagingTransaction}. Its commit
+   * blocks, so an event loop cannot use it.
+   */
+  public Transaction staging(Transaction begun, LongSupplier random) {
+    Footprint footprint = begun.unwrap(Footprint.class).orElse(null);
+    return footprint == null ? begun : new StagingTransaction(begun, footprint, this, random);
   }
 
   public void useTransaction(Transaction transaction) {
@@ -122,6 +136,12 @@ public final class Keyspace {
 
   public void database(int index) {
     db = index;
+  }
+
+  /** Begins a request of a client, which may consist of several commands. */
+  public void beginRequest() {
+    limitedWrites = 0;
+    if (view.transaction instanceof StagingTransaction staging) staging.beginRequest();
   }
 
   /** Selects the database of the next command and resets its limit. */
@@ -331,6 +351,7 @@ public final class Keyspace {
    * @param expiryMillis 0 = none
    */
   void write(byte[] encoded, byte @Nullable [] value, long expiryMillis) {
+    if (limit.isOn() && view.isTransaction() && ++limitedWrites > MAX_LIMITED_WRITES) limit.exceed();
     if (value != null) heap.count(value.length);
     changes.add(view, encoded, value, expiryMillis);
     view.write(REDIS, encoded, value, expiryMillis);

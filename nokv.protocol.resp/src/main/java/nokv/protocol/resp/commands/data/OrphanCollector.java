@@ -12,6 +12,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
+import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
@@ -20,6 +21,7 @@ import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import nokv.spi.txn.RegionLookup;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,6 +43,7 @@ import org.slf4j.LoggerFactory;
  *
  * The same pass removes what expired fields leave in hashes that are no longer written, see `FieldExpiries`. Each step
  * also releases the history of consumer groups that do not exist any longer, see `GroupHistory`.
+ * Records beyond the ends of a list or stream go to `TrimCollector`.
  */
 public final class OrphanCollector implements CommitListener {
   private static final Logger LOG = LoggerFactory.getLogger(OrphanCollector.class);
@@ -70,6 +73,7 @@ public final class OrphanCollector implements CommitListener {
   private final Counter deleted;
   private final FieldListener listener;
   private final PeriodicTask task;
+  private final TrimCollector trimmed;
   /** Key at which the next step starts; empty = at the beginning. Used by one task at a time. */
   private byte[] position = {};
   private volatile BooleanSupplier responsible = () -> true;
@@ -86,6 +90,7 @@ public final class OrphanCollector implements CommitListener {
     this.reclaimed = reclaimed;
     this.deleted = deleted;
     this.listener = listener;
+    this.trimmed = new TrimCollector(store, environment);
     // The regions of a cluster that starts have no leaders yet, and a pass would elect them one by one.
     Duration first = store.unwrap(RegionLookup.class).isPresent() ? PASS_INTERVAL : STEP_INTERVAL;
     this.task = PeriodicTask.paced(environment, "orphans", first, this::run);
@@ -107,6 +112,7 @@ public final class OrphanCollector implements CommitListener {
    */
   @Override
   public void onCommitted(ChangeSet changes) {
+    if (!changes.trimmed().isEmpty()) changes.trimmed().forEach(trimmed::add);
     if (changes.orphanedCollections() == 0) return;
     deleted.inc(changes.orphanedCollections());
     store.writeAsync(changes.orphanDeletions()).whenComplete((version, failure) -> {
@@ -120,6 +126,7 @@ public final class OrphanCollector implements CommitListener {
   public synchronized void close() {
     closed = true;
     task.close();
+    trimmed.close();
   }
 
   private Duration run() {
@@ -168,6 +175,7 @@ public final class OrphanCollector implements CommitListener {
     boolean absent = true;
     long live = 0;
     long metadataVersion = 0;
+    byte[] record = {};
     try (Cursor cursor = store.scan(ColumnFamily.REDIS, KeyRange.from(position), Direction.FORWARD)) {
       for (int steps = 0; cursor.next(); steps++) {
         byte[] encoded = cursor.key();
@@ -182,7 +190,7 @@ public final class OrphanCollector implements CommitListener {
         }
         if (RedisKey.kind(encoded, terminator) == RedisKey.KIND_METADATA) {
           absent = false;
-          byte[] record = cursor.value();
+          record = cursor.value();
           metadataVersion = cursor.version();
           if (isDue(record, now)) expired.add(metadataKey);
           live = !Metadata.hasElements(record) ? 0 : Metadata.elementVersion(record);
@@ -191,14 +199,27 @@ public final class OrphanCollector implements CommitListener {
         // all elements of one kind and version share this prefix: decide once, then skip them
         KeyRange siblings = KeyRange.prefix(Arrays.copyOf(encoded, metadataKey.length + Long.BYTES));
         long version = ByteBuffer.wrap(encoded).getLong(metadataKey.length);
-        if (absent || version != live && version < metadataVersion) {
+        if (absent || version != live && (version < metadataVersion || Staging.isRandom(version))) {
           garbage.add(new OrphanedElements(metadataKey, absent, version, siblings));
         }
-        byte[] end = siblings.end();
+        byte[] end = absent || version != live
+            ? siblings.end()
+            : skipLive(new Entry(metadataKey, record, metadataVersion, 0), encoded, siblings);
         if (end != null) cursor.seek(end);
       }
     }
     return new byte[0];
+  }
+
+  /** Returns where the pass goes on after an element of a live collection, and reports it if it was trimmed. */
+  private byte @Nullable [] skipLive(Entry metadata, byte[] element, KeyRange siblings) {
+    byte kind = RedisKey.kind(element, RedisKey.terminator(element));
+    if (kind != RedisCollection.LIST_ITEM && kind != RedisCollection.STREAM_ENTRY) return siblings.end();
+    KeyRange kept = trimmed.untrimmed(metadata, element);
+    if (kept.contains(element)) return kept.end();
+    boolean before = Arrays.compareUnsigned(element, kept.start()) < 0;
+    trimmed.add(new KeyRange(element, before ? kept.start() : siblings.end()));
+    return before ? kept.end() : siblings.end();
   }
 
   /** Removes the expired fields of a hash in transactions of bounded size. */

@@ -49,11 +49,14 @@ public abstract class RedisCollection {
   public static final byte STREAM_PRODUCER = 15;
   /** A record of a module's value, see {@link ModuleCollection}. */
   public static final byte MODULE_RECORD = 16;
+  static final byte LAST_KIND = MODULE_RECORD;
 
   /** Placeholder for an element that was read and does not exist. */
   private static final byte[] ABSENT = {};
   /** Up to this many elements are deleted one by one, which makes later reads cheaper than a range delete. */
   private static final int MAX_SINGLE_DELETES = 256;
+  /** Fewer elements at the end of a list or stream are deleted by the command that trims them. */
+  protected static final int MIN_ABANDONED = 1024;
   /** A transaction copies its write set for each iterator that is open during a write, so fewer are read beforehand. */
   private static final int MAX_DETACHED_ELEMENTS = 16 << 10;
   /** Beyond these, a copy is a {@link StagedCopy}. */
@@ -115,7 +118,7 @@ public abstract class RedisCollection {
   }
 
   /** Like {@link #of}, but the size of a hash may include fields that have expired. */
-  private static RedisCollection read(Keyspace keys, byte[] key, Entry entry) {
+  static RedisCollection read(Keyspace keys, byte[] key, Entry entry) {
     return StoredType.of(Metadata.type(entry.value())).read(keys, key, entry);
   }
 
@@ -151,6 +154,18 @@ public abstract class RedisCollection {
   /** Returns the number of records of a kind, or for a string at most; 0 = the metadata record does not tell. */
   protected long recordCount(byte kind) {
     return kind == boundedKind() || kind == recordKinds()[0] ? size : 0;
+  }
+
+  /** Returns the number of element records, as far as the metadata record tells. */
+  final long recordCount() {
+    long records = 0;
+    for (byte kind : recordKinds()) records += recordCount(kind);
+    return records;
+  }
+
+  /** Returns the elements of a kind that belong to the collection. Records beyond them were trimmed. */
+  protected KeyRange untrimmed(byte kind) {
+    return KeyRange.ALL;
   }
 
   /** Throws WRONGTYPE if a metadata record has another type than this collection. */
@@ -369,18 +384,22 @@ public abstract class RedisCollection {
   /** Returns an iterator over all elements of one kind: in insertion order if inline, otherwise in byte order. */
   public ElementIterator iterator(byte kind) {
     keys.limit.expect(size);
-    return iterator(kind, KeyRange.ALL, Direction.FORWARD);
+    return iterator(kind, untrimmed(kind), Direction.FORWARD);
   }
 
   /** Returns an iterator over the element records of one kind within a range. */
   public ElementIterator iterator(byte kind, KeyRange range, Direction direction) {
     KeyRange elements = kind == boundedKind() ? bounds.clip(range) : range;
     byte[] prefix = elementKey(kind, new byte[0]);
-    byte[] end = elements.end();
-    byte[] stop = end == null ? KeyRange.prefixEnd(prefix) : elementKey(kind, end);
-    byte[] start = elementKey(kind, elements.start());
     boolean fromEnd = kind == boundedKind() && bounds.beginsAtEnd(range, direction);
-    return new StoredElementIterator(keys, new KeyRange(start, stop), direction, prefix, fromEnd ? bounds : null);
+    return new StoredElementIterator(keys, encode(kind, elements), direction, prefix, fromEnd ? bounds : null);
+  }
+
+  /** Returns the keys of the records of some elements. */
+  protected final KeyRange encode(byte kind, KeyRange elements) {
+    byte[] end = elements.end();
+    return new KeyRange(elementKey(kind, elements.start()),
+        end == null ? KeyRange.prefixEnd(elementKey(kind, new byte[0])) : elementKey(kind, end));
   }
 
   /** Returns all elements of a kind. */
@@ -428,6 +447,26 @@ public abstract class RedisCollection {
   public final void checkLength(byte kind, byte[] element) {
     // Escaping at most doubles the key.
     if (2L * key.length + element.length > KvStore.MAX_KEY_BYTES / 2) elementKey(kind, element);
+  }
+
+  /** Returns true if so many elements at the ends should be left to {@link TrimCollector}, not deleted. */
+  protected final boolean mayAbandon(long count) {
+    if (count < MIN_ABANDONED) return false;
+    keys.limit.expect(count);
+    // The next collection that this transaction creates at the key would get the records.
+    return version != keys.view.elementVersion() && !keys.view.isStepped()
+        && GatewayFormats.areCurrent(keys.view.store);
+  }
+
+  /** Leaves elements to {@link TrimCollector}. The caller then lowers the size and narrows {@link #untrimmed}. */
+  protected final void abandon(byte kind, KeyRange elements, long count) {
+    if (count == 0) return;
+    KeyRange records = encode(kind, elements);
+    keys.changes.addTrimmed(records);
+    if (keys.changes.countsBytes()) {
+      keys.changes
+          .addDeletedBytes(count * (RedisKey.elementOffset(records.start()) + byteSize(DEFAULT_SAMPLES) / size));
+    }
   }
 
   // ---- the whole collection
@@ -561,7 +600,7 @@ public abstract class RedisCollection {
     for (byte kind : recordKinds()) {
       long bytes = 0;
       long read = 0;
-      try (ElementIterator iterator = iterator(kind, KeyRange.ALL, Direction.FORWARD)) {
+      try (ElementIterator iterator = iterator(kind, untrimmed(kind), Direction.FORWARD)) {
         for (; read < limit && iterator.next(); read++) bytes += iterator.element().length + iterator.valueLength();
       }
       total += read < limit ? bytes : Math.round((double) bytes / read * Math.max(read, recordCount(kind)));

@@ -3,6 +3,8 @@ package nokv.protocol.resp.commands.data;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import nokv.api.KeyRange;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encoding of Redis keys in the store, see {@code docs/reference/formats/redis.md}.
@@ -100,6 +102,21 @@ public final class RedisKey {
 
   public static byte kind(byte[] encoded, int terminator) {
     return encoded[terminator + 3];
+  }
+
+  /** Returns the offset of the element in the key of its record; 0 = these bytes are no such key. */
+  static int elementOffset(byte[] encoded) {
+    int terminator = findTerminator(encoded);
+    int offset = terminator + TAIL_BYTES + Long.BYTES;
+    return terminator < 0 || encoded.length < offset ? 0 : offset;
+  }
+
+  /** Returns true if a range has only element records of one key, kind and element version. */
+  static boolean isWithinElements(byte[] start, byte @Nullable [] end) {
+    int offset = elementOffset(start);
+    if (offset == 0 || end == null) return false;
+    return end.length >= offset && Arrays.equals(start, 0, offset, end, 0, offset)
+        || Arrays.equals(end, KeyRange.prefixEnd(Arrays.copyOf(start, offset)));
   }
 
   /** Returns the key of the metadata record that an element belongs to. */

@@ -30,16 +30,12 @@ import org.jspecify.annotations.Nullable;
  * - A flush may delete them. So a guard record is written first and sorts before them. The transaction finds it and
  *   deletes it, or the copy begins again. No flush runs beside that transaction, because a node has one writer.
  *
- * A cluster stages nothing. There, a gateway of an earlier release may find the elements without a key and delete them
- * after the commit, and such a gateway cannot always be detected. The transaction makes the copy, and shares its commit
- * with no other command; those on other keys go on.
+ * On a cluster, a flush can run beside it. There a `StagingTransaction` makes the copy, as it does in EXEC and scripts,
+ * and holds it in memory. It shares its commit with no other command; those on other keys go on.
  */
 
 /** Copies the elements of a collection to another key, ahead of the command's transaction. */
 public final class StagedCopy extends StagedElements {
-  /** Other writers may wait for one batch. */
-  private static final int BATCH_BYTES = 256 << 10;
-  private static final int BATCH_RECORDS = 2048;
   /** Rounds of changes end after one with less than a batch, or if writers stay ahead. */
   private static final int MAX_ROUNDS = 8;
 
@@ -69,11 +65,6 @@ public final class StagedCopy extends StagedElements {
         keys.checkLength(RedisKey.metadata(target, database)), random, attempt);
   }
 
-  /** Returns true if an element version is that of a staged copy. */
-  static boolean isOne(long elementVersion) {
-    return elementVersion < VERSION_LIMIT;
-  }
-
   @Override
   public void run() {
     try {
@@ -89,7 +80,7 @@ public final class StagedCopy extends StagedElements {
       }
       staging.flush();
       copied = source;
-      for (int round = 0; round < MAX_ROUNDS && catchUp() >= BATCH_RECORDS;) round++;
+      for (int round = 0; round < MAX_ROUNDS && catchUp() >= Staging.BATCH_RECORDS;) round++;
     } catch (RuntimeException e) {
       failure = e;
     }
@@ -152,10 +143,8 @@ public final class StagedCopy extends StagedElements {
   }
 
   private void stage(byte[] key, byte @Nullable [] value, long expiryMillis) {
-    if (value != null && staging.batch.byteSize() + value.length > BATCH_BYTES) staging.flush();
     if (value != null) stagedBytes += key.length + value.length;
-    staging.add(key, value, expiryMillis);
-    if (staging.batch.size() >= BATCH_RECORDS || staging.batch.byteSize() >= BATCH_BYTES) staging.flush();
+    staging.write(key, value, expiryMillis);
   }
 
   /**

@@ -14,10 +14,13 @@ import org.jspecify.annotations.Nullable;
  * {@link StepsRecord} keeps {@link OrphanCollector} away from them meanwhile. Not thread-safe.
  */
 final class Staging {
+  /** Other writers may wait for one batch. */
+  static final int BATCH_RECORDS = 2048;
+  private static final int BATCH_BYTES = 256 << 10;
   private static final long RENEWAL_MILLIS = Duration.ofMinutes(10).toMillis();
 
   /** What the next {@link #flush} writes. */
-  final WriteBatch batch = new WriteBatch();
+  private final WriteBatch batch = new WriteBatch();
   /** The kinds of all records so far. */
   final BitSet kinds = new BitSet();
   /** The version of the elements, then those of other records to keep. */
@@ -30,11 +33,23 @@ final class Staging {
     this.versions = versions;
   }
 
+  /** Returns true if an element version is no timestamp, but was chosen for staged elements. */
+  static boolean isRandom(long elementVersion) {
+    return elementVersion < StagedElements.VERSION_LIMIT || elementVersion >= CollectionVersion.FIRST_STAGED;
+  }
+
   /** @param value null = delete the record */
   void add(byte[] key, byte @Nullable [] value, long expiryMillis) {
     kinds.set(RedisKey.kind(key, RedisKey.terminator(key)));
     if (value == null) batch.delete(Keyspace.REDIS, key);
     else batch.put(Keyspace.REDIS, key, value, expiryMillis);
+  }
+
+  /** Like {@link #add}, and flushes when a batch is full. */
+  void write(byte[] key, byte @Nullable [] value, long expiryMillis) {
+    if (value != null && batch.byteSize() + value.length > BATCH_BYTES) flush();
+    add(key, value, expiryMillis);
+    if (batch.size() >= BATCH_RECORDS || batch.byteSize() >= BATCH_BYTES) flush();
   }
 
   /** Writes staged records, after the {@link StepsRecord} that keeps them. */

@@ -9,7 +9,8 @@
  * <li>Reading: {@link StoreView}, {@link KeyIterator}, and on a gateway {@link ElementReader}.
  * <li>Limits of a command: {@link ElementLimit}, {@link HeapGuard}, {@link RerunException}.
  * <li>Large values: {@link Staging} writes them ahead, for a {@link Preparation} ({@link StagedCopy},
- *     {@link StagedValue}) or a {@link SteppedTransaction}.
+ *     {@link StagedValue}), a {@link StagingTransaction} or a {@link SteppedTransaction}. {@link TrimCollector} deletes
+ *     what a trim leaves.
  * <li>What a commit has changed: {@link KeyEvents} for clients, {@link WrittenRecords} for replicas.
  * <li>Whole databases: {@link DatabaseOperations}, {@link OrphanCollector}.
  * </ul>

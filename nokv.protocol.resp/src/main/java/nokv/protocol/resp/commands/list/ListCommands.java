@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ListCommands {
   private static final byte ITEM = RedisCollection.LIST_ITEM;
+  /** More items are read by an iterator, and then trimmed. */
+  private static final int MAX_SINGLE_POPS = 128;
 
   private ListCommands() {}
 
@@ -94,21 +96,33 @@ public final class ListCommands {
       else call.reply().nil();
       return;
     }
-    call.keys.limit.count(Math.min(count, list.size));
-    if (call.count() == 3) call.reply().array((int) Math.min(count, list.size));
-    for (long i = Math.min(count, list.size); i > 0; i--) call.reply().bulk(pop(list, left));
+    if (call.count() == 3) popAndReply(call, list, left, count);
+    else call.reply().bulk(pop(list, left));
     if (count > 0) list.save();
+  }
+
+  /** Pops up to so many items, and replies them as an array. */
+  private static void popAndReply(Call call, RedisList list, boolean left, long most) {
+    int count = (int) Math.min(most, list.size);
+    call.keys.limit.count(count);
+    call.reply().array(count);
+    if (count <= MAX_SINGLE_POPS) {
+      for (int i = 0; i < count; i++) call.reply().bulk(pop(list, left));
+      return;
+    }
+    try (var items = list.items(left ? Direction.FORWARD : Direction.REVERSE)) {
+      for (int i = 0; i < count && items.next(); i++) call.reply().bulk(items.value());
+    }
+    list.keep(left ? count : 0, list.size - count);
   }
 
   /** Executes LMPOP on one key, see {@link Pops.Pop}. */
   private static boolean popSeveral(Call call, int i, boolean left, long count) {
     var list = list(call, i);
     if (list == null) return false;
-    int n = (int) Math.min(count, list.size);
     call.reply().array(2);
     call.reply().bulk(call.arg(i));
-    call.reply().array(n);
-    for (int popped = 0; popped < n; popped++) call.reply().bulk(pop(list, left));
+    popAndReply(call, list, left, count);
     call.nameEvents(left ? "lpop" : "rpop");
     list.save();
     return true;

@@ -17,8 +17,7 @@ import org.jspecify.annotations.Nullable;
  * item (8 bytes).
  */
 public final class RedisList extends RedisCollection {
-  /** If {@link #keep} removes so many items, and so many for each that stays, it rewrites these instead. */
-  private static final int MIN_ABANDONED = 1024;
+  /** If {@link #keep} removes so many items for each that stays, it may rewrite these instead. */
   private static final int ABANDONED_PER_KEPT = 4;
   private static final int MAX_REWRITTEN_BYTES = 4 << 20;
 
@@ -67,21 +66,40 @@ public final class RedisList extends RedisCollection {
     return ByteBuffer.wrap(element).getLong() ^ Long.MIN_VALUE;
   }
 
-  /** Returns an iterator over all items, which does not pass the deleted ones beyond both ends. */
+  /** Returns an iterator over all items. */
   public ElementIterator items(Direction direction) {
-    return iterator(LIST_ITEM, new KeyRange(listElement(head), listElement(head + size)), direction);
+    return iterator(LIST_ITEM, untrimmed(LIST_ITEM), direction);
+  }
+
+  @Override
+  protected KeyRange untrimmed(byte kind) {
+    return positions(0, size);
+  }
+
+  /** Returns the elements from one index, inclusive, to another, exclusive. */
+  private KeyRange positions(long from, long to) {
+    return new KeyRange(listElement(head + from), listElement(head + to));
   }
 
   /** Removes all items but some in a row, by their indexes. */
   public void keep(long from, long count) {
     long removed = size - count;
-    keys.limit.count(removed);
-    if (removed < MIN_ABANDONED || removed < ABANDONED_PER_KEPT * count || !rewrite(from, count)) {
-      for (long i = 0; i < from; i++) delete(LIST_ITEM, listElement(head + i));
-      for (long i = from + count; i < size; i++) delete(LIST_ITEM, listElement(head + i));
+    keys.limit.expect(removed);
+    boolean abandons = mayAbandon(removed);
+    // A rewrite needs one range delete instead of the collector's steps.
+    boolean rewrites = removed >= Math.max(MIN_ABANDONED, ABANDONED_PER_KEPT * count)
+        && (count <= MIN_ABANDONED || !abandons);
+    if (!rewrites || !rewrite(from, count)) {
+      drop(0, from, abandons);
+      drop(from + count, size, abandons);
     }
     head += from;
     size = count;
+  }
+
+  private void drop(long from, long to, boolean abandons) {
+    if (abandons) abandon(LIST_ITEM, positions(from, to), to - from);
+    else for (long i = from; i < to; i++) delete(LIST_ITEM, listElement(head + i));
   }
 
   /** Writes some items under a new element version, which deletes all others at once. Returns false if it cannot. */
@@ -89,8 +107,7 @@ public final class RedisList extends RedisCollection {
     if (version == keys.view.elementVersion()) return false;
     var kept = new ArrayList<ElementRecord>();
     long bytes = 0;
-    try (ElementIterator items = iterator(LIST_ITEM,
-        new KeyRange(listElement(head + from), listElement(head + from + count)), Direction.FORWARD)) {
+    try (ElementIterator items = iterator(LIST_ITEM, positions(from, from + count), Direction.FORWARD)) {
       while (items.next()) {
         kept.add(ElementRecord.of(LIST_ITEM, items));
         bytes += kept.getLast().value().length;

@@ -9,6 +9,7 @@ import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.ElementBounds;
+import nokv.protocol.resp.commands.data.ElementIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
@@ -123,6 +124,28 @@ public final class RedisStream extends RedisCollection {
     return fields;
   }
 
+  @Override
+  protected KeyRange untrimmed(byte kind) {
+    return kind == STREAM_ENTRY ? KeyRange.from(bounds.low()) : KeyRange.ALL;
+  }
+
+  @Override
+  public byte @Nullable [] get(byte kind, byte[] element) {
+    return untrimmed(kind).contains(element) ? super.get(kind, element) : null;
+  }
+
+  /** Sets {@link #lastId}. No entry may be greater. */
+  void setLastId(StreamId id) {
+    if (size == 0 && lastId.isAfter(id)) {
+      // The next entry lowers the bound, so trimmed entries above it would be back.
+      ElementBounds kept = bounds;
+      bounds = new ElementBounds();
+      for (byte[] trimmed : elementsOf(STREAM_ENTRY)) deleteRecord(STREAM_ENTRY, trimmed);
+      bounds = kept;
+    }
+    lastId = id;
+  }
+
   public @Nullable StreamEntry get(StreamId id) {
     byte[] record = get(STREAM_ENTRY, id.bytes());
     return record == null ? null : new StreamEntry(id, decode(record));
@@ -193,10 +216,14 @@ public final class RedisStream extends RedisCollection {
   public long trim(long count, StreamId before, StreamReferences references) {
     if (count <= 0) return 0;
     var deleted = new ArrayList<byte[]>();
+    boolean inRow = references.areKept() && !hasChanges();
     try (var iterator = iterator(STREAM_ENTRY, new KeyRange(StreamId.MIN.bytes(), before.bytes()), Direction.FORWARD)) {
       while (deleted.size() < count && iterator.next()) {
         byte[] id = iterator.element();
         if (references.areKept() || references.release(StreamId.of(id, 0))) deleted.add(id);
+        if (inRow && deleted.size() == MIN_ABANDONED && mayAbandon(MIN_ABANDONED)) {
+          return moveBound(deleted, iterator, count, before);
+        }
       }
     }
     // so that the next iteration skips none of the deleted entries
@@ -205,6 +232,31 @@ public final class RedisStream extends RedisCollection {
     size -= deleted.size();
     if (size() == 0) bounds.resetDeleted();
     return deleted.size();
+  }
+
+  /**
+   * Completes a {@link #trim} of many entries, whose records are left to the collector.
+   *
+   * @param found the first entries
+   * @param rest returns the following ones that are smaller than {@code before}
+   */
+  private long moveBound(List<byte[]> found, ElementIterator rest, long most, StreamId before) {
+    long count = found.size();
+    byte[] last = found.getLast();
+    if (before.isAfter(lastId) && most > size / 2) {
+      count = Math.min(most, size);
+      try (var fromBack = iterator(STREAM_ENTRY, KeyRange.ALL, Direction.REVERSE)) {
+        for (long at = size; at >= count && fromBack.next(); at--) last = fromBack.element();
+      }
+    } else {
+      for (; count < most && rest.next(); count++) last = rest.element();
+    }
+    abandon(STREAM_ENTRY, new KeyRange(found.getFirst(), KeyRange.prefixEnd(last)), count);
+    deleteRecord(STREAM_ENTRY, found.getFirst()); // from which `StreamEncoder` learns of the trim
+    bounds.deleteThrough(last, count);
+    size -= count;
+    if (size == 0) bounds.resetDeleted();
+    return count;
   }
 
   /**

@@ -351,7 +351,7 @@ final class StreamCommands {
     if (added >= 0 && stream.size() > added) {
       throw new RedisError("ERR The entries_added specified in XSETID is smaller than the target stream length");
     }
-    stream.lastId = id;
+    stream.setLastId(id);
     if (added >= 0) stream.entriesAdded = added;
     if (!maxDeleted.equals(StreamId.MIN)) stream.maxDeletedId = maxDeleted;
     stream.save();

@@ -61,7 +61,7 @@ final class StreamEncoder {
     var deleted = new ArrayList<byte[]>();
     for (ElementChange each : change.elements(RedisCollection.STREAM_ENTRY)) {
       StreamId id = StreamId.of(each.element(), 0);
-      byte[] record = each.write().value;
+      byte[] record = stream.untrimmed(each.kind()).contains(each.element()) ? each.write().value : null;
       boolean isNew = id.isAfter(last);
       // A new entry that is deleted already may still be pending.
       if (isNew && (record != null || stream.groupCount > 0)) {

@@ -23,6 +23,7 @@ import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
+import nokv.protocol.resp.commands.data.CollectionVersion;
 import nokv.protocol.resp.commands.data.FlushRecord;
 import nokv.protocol.resp.commands.data.KeyIterator;
 import nokv.protocol.resp.commands.data.Keyspace;
@@ -327,14 +328,37 @@ final class ChangeFeed {
       }
       group.add(change);
       bytes += change.bytes();
-      keyBytes += change.bytes();
-      if (keyBytes > maxKeyBytes) {
-        throw new TransactionTooLargeException("the changes of one key exceed " + maxKeyBytes + " bytes");
+      keyBytes = checkKeyBytes(keyBytes + change.bytes());
+      if (change.stagedSince(from) instanceof CollectionVersion staged) {
+        bytes += addElements(staged, to, group);
+        key = null;
       }
     }
     send(group, from, keys);
     unsent = NO_KEYS;
     return true;
+  }
+
+  /** Adds all elements of a collection, because earlier steps may have skipped some. Returns their bytes. */
+  private long addElements(CollectionVersion collection, Snapshot to, List<ChangedRecord> group) {
+    long bytes = 0;
+    for (KeyRange range : collection.ranges()) {
+      try (Cursor cursor = to.scan(ColumnFamily.REDIS, range, Direction.FORWARD)) {
+        while (cursor.next()) {
+          group.add(ChangedRecord.of(
+              new WriteBatch.Put(ColumnFamily.REDIS, cursor.key(), cursor.value(), cursor.expiryMillis())));
+          bytes = checkKeyBytes(bytes + group.getLast().bytes());
+        }
+      }
+    }
+    return bytes;
+  }
+
+  private long checkKeyBytes(long bytes) {
+    if (bytes > maxKeyBytes) {
+      throw new TransactionTooLargeException("the changes of one key exceed " + maxKeyBytes + " bytes");
+    }
+    return bytes;
   }
 
   /** Sends the databases that were flushed. Returns false if there are none, or too many keys remain. */

@@ -2,9 +2,12 @@ package nokv.protocol.resp.replication.primary;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.api.Reader;
 import nokv.api.WriteBatch;
+import nokv.protocol.resp.commands.data.CollectionVersion;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.WrittenRecords;
@@ -47,6 +50,14 @@ record ChangedRecord(byte[] encoded, int terminator, byte @Nullable [] value, lo
             terminator + RedisKey.DATABASE_END)
         && ByteBuffer.wrap(encoded).getLong(key.encoded.length) == ByteBuffer.wrap(key.value)
             .getLong(Metadata.ELEMENT_VERSION_OFFSET);
+  }
+
+  /** Returns the staged elements to which this metadata record refers, unless it did so in an earlier state. */
+  @Nullable
+  CollectionVersion stagedSince(Reader before) {
+    CollectionVersion now = isKey() ? CollectionVersion.describedBy(encoded, value) : null;
+    if (now == null || !now.isStaged()) return null;
+    return now.equals(CollectionVersion.describedBy(encoded, before.get(ColumnFamily.REDIS, encoded))) ? null : now;
   }
 
   /** Returns the range after all elements of the same kind and collection. */

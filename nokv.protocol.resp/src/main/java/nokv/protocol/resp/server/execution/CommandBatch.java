@@ -289,7 +289,7 @@ public final class CommandBatch {
   private CompletionStage<Long> begin(List<PipelineSlice> slices, boolean onLoop) {
     TransactionOptions options = plan(slices);
     if (options == null) return writeBlind(slices);
-    use(store.begin(options));
+    use(onLoop ? store.begin(options) : keys.staging(store.begin(options), context::random));
     keys.limit.set(onLoop);
     return runAndCommit(slices, sharedStore);
   }
@@ -570,7 +570,7 @@ public final class CommandBatch {
       parkedWaiters.clear();
       servedWaiters.clear();
       if (!blocked.beginRetry(key)) return;
-      try (Transaction serving = store.begin(TransactionOptions.SERIALIZABLE)) {
+      try (Transaction serving = keys.staging(store.begin(TransactionOptions.SERIALIZABLE), context::random)) {
         reader = keys.useTransaction(serving, elements);
         keys.changes.recordKeys(true);
         servedChanges = 0;

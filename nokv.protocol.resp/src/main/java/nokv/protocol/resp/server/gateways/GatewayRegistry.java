@@ -22,6 +22,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.WriteBatch;
+import nokv.protocol.resp.commands.data.GatewayFormats;
 import nokv.protocol.resp.commands.data.HashSlots;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.SystemRecords;
@@ -282,6 +283,7 @@ public final class GatewayRegistry {
     long expiry = store.now() + LIFETIME_MILLIS;
     renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status), expiry);
     primaryRecord.renew(self(), expiry);
+    GatewayFormats.announce(renewal, self().instance(), expiry);
     onRenewal.accept(renewal);
     store.write(renewal);
     renewed = begun;

@@ -129,7 +129,7 @@ final class LargeRestoreTest {
   }
 
   @Test
-  void aClusterAndATransactionNameTheirLimitAndAWayAroundIt() throws IOException {
+  void aClusterAndATransactionRestoreItToo() throws IOException {
     for (boolean cluster : new boolean[] {true, false}) {
       try (var server = cluster ? TestServer.gateway(smallStore()) : TestServer.on(smallStore());
           var client = server.client()) {
@@ -138,8 +138,8 @@ final class LargeRestoreTest {
         if (!cluster) client.call("MULTI");
         String reply = restore(client, "copy", payload);
         if (!cluster) reply = client.call("EXEC");
-        assertTrue(reply.contains("max_transaction_size") && reply.contains("nokv-launcher import"), reply);
-        assertEquals(":0\r\n", client.call("EXISTS copy"));
+        assertTrue(reply.endsWith("+OK\r\n"), reply);
+        assertTrue(payload.equals(dump(client, "copy")));
       }
     }
   }

@@ -1,0 +1,49 @@
+package nokv.protocol.resp.commands.data;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.stream.IntStream;
+import nokv.api.KeyRange;
+import nokv.protocol.resp.wire.ByteString;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Identifies the element records of one key that have one element version.
+ *
+ * @param metadataKey encoded
+ */
+public record CollectionVersion(ByteString metadataKey, long version) {
+  /** The versions of a {@link StagingTransaction} begin here, above all timestamps. */
+  static final long FIRST_STAGED = 1L << 62;
+
+  /** Returns the elements that a metadata record refers to; null = there is no record, or it has no elements. */
+  public static @Nullable CollectionVersion describedBy(byte[] metadataKey, byte @Nullable [] record) {
+    return record == null || !Metadata.hasElements(record)
+        ? null
+        : new CollectionVersion(new ByteString(metadataKey), Metadata.elementVersion(record));
+  }
+
+  /** Returns the collection of an element record. */
+  static CollectionVersion of(byte[] elementKey) {
+    byte[] metadataKey = RedisKey.metadataKey(elementKey, RedisKey.terminator(elementKey));
+    return new CollectionVersion(new ByteString(metadataKey), ByteBuffer.wrap(elementKey).getLong(metadataKey.length));
+  }
+
+  /** Returns true if a {@link StagingTransaction} has written elements ahead of the metadata record. */
+  public boolean isStaged() {
+    return version >= FIRST_STAGED;
+  }
+
+  /** Returns the encoded keys of the records of one kind. */
+  KeyRange range(int kind) {
+    byte[] key = metadataKey.bytes();
+    return KeyRange.prefix(
+        ByteBuffer.allocate(key.length + Long.BYTES).put(key).putLong(version).put(key.length - 1, (byte) kind)
+            .array());
+  }
+
+  /** Returns the range of each kind that any type has, in order. */
+  public List<KeyRange> ranges() {
+    return IntStream.rangeClosed(1, RedisCollection.LAST_KIND).mapToObj(this::range).toList();
+  }
+}
