@@ -3,10 +3,16 @@ package nokv.testkit;
 import java.lang.foreign.MemorySegment;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import nokv.spi.Environment;
 import nokv.spi.ForwardingVfs;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.Options;
+import nokv.spi.PluginRegistry;
 import nokv.spi.Vfs;
 import nokv.spi.Vfs.Mode;
 import nokv.spi.VfsFile;
+import nokv.spi.VfsProvider;
 
 /**
  * A disk without a page cache: each read of a table or of the value log that the engine's caches lack is a miss. A test
@@ -18,6 +24,26 @@ public final class ColdVfs extends ForwardingVfs {
 
   public ColdVfs(Vfs inner) {
     super(inner);
+  }
+
+  /** Assembles a node on this disk. Its data are cold after {@code node.engine().flush()}. */
+  public Node node(NodeConfig config, Environment environment) {
+    var provider = new VfsProvider() {
+      @Override
+      public String name() {
+        return "cold";
+      }
+
+      @Override
+      public Vfs open(Environment unused, Options options, PluginRegistry registry) {
+        return ColdVfs.this;
+      }
+    };
+    NodeConfig.Plugins given = config.plugins();
+    var plugins = new NodeConfig.Plugins(provider.name(), given.valueStore(), given.engine(), given.replicator(),
+        given.oracle(), given.frontends());
+    return Node.assemble(config.withPlugins(plugins), environment,
+        PluginRegistry.installed().with(VfsProvider.class, provider));
   }
 
   /** Number of reads that have begun. */
