@@ -12,6 +12,7 @@ module nokv.spi {
   exports nokv.spi.feed;
   exports nokv.spi.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
   exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.service;
+  exports nokv.spi.lease to nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.metrics;
   exports nokv.spi.standby;
   exports nokv.spi.text to nokv.config, nokv.launcher, nokv.net, nokv.vfs.encrypted;

@@ -244,7 +244,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   @Override
   public KvStore store(Oracle oracle) {
     if (commands != null) commands.start(oracle);
-    var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes, settings.placement.lease(),
+    var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes,
+        settings.placement.assumedLease(),
         () -> BackupTarget.open(environment, config), commands == null ? null : commands.localReader(), primary);
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());

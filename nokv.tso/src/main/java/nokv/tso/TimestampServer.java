@@ -21,6 +21,7 @@ import nokv.spi.EventLog;
 import nokv.spi.OwnMetrics;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
+import nokv.spi.lease.LeaseClock;
 import nokv.spi.txn.OracleClock;
 import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,7 @@ import org.slf4j.LoggerFactory;
  *   with that value arrived, and then raises the ceiling from exactly that value. The holder's last compare-and-set
  *   took effect before the value was observed, hence it began before the observation did. The holder has therefore
  *   stopped before the observation ends. If the holder has raised the ceiling again, the takeover fails.
+ * - That is the holder's lease, if it is longer than the observer's. The holder has published it (`ServerRegistry`).
  * - The margin (an eighth of the lease) covers clocks that run at different speeds. Wall clocks may jump arbitrarily.
  *
  * A server with few requests becomes idle. A standby server need not know whether the holder is alive, and the holder
@@ -68,8 +70,9 @@ import org.slf4j.LoggerFactory;
  * request began earlier. A later pause, or a delayed response, does no harm: a timestamp is guaranteed to be greater
  * than those returned before its request *began*, not before its response arrived. After an earlier pause the lease has
  * expired, and nothing is issued. The client assigns a timestamp only to callers that were waiting before its request
- * was sent. The lease fails only if a monotonic clock stands still while other clocks advance (a virtual machine frozen
- * as a whole, not a stopped process). The first renewal then fails, so this state lasts at most a third of the lease.
+ * was sent. The holder measures its lease with a `LeaseClock`, so the lease fails only if both its clocks stand still
+ * while others advance. The first renewal then fails, so this state lasts at most a third of the lease. A server that
+ * confirms relies on no clock: it answers a request only after it has found its own number in the register.
  *
  * A timestamp is the millisecond of the store's time (see {@code OracleClock}) or last + 1, the greater of the two. The
  * ceiling is one lease ahead of that time, so the lease ends first: a timestamp never lags behind the time, from which
@@ -115,6 +118,9 @@ final class TimestampServer implements AutoCloseable {
 
   private final Environment environment;
   private final Clock clock;
+  private final LeaseClock leaseClock;
+  private final ServerOptions options;
+  private final ServerRegistry registry;
   private final Replicator replicator;
   private final Register register;
   private final Register servers;
@@ -131,7 +137,9 @@ final class TimestampServer implements AutoCloseable {
   private volatile @Nullable CompletableFuture<@Nullable Void> stopping;
 
   // State of the register operations; accessed only by their chain.
-  private long number;
+  private volatile long number;
+  /** The last result of {@link #readCeiling}. */
+  private volatile Reading lastReading = new Reading(0, 0);
   private long heldCeiling;
   /** The greatest ceiling that this server has tried to set. */
   private long lastTarget;
@@ -157,6 +165,7 @@ final class TimestampServer implements AutoCloseable {
   // State for issuing timestamps; guarded by this monitor.
   private long last;
   private long ceiling;
+  /** By the lease clock. */
   private long leaseEndNanos;
   private boolean leased;
   /** The renewals that requests have paid for. */
@@ -175,23 +184,30 @@ final class TimestampServer implements AutoCloseable {
    */
   private record IdlePeriod(AtomicBoolean ended, CompletableFuture<@Nullable Void> checked) {}
 
+  /** A ceiling, and the lease of the server that wrote it. */
+  private record Reading(long ceiling, long leaseMillis) {}
+
   /**
    * @param time the store's time as known to this process
    * @param name name of this server in the log, such as its address
    */
-  TimestampServer(Environment environment, OracleClock time, Replicator replicator, Duration lease, String name) {
+  TimestampServer(Environment environment, OracleClock time, Replicator replicator, ServerOptions options,
+      String name) {
+    this.options = options;
     this.time = time;
     this.primary = replicator.primary().orElse(null);
     this.environment = environment;
     this.clock = environment.clock();
+    this.leaseClock = new LeaseClock(clock);
+    this.registry = new ServerRegistry(replicator::register);
     this.replicator = replicator;
     this.register = replicator.register(CEILING);
     this.servers = replicator.register(SERVERS);
     this.history = new ClusterHistory(replicator::register, clock);
     this.name = name;
-    this.leaseNanos = lease.toNanos();
+    this.leaseNanos = options.lease().toNanos();
     this.marginNanos = leaseNanos / 8;
-    this.windowMillis = lease.toMillis();
+    this.windowMillis = options.lease().toMillis();
     this.lastUnansweredNanos = clock.nanos();
     this.asideNanos = lastUnansweredNanos;
     // Before any ceiling was set.
@@ -224,14 +240,18 @@ final class TimestampServer implements AutoCloseable {
   }
 
   /**
-   * Returns the first of {@code count} consecutive timestamps, or 0 if this server does not serve. Each is greater than
-   * all timestamps issued by any server before this call began.
+   * Returns the first of {@code count} consecutive timestamps, or 0 if this server does not serve or has to
+   * confirm that. Each is greater than all timestamps issued by any server before this call began.
    *
    * @param count 1 to {@value #MAX_COUNT}
    */
-  synchronized long take(int count) {
+  long take(int count) {
     if (count < 1 || count > MAX_COUNT)
       throw new IllegalArgumentException("count is " + count + ", expected 1 to " + MAX_COUNT);
+    return options.confirms() ? 0 : issue(count);
+  }
+
+  private synchronized long issue(int count) {
     if (!leased) return 0;
     long first = Math.max(last + 1, Timestamp.of(time.slewedMillis(), 0));
     if (first + count > ceiling) return 0;
@@ -251,11 +271,18 @@ final class TimestampServer implements AutoCloseable {
   CompletionStage<Long> takeAsync(int count) {
     long first = take(count);
     if (first != 0) return CompletableFuture.completedFuture(first);
+    if (options.confirms() && serving()) return confirmAndIssue(count);
     lastUnansweredNanos = clock.nanos();
     IdlePeriod now = idlePeriod;
     if (now == null) return CompletableFuture.completedFuture(0L);
     if (now.ended.compareAndSet(false, true)) schedule(0, this::step);
-    return now.checked.thenApply(ignored -> take(count));
+    return now.checked.thenCompose(
+        ignored -> options.confirms() ? confirmAndIssue(count) : CompletableFuture.completedFuture(issue(count)));
+  }
+
+  /** With this server's number in the register, no other has issued a greater timestamp before the request began. */
+  private CompletionStage<Long> confirmAndIssue(int count) {
+    return register.read().handle((value, error) -> error == null && isOwnCeiling(value) ? issue(count) : 0);
   }
 
   /** Returns the store's time in milliseconds; 0 if this server does not serve. */
@@ -269,11 +296,11 @@ final class TimestampServer implements AutoCloseable {
 
   /** Returns the remaining time of the current lease in milliseconds; 0 if this server does not serve. */
   private synchronized long leaseLeftMillis() {
-    return leased ? Math.max(0, leaseEndNanos - clock.nanos()) / 1_000_000 : 0;
+    return leased ? Math.max(0, leaseEndNanos - leaseClock.nanos()) / 1_000_000 : 0;
   }
 
   private boolean leaseHolds() {
-    return leaseEndNanos - clock.nanos() > 0;
+    return leaseEndNanos - leaseClock.nanos() > 0;
   }
 
   /**
@@ -294,9 +321,16 @@ final class TimestampServer implements AutoCloseable {
           schedule(retryNanos(), this::allocateNumber);
         } else {
           number = 1 + count % (RELEASED - 1);
-          step();
+          publishOptions();
         }
       });
+    });
+  }
+
+  private void publishOptions() {
+    callRegister(() -> registry.publish(number, options), (done, error) -> {
+      if (Boolean.TRUE.equals(done)) step();
+      else schedule(retryNanos(), this::publishOptions);
     });
   }
 
@@ -379,32 +413,50 @@ final class TimestampServer implements AutoCloseable {
    */
   private void checkRegister() {
     long readNanos = clock.nanos();
-    callRegister(register::read, (value, error) -> {
+    callRegister(this::readCeiling, (reading, error) -> {
       long now = clock.nanos();
-      if (value == null) {
+      if (reading == null) {
         stepAfter(retryNanos());
         return;
       }
-      boolean expired = value == observedCeiling && now - observedSinceNanos >= leaseNanos;
+      lastReading = reading;
+      long value = reading.ceiling;
+      long awaitedNanos = Math.max(leaseNanos, Duration.ofMillis(reading.leaseMillis).toNanos());
+      boolean expired = value == observedCeiling && now - observedSinceNanos >= awaitedNanos;
       boolean askedAgain = lastUnansweredNanos - observedSinceNanos >= leaseNanos / ASKED_AGAIN_PART;
-      if (value == 0 || isOwnCeiling(value) || Timestamp.logical(value) == RELEASED
-          || (expired && (askedAgain || primary != null))) {
+      if (isFree(value) || (expired && (askedAgain || primary != null))) {
         renew(value);
         return;
       }
       if (value != observedCeiling) {
         // Computed after the previous ceiling was set, but perhaps long before this one was.
-        time.observe(value - Timestamp.of(windowMillis, 0), earlierReadNanos);
+        time.observe(value - Timestamp.of(reading.leaseMillis, 0), earlierReadNanos);
         earlierReadNanos = lastReadNanos;
         observedCeiling = value;
         observedSinceNanos = now;
       }
       lastReadNanos = readNanos;
-      long wait = Math.min(leaseNanos / RENEWALS_PER_LEASE, observedSinceNanos + leaseNanos - now);
+      long wait = Math.min(leaseNanos / RENEWALS_PER_LEASE, observedSinceNanos + awaitedNanos - now);
       if (primary != null) pause(now - asideNanos < leaseNanos ? leaseNanos / PRIMARY_READS : wait, true);
       else if (expired || now - lastUnansweredNanos >= ACTIVE_LEASES * leaseNanos) becomeIdle();
       else stepAfter(wait);
     });
+  }
+
+  private CompletionStage<Reading> readCeiling() {
+    return register.read().thenCompose(value -> {
+      if (isFree(value)) return CompletableFuture.completedFuture(new Reading(value, windowMillis));
+      Reading before = lastReading;
+      long holder = Timestamp.logical(value);
+      return holder != 0 && holder == Timestamp.logical(before.ceiling)
+          ? CompletableFuture.completedFuture(new Reading(value, before.leaseMillis))
+          : registry.leaseMillis(value).thenApply(millis -> new Reading(value, millis == 0 ? windowMillis : millis));
+    });
+  }
+
+  /** Returns true if no other server can have a lease on a ceiling. */
+  private boolean isFree(long value) {
+    return value == 0 || isOwnCeiling(value) || Timestamp.logical(value) == RELEASED;
   }
 
   private void becomeIdle() {
@@ -430,7 +482,7 @@ final class TimestampServer implements AutoCloseable {
     if (!isOwnCeiling(found)) raiseLast(Math.max(found, newestVersion));
     if (!isOwnCeiling(found) || hasGoneBack(found)) gapStart = found;
     // Read first, so that the lease ends before the time reaches the ceiling, even after a pause between the two.
-    long beganNanos = clock.nanos();
+    long beganNanos = leaseClock.nanos();
     long target = nextCeiling(found);
     callRegister(() -> register.compareAndSet(found, target), (done, error) -> {
       if (done == null) {
@@ -443,7 +495,7 @@ final class TimestampServer implements AutoCloseable {
         noteGap(target, () -> {
           startLease(target, beganNanos);
           endIdlePeriod();
-          long untilRenewal = beganNanos + leaseNanos / RENEWALS_PER_LEASE - clock.nanos();
+          long untilRenewal = beganNanos + leaseNanos / RENEWALS_PER_LEASE - leaseClock.nanos();
           if (primary != null) pause(untilRenewal, true);
           else schedule(untilRenewal, () -> {
             if (spendCredit()) step();
@@ -502,7 +554,7 @@ final class TimestampServer implements AutoCloseable {
 
   private synchronized void startLease(long target, long beganNanos) {
     if (closed) return;
-    renewsSlowly = clock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_PART;
+    renewsSlowly = leaseClock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_PART;
     if (!leased) credit = MAX_CREDIT;
     ceiling = target;
     leaseEndNanos = beganNanos + leaseNanos - marginNanos;

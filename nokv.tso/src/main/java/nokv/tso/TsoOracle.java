@@ -7,7 +7,6 @@ import java.util.concurrent.CompletionStage;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.spi.Oracle;
-import nokv.spi.Register;
 import nokv.spi.Replicator;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -15,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * The oracle {@code tso}: uses the timestamp server of this process if it serves, otherwise the one that does.
  *
- * @param ceiling the register of all timestamp servers
+ * @param registry the registers of all timestamp servers
  * @param replicator closed together with the oracle; null = owned by another component
  */
 record TsoOracle(TsoClient client, @Nullable TimestampServer server, @Nullable TimestampService listener,
-    Register ceiling, @Nullable Replicator replicator) implements Oracle {
+    ServerRegistry registry, @Nullable Replicator replicator) implements Oracle {
   /** An attempt fails if the active server renews its lease meanwhile. */
   private static final int MAX_RAISES = 20;
 
@@ -59,10 +58,10 @@ record TsoOracle(TsoClient client, @Nullable TimestampServer server, @Nullable T
     if (attempts == 0) {
       return CompletableFuture.failedFuture(new UnavailableException("the ceiling of timestamps changes all the time"));
     }
-    return ceiling.read()
+    return registry.ceiling().read()
         .thenCompose(found -> found >= target
             ? CompletableFuture.completedFuture(true)
-            : ceiling.compareAndSet(found, target))
+            : registry.replaceCeiling(found, target))
         .thenCompose(done -> done ? CompletableFuture.completedFuture(true) : raiseCeiling(target, attempts - 1));
   }
 

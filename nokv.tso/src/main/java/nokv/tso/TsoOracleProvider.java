@@ -3,6 +3,7 @@ package nokv.tso;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import nokv.api.ConfigException;
 import nokv.net.grpc.GrpcCredentials;
 import nokv.spi.Environment;
@@ -39,11 +40,11 @@ public final class TsoOracleProvider implements OracleProvider {
     return List.of(
         Option.of("standby_port_offset", Option.Type.INTEGER, "1000",
             "Offset from a store's port to the port of its standby timestamp server, which serves while no other "
-                + "server does. 0 = no standby servers. Must be equal in all processes."),
+                + "server does. 0 = no standby servers. It can be changed process by process."),
         Option.of("lease", Option.Type.DURATION, "1s",
             "Time without a renewal after which another timestamp server takes over. Longer: fewer renewals (one per "
                 + "third of the lease, each a small replicated write), but a longer pause of all writes after a "
-                + "failure of the active server. Must be equal in all processes.")
+                + "failure of the active server. It can be changed process by process.")
             .within("100ms", ""),
         Option.of("timeout", Option.Type.DURATION, "10s",
             "How long a caller waits for a timestamp before it fails.").within("1ms", ""));
@@ -93,7 +94,7 @@ public final class TsoOracleProvider implements OracleProvider {
       var oracle = open(environment, options, config, replicator, tso.listenAddr(),
           config.source() + ": tso.listen_addr",
           offset);
-      return new TsoOracle(oracle.client(), oracle.server(), oracle.listener(), oracle.ceiling(), replicator);
+      return new TsoOracle(oracle.client(), oracle.server(), oracle.listener(), oracle.registry(), replicator);
     } catch (RuntimeException e) {
       replicator.close();
       throw e;
@@ -105,14 +106,17 @@ public final class TsoOracleProvider implements OracleProvider {
     Duration lease = options.duration("lease");
     var protection = new GrpcCredentials(Security.of(config));
     var time = new OracleClock(environment.clock(), TOLERANCE_MILLIS, environment.events());
-    var client = new TsoClient(environment, time,
-        () -> addresses(config.topology(), stores(config, replicator), offset),
-        protection, lease.dividedBy(2),
+    var registry = new ServerRegistry(replicator::register);
+    var addresses = new ServerAddresses(environment.clock(), registry,
+        each -> addresses(config.topology(), stores(config, replicator), each), offset);
+    var client = new TsoClient(environment, time, addresses, protection, lease.dividedBy(2),
         options.duration("timeout"));
     TimestampServer server = null;
     TimestampService listener = null;
     if (listen != null) {
-      server = new TimestampServer(environment, time, replicator, lease, listen);
+      // A read at an old timestamp is stale too, so one option covers both leases.
+      boolean confirms = "majority".equals(config.blocks().getOrDefault("raft", Map.of()).get("reads"));
+      server = new TimestampServer(environment, time, replicator, new ServerOptions(lease, offset, confirms), listen);
       try {
         listener = new TimestampService(what, listen, protection, server, client);
       } catch (RuntimeException e) {
@@ -124,7 +128,7 @@ public final class TsoOracleProvider implements OracleProvider {
       // The result is not needed: in case this server has to take over, the timestamp contains the store's time.
       client.next();
     }
-    return new TsoOracle(client, server, listener, replicator.register(TimestampServer.CEILING), null);
+    return new TsoOracle(client, server, listener, registry, null);
   }
 
   private static int offset(NodeConfig config, Options options) {

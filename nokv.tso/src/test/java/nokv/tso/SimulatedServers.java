@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -51,7 +52,22 @@ final class SimulatedServers {
     }
   }
 
+  /** Further conditions of a run. */
+  enum Variant {
+    /** Each start of a server draws its lease. */
+    LEASES_DIFFER,
+    /** Servers cannot read the leases of others. */
+    LEASES_HIDDEN,
+    /** The monotonic clock leaves pauses out. */
+    MONOTONIC_CLOCK_STOPS,
+    /** The wall clock does too. */
+    WALL_CLOCK_STOPS,
+    /** Servers confirm each request. */
+    CONFIRMED
+  }
+
   private final SplittableRandom random;
+  private Set<Variant> variants = Set.of();
   private final PriorityQueue<Event> events = new PriorityQueue<>();
   private final List<SimulatedProcess> machines = new ArrayList<>();
   private final Map<String, Long> registers = new HashMap<>();
@@ -104,6 +120,12 @@ final class SimulatedServers {
     for (int i = 0; i < servers; i++) machines.add(new SimulatedProcess(i));
   }
 
+  /** Restarts all servers under other conditions. */
+  void vary(Variant... given) {
+    variants = Set.of(given);
+    machines.forEach(SimulatedProcess::restart);
+  }
+
   private OracleClock oracleClock(Clock clock) {
     return new OracleClock(clock, accurateClocks ? TOLERANCE_MILLIS : Long.MAX_VALUE, reports);
   }
@@ -127,6 +149,7 @@ final class SimulatedServers {
     double speed = accurateClocks ? 1 : 0.95 + random.nextDouble() * 0.1;
     long stepMillis = accurateClocks ? 0 : random.nextInt(-5_000, 5_000);
     long pausedUntil;
+    long lostNanos;
     int life;
     boolean mayPause;
     TimestampServer server;
@@ -149,7 +172,9 @@ final class SimulatedServers {
       var environment = new Environment(this, Runnable::run, Runnable::run, this, random::nextLong,
           new MemoryBudget(1 << 20),
           new MetricRegistry());
-      server = new TimestampServer(environment, oracleClock(this), this, LEASE, name);
+      Duration lease = variants.contains(Variant.LEASES_DIFFER) ? Duration.ofMillis(300L << random.nextInt(5)) : LEASE;
+      server = new TimestampServer(environment, oracleClock(this), this,
+          new ServerOptions(lease, 0, variants.contains(Variant.CONFIRMED)), name);
       int born = life;
       after(random.nextLong(20 * MILLI), this, () -> {
         if (life == born) server.start();
@@ -163,7 +188,14 @@ final class SimulatedServers {
 
     @Override
     public long nanos() {
-      return pauseAfterReading((long) (now * speed));
+      return pauseAfterReading((long) (now * speed) - lostNanos);
+    }
+
+    void pause(long nanos) {
+      long added = Math.max(0, now + nanos - Math.max(now, pausedUntil));
+      pausedUntil = Math.max(pausedUntil, now + nanos);
+      if (variants.contains(Variant.MONOTONIC_CLOCK_STOPS)) lostNanos += added;
+      if (variants.contains(Variant.WALL_CLOCK_STOPS)) stepMillis -= added / MILLI;
     }
 
     private long pauseAfterReading(long read) {
@@ -192,7 +224,8 @@ final class SimulatedServers {
       return new Register() {
         @Override
         public CompletionStage<Long> read() {
-          return operation(() -> value(registerName));
+          boolean hidden = variants.contains(Variant.LEASES_HIDDEN) && registerName.endsWith("lease_millis");
+          return operation(() -> hidden ? 0 : value(registerName));
         }
 
         @Override
@@ -350,7 +383,7 @@ final class SimulatedServers {
     // At times there is no primary, or more than one store believes to be it.
     if (together) for (SimulatedProcess each : machines) each.believe(random.nextInt(machines.size()) == 0);
     switch (random.nextInt(4)) {
-      case 0 -> machine.pausedUntil = Math.max(machine.pausedUntil, now + random.nextLong(3 * LEASE.toNanos()));
+      case 0 -> machine.pause(random.nextLong(3 * LEASE.toNanos()));
       case 1 -> {
         if (!accurateClocks) machine.stepMillis += random.nextInt(-20_000, 20_000);
       }

@@ -2,11 +2,13 @@ package nokv.tso;
 
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
 import nokv.testkit.LongRun;
+import nokv.tso.SimulatedServers.Variant;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -59,6 +61,39 @@ final class TimestampServerTest {
       takeovers += world.takeovers();
     }
     assertTrue(takeovers > 300, "only " + takeovers + " take-overs: nothing was tested");
+  }
+
+  private static void disturbedWith(Variant... variants) {
+    long answers = 0;
+    for (long seed = 1; seed <= LongRun.choose(20, 1000); seed++) {
+      var world = seed % 2 == 0 ? SimulatedServers.withPrimary(seed, 3, 0) : new SimulatedServers(seed, 3, 0, true);
+      world.vary(variants);
+      assertDoesNotThrow(() -> world.run(Duration.ofSeconds(60), true), "seed " + seed);
+      answers += world.answers;
+    }
+    assertTrue(answers > 5_000, "only " + answers + " answers: the servers hardly served");
+  }
+
+  private static void assertOldTimestampWith(Variant... variants) {
+    var found = assertThrows(AssertionError.class, () -> disturbedWith(variants));
+    assertTrue(found.getMessage().contains("had been answered before"), found::toString);
+  }
+
+  @Test
+  void aTakeoverWaitsForTheLeaseThatTheHolderHasPublished() {
+    disturbedWith(Variant.LEASES_DIFFER);
+    assertOldTimestampWith(Variant.LEASES_DIFFER, Variant.LEASES_HIDDEN);
+  }
+
+  @Test
+  void theWallClockEndsTheLeaseOfASuspendedServer() {
+    disturbedWith(Variant.MONOTONIC_CLOCK_STOPS);
+    assertOldTimestampWith(Variant.MONOTONIC_CLOCK_STOPS, Variant.WALL_CLOCK_STOPS);
+  }
+
+  @Test
+  void serversThatConfirmRelyOnNoClock() {
+    disturbedWith(Variant.MONOTONIC_CLOCK_STOPS, Variant.WALL_CLOCK_STOPS, Variant.CONFIRMED);
   }
 
   @Test

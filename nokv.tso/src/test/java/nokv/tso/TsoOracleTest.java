@@ -43,6 +43,7 @@ final class TsoOracleTest {
   private static final GrpcCredentials OPEN = new GrpcCredentials(Security.NONE);
   private static final int REOPENINGS = 200;
   private static final Duration LEASE = Duration.ofMillis(300);
+  private static final ServerOptions OPTIONS = new ServerOptions(LEASE, 0, false);
   @TempDir
   Path directory;
   private final InMemoryRegisters registers = new InMemoryRegisters();
@@ -69,7 +70,7 @@ final class TsoOracleTest {
   }
 
   private Running server(int port) {
-    var server = new TimestampServer(threads.environment(), clock(), registers, LEASE, "127.0.0.1:" + port);
+    var server = new TimestampServer(threads.environment(), clock(), registers, OPTIONS, "127.0.0.1:" + port);
     var running = new Running(server, new TimestampService("address", "127.0.0.1:" + port, OPEN, server, relay()));
     server.start();
     opened.add(running);
@@ -139,7 +140,7 @@ final class TsoOracleTest {
     int port = freePort();
     server(port);
     var oracle = new TsoOracle(client(Duration.ofSeconds(60), port), null, null,
-        registers.register(TimestampServer.CEILING), null);
+        new ServerRegistry(registers::register), null);
     long last = next(oracle);
     long ahead = last + Timestamp.of(3_600_000, 0);
     oracle.advancePast(ahead).toCompletableFuture().join();
@@ -186,7 +187,7 @@ final class TsoOracleTest {
       TsoClient relay = relay(link.address());
       assertTrue(next(relay) > last);
       link.refuseNew();
-      var standby = new TimestampServer(threads.environment(), clock(), registers, LEASE, "standby");
+      var standby = new TimestampServer(threads.environment(), clock(), registers, OPTIONS, "standby");
       var service = new TimestampService("address", "127.0.0.1:0", OPEN, standby, relay);
       opened.add(new Running(standby, service));
       var client = client(Duration.ofSeconds(60), link.port(), service.port());
@@ -260,7 +261,7 @@ final class TsoOracleTest {
   void withTlsOnlyClientsWithTheTokenGetTimestamps() throws Exception {
     var own = new Certificates(directory).issue("me");
     int port = freePort();
-    var server = new TimestampServer(threads.environment(), clock(), registers, LEASE, "server");
+    var server = new TimestampServer(threads.environment(), clock(), registers, OPTIONS, "server");
     opened.add(
         new Running(
             server, new TimestampService("address", "127.0.0.1:" + port,
@@ -316,6 +317,34 @@ final class TsoOracleTest {
     assertThrows(ConfigException.class, () -> open(config(tso, store, 1L)), "the port is taken");
   }
 
+  private static NodeConfig withBlocks(NodeConfig config, Map<String, Map<String, Object>> blocks) {
+    return new NodeConfig("test", "none", config.plugins(), config.topology(), blocks, config.storeId(), false);
+  }
+
+  @Test
+  void aClientFindsAServerWithAnotherPortOffset() {
+    int tso = freePort();
+    int store = freePort();
+    long first = next(open(config(tso, store, 1L)));
+    var client = open(withBlocks(config(tso, store, null), Map.of("tso", Map.of("standby_port_offset", 0))));
+    assertTrue(next(client) > first);
+  }
+
+  @Test
+  void withMajorityReadsNoTimestampReliesOnTheLease() {
+    var oracle = open(withBlocks(config(freePort(), freePort(), 1L),
+        Map.of("tso", Map.of("standby_port_offset", 1), "raft", Map.of("reads", "majority"))));
+    assertTrue(next(oracle) > 0);
+    assertEquals(0, oracle.tryNext());
+  }
+
+  @Test
+  void aCeilingOfNoServerInheritsTheLeaseOfTheActiveOne() {
+    var oracle = open(config(freePort(), freePort(), 1L));
+    oracle.advancePast(next(oracle) + Timestamp.of(3_600_000, 0)).toCompletableFuture().join();
+    assertEquals(300, new ServerRegistry(registers::register).leaseMillis(0).toCompletableFuture().join());
+  }
+
   @Test
   void theTimestampServiceIsTriedBeforeTheStores() {
     var stores = List.of("127.0.0.1:5000");
@@ -329,7 +358,7 @@ final class TsoOracleTest {
   @Test
   void roundsBecomeRarerAsAnOutageGoesOnAndTheNextServerIsStillFound() {
     int port = freePort();
-    var waiting = new TimestampServer(threads.environment(), clock(), registers, LEASE, "waiting");
+    var waiting = new TimestampServer(threads.environment(), clock(), registers, OPTIONS, "waiting");
     opened.add(new Running(waiting, new TimestampService("address", "127.0.0.1:" + port, OPEN, waiting, relay())));
     var client = client(Duration.ofSeconds(2), port);
     assertInstanceOf(UnavailableException.class,

@@ -7,7 +7,7 @@ import nokv.spi.Option;
 import nokv.spi.Options;
 
 /**
- * Options of the placement service. They must be the same in every process.
+ * Options of the placement service. Those of the store that runs it apply.
  *
  * @param report interval between the reports of a store
  * @param lease time for which a client's read timestamp is protected after its report
@@ -20,24 +20,26 @@ import nokv.spi.Options;
  */
 public record PlacementOptions(Duration report, Duration lease, Duration maxSnapshotAge, Duration keepVersions,
     Duration feedHistory, Duration interval, Duration goneAfter, int replicas) {
+  private static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
+
   /** The options that the provider declares. */
   public static final List<Option> DECLARED = List.of(
       Option.of("report_interval", Option.Type.DURATION, "2s",
           "Interval at which a store reports to the placement service and receives the safe point.").within("10ms", ""),
       Option.of("client_lease", Option.Type.DURATION, "10s", "Time for which a client's read timestamp is protected "
-          + "after its report; clients report three times in that time. Old versions are kept "
-          + "at least this long. Longer: clients can be disconnected for longer without losing their snapshots. Must "
-          + "be the same in every process.").within("10ms", ""),
+          + "after its report; clients report at least three times in that time. Old versions are kept "
+          + "at least this long. Longer: clients can be disconnected for longer without losing their snapshots. Use "
+          + "one value in all processes.").within("10ms", ""),
       Option.of("max_snapshot_age", Option.Type.DURATION, "24h", "Maximum age of a snapshot or transaction. Reads and "
           + "commits fail after that, because older ones would keep old versions from being "
-          + "dropped. At least twice client_lease. Must be the same on every store."),
+          + "dropped. At least twice client_lease. Use one value on all stores."),
       Option.of("keep_versions", Option.Type.DURATION, "0s", "How long overwritten and deleted versions are kept, so "
           + "that incremental backups find what has changed and earlier states can be read. Set it longer than the "
-          + "time between two backups, such as 25h for daily ones. Longer takes more space. Must be the same on every "
-          + "store."),
+          + "time between two backups, such as 25h for daily ones. Longer takes more space. Use one value on all "
+          + "stores."),
       Option.of("feed_history", Option.Type.DURATION, "72h", "How long a feed may go without an acknowledgement. Then "
           + "it ends, so that the versions it holds can be dropped. Set it longer than the longest time for which its "
-          + "reader may be away. Must be the same on every store."),
+          + "reader may be away. Use one value on all stores."),
       Option.of("safe_point_interval", Option.Type.DURATION, "1m", "Interval at which the safe point moves, below "
           + "which compaction drops old versions. Shorter: versions are dropped sooner, but every region is searched "
           + "for locks each time.").within("10ms", ""),
@@ -46,8 +48,13 @@ public record PlacementOptions(Duration report, Duration lease, Duration maxSnap
           + "next loss. Longer: no data are copied for a store that is only being repaired."),
       Option
           .of("replicas", Option.Type.INTEGER, "0", "Number of peers of each region; 0 = the greatest number that any "
-              + "region of a config file has had. Set it to lower that number. Must be the same on every store.")
+              + "region of a config file has had. Set it to lower that number. Use one value on all stores.")
           .within("0", ""));
+
+  /** Returns the lease on which a client relies. While the option is being changed, placement may have another. */
+  public Duration assumedLease() {
+    return lease.compareTo(DEFAULT_LEASE) < 0 ? lease : DEFAULT_LEASE;
+  }
 
   /** Returns the shorter interval of reports and decisions while regions are being changed. */
   Duration earlyReport() {

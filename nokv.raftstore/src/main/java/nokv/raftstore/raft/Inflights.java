@@ -32,6 +32,10 @@ final class Inflights {
     return count;
   }
 
+  long bytes() {
+    return bytes;
+  }
+
   void add(long lastIndex, long size) {
     if (isFull()) throw new IllegalStateException("cannot send an append: the follower's window is full");
     if (count == indexes.length) grow();

@@ -16,6 +16,7 @@ import java.util.function.LongUnaryOperator;
  * Responses of a majority to a round prove that this node was the leader when it sent the round. Reads requested before
  * are then linearizable at the commit index of that time (thesis 6.4). No member of that majority votes for another
  * node within electionTicks of receiving the round, so for leaseTicks reads need no round of their own (6.4.1).
+ * A member whose timeout is shorter than the leader's grants less; the lease ends when no majority grants it.
  * `TimeoutNow` allows its receiver to be elected despite the lease; the lease therefore ends when that message is
  * sent.
  */
@@ -29,11 +30,13 @@ final class Leader implements NodeRole {
   private final ReadQueue reads = new ReadQueue();
   private final LongUnaryOperator matchOf;
   private final LongUnaryOperator roundOf;
+  private final LongUnaryOperator leaseEndOf;
   private JointConfig quorum;
   private long ticks = 1;
   private int heartbeatElapsed;
   private long round;
-  private long confirmedRound;
+  /** The last tick that a majority has granted; 0 = none. */
+  private long leaseEnd;
   private boolean leaseOver;
   /** The target of a leadership transfer; 0 = none. */
   private long transferee;
@@ -51,6 +54,7 @@ final class Leader implements NodeRole {
     peers = new ProgressTracker(options.maxInflightMessages(), options.maxInflightBytes());
     matchOf = peers::match;
     roundOf = peers::round;
+    leaseEndOf = peers::leaseEnd;
     quorum = node.configuration().quorum();
     peers.updateConfiguration(node.configuration(), log.lastIndex() + 1, false);
     // The entries of earlier terms may contain a configuration change.
@@ -203,7 +207,7 @@ final class Leader implements NodeRole {
   void onConfigurationChanged() {
     peers.updateConfiguration(node.configuration(), Math.max(log.lastIndex(), 1), true);
     quorum = node.configuration().quorum();
-    confirmedRound = quorum.committedIndex(roundOf);
+    leaseEnd = quorum.committedIndex(leaseEndOf);
     if (!node.configuration().isVoter(node.id()) || node.configuration().voters().isEmpty()) return;
     if (maybeCommit()) {
       broadcastAppend();
@@ -285,8 +289,12 @@ final class Leader implements NodeRole {
     if (peer.id == transferee && peer.match() == log.lastIndex()) sendTimeoutNow();
   }
 
+  long majorityIndex() {
+    return quorum.committedIndex(matchOf);
+  }
+
   private boolean maybeCommit() {
-    long index = quorum.committedIndex(matchOf);
+    long index = majorityIndex();
     if (index <= log.committed() || log.term(index) != node.term()) return false;
     log.commitTo(index);
     return true;
@@ -331,7 +339,7 @@ final class Leader implements NodeRole {
     round = Math.max(round + 1, ticks << TICK_SHIFT);
     for (var peer : peers.all()) {
       if (peer.id == node.id()) {
-        peer.answered(round);
+        onRoundAnswered(peer, round);
         continue;
       }
       long commit = Math.min(peer.match(), log.committed());
@@ -346,9 +354,14 @@ final class Leader implements NodeRole {
     // Sends an empty append even to a peer with a full window or in state PROBE. Its response resumes replication if
     // appends were lost.
     if (peer.match() < log.lastIndex() || peer.state() == Progress.State.PROBE) maybeSendAppend(peer, true);
+    onRoundAnswered(peer, answeredRound);
+    leaseEnd = quorum.committedIndex(leaseEndOf);
+    reads.confirmed(quorum.committedIndex(roundOf), this::answer);
+  }
+
+  private void onRoundAnswered(Progress peer, long answeredRound) {
     peer.answered(answeredRound);
-    confirmedRound = quorum.committedIndex(roundOf);
-    reads.confirmed(confirmedRound, this::answer);
+    peer.extendLease(answeredRound >>> TICK_SHIFT, options.leaseTicks());
   }
 
   // Reads
@@ -380,8 +393,8 @@ final class Leader implements NodeRole {
    */
   long leaseTicksLeft() {
     if (node.configuration().isSingleVoter() && node.configuration().isVoter(node.id())) return Integer.MAX_VALUE;
-    if (!options.leaseReads() || leaseOver || transferee != 0 || confirmedRound == 0) return -1;
-    return (confirmedRound >>> TICK_SHIFT) + options.leaseTicks() - ticks;
+    if (!options.leaseReads() || leaseOver || transferee != 0) return -1;
+    return leaseEnd - ticks;
   }
 
   private void answer(Message.ReadIndex request, long index) {

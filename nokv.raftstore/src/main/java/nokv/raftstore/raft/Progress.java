@@ -29,6 +29,10 @@ final class Progress {
   private boolean flowPaused;
   private boolean recentlyActive;
   private long answeredRound;
+  /** The lease that the peer grants with a response, and the last tick that it has granted; 0 = none. */
+  private int grantedTicks = Integer.MAX_VALUE;
+  private long leaseEnd;
+  private long probeBytes;
   private final Inflights inflights;
 
   Progress(long id, long next, Inflights inflights) {
@@ -71,6 +75,23 @@ final class Progress {
 
   void answered(long round) {
     answeredRound = Math.max(answeredRound, round);
+  }
+
+  void grantedTicks(int ticks) {
+    grantedTicks = ticks;
+  }
+
+  /** Records the peer's response to a round of the tick {@code from}, for which the leader wants {@code ticks}. */
+  void extendLease(long from, int ticks) {
+    leaseEnd = Math.max(leaseEnd, from + Math.min(ticks, grantedTicks));
+  }
+
+  long leaseEnd() {
+    return leaseEnd;
+  }
+
+  long bytesInFlight() {
+    return state == State.PROBE ? probeBytes : inflights.bytes();
   }
 
   boolean isPaused() {
@@ -123,6 +144,7 @@ final class Progress {
       }
       case PROBE -> {
         if (entries > 0) flowPaused = true;
+        probeBytes = bytes;
       }
       case SNAPSHOT -> throw new IllegalStateException(
           "cannot send an append to peer " + id + ": it is waiting for a snapshot");

@@ -51,4 +51,10 @@ final class ProgressTracker {
     var progress = find(id);
     return progress == null ? 0 : progress.answeredRound();
   }
+
+  /** Returns the last tick of the lease that a peer has granted; 0 = none. */
+  long leaseEnd(long id) {
+    var progress = find(id);
+    return progress == null ? 0 : progress.leaseEnd();
+  }
 }

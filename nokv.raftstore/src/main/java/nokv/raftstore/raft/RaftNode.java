@@ -110,7 +110,7 @@ public final class RaftNode {
    */
   public void resume(long ticks) {
     int slept = (int) Math.min(ticks, options.electionTicks());
-    leasePromiseTicks = Math.max(0, leasePromiseTicks - slept);
+    leasePromiseTicks = (int) Math.max(0, leasePromiseTicks - ticks);
     termTicks += slept;
     long calmPeriod = (long) CALM_ELECTIONS * options.electionTicks();
     patience = (int) Math.max(0, patience - (calmTicks + ticks) / calmPeriod);
@@ -314,7 +314,29 @@ public final class RaftNode {
   void onLeaderMessage(long from) {
     electionElapsed = 0;
     leader = from;
-    if (options.leaseReads()) leasePromiseTicks = options.electionTicks();
+    if (options.leaseReads()) withholdVote(options.electionTicks());
+  }
+
+  /** Makes this node grant no vote for at least some ticks, because a leader's lease may rely on that. */
+  public void withholdVote(int ticks) {
+    leasePromiseTicks = Math.max(leasePromiseTicks, ticks);
+  }
+
+  /**
+   * Limits the lease that this leader takes from the further heartbeat responses of a peer, whose options may differ.
+   *
+   * @param ticks of this node, after the tick of the heartbeat; negative = no lease
+   */
+  public void limitLease(long peer, int ticks) {
+    var progress = role instanceof Leader leading ? leading.peers().find(peer) : null;
+    if (progress != null) progress.grantedTicks(ticks);
+  }
+
+  /** Makes a leader a follower, which leaves the next election to the others at first. */
+  public void stepDown() {
+    if (!(role instanceof Leader)) return;
+    becomeFollower(term, 0);
+    extendTimeout(quorumTicks());
   }
 
   /**
@@ -478,6 +500,17 @@ public final class RaftNode {
   /** Returns the size of the entries that are being stored or applied on this node. */
   public long pendingBytes() {
     return log.pendingBytes();
+  }
+
+  /** Returns the index up to which a majority has this leader's log; 0 if this node is not the leader. */
+  public long majorityIndex() {
+    return role instanceof Leader leading ? leading.majorityIndex() : 0;
+  }
+
+  /** Returns the size of the entries that this leader has sent to a peer and that are not acknowledged. */
+  public long bytesInFlight(long peer) {
+    var progress = role instanceof Leader leading ? leading.peers().find(peer) : null;
+    return progress == null ? 0 : progress.bytesInFlight();
   }
 
   /** Returns the index up to which a peer's log is known to match; 0 if this node is not the leader. */

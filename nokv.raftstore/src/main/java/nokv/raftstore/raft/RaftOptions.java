@@ -50,7 +50,7 @@ public record RaftOptions(long id, int electionTicks, int heartbeatTicks, boolea
    * Returns the number of ticks after a heartbeat round in which the confirming majority cannot elect another leader.
    * The margin covers partial ticks at both ends and clock drift.
    */
-  int leaseTicks() {
+  public int leaseTicks() {
     return electionTicks - 2 - electionTicks / 8;
   }
 }

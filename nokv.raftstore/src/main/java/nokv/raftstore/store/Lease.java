@@ -6,26 +6,26 @@ import nokv.raftstore.proto.Region;
 /*
  * How any thread reads under a leader's lease
  *
- * The store loop publishes the last tick in which no other leader can exist. A reader compares it with the clock, reads
- * the engine, and then checks that the lease has not ended. No message to the loop is needed.
+ * The store loop publishes the time until which no other leader can exist. A reader compares it with the LeaseClock,
+ * reads the engine, and then checks that the lease has not ended. No message to the loop is needed.
  *
  * Invariants, which RegionPeer keeps:
  * - A lease exists only after the leader has applied an entry of its own term. Writes are acknowledged after they are
  *   applied, so the engine has every acknowledged write.
- * - The tick is withdrawn before the message leaves that could let another peer serve these keys: the one that
+ * - The time is withdrawn before the message leaves that could let another peer serve these keys: the one that
  *   transfers the leadership, a vote, or an entry that splits or merges the region or changes its peers.
  * - The lease ends before the region's keys are erased or replaced by a snapshot. The check after the read covers a
  *   reader that has stalled for any time.
  */
 /** This store's leadership of a region, for one term and one epoch. Thread-safe. */
 public final class Lease {
-  private static final long NONE = -1;
+  static final long NONE = Long.MIN_VALUE;
 
   private final StoreLoop loop;
   private final Region region;
   private final long term;
   private final KeyRange keys;
-  private volatile long lastTick = NONE;
+  private volatile long endNanos = NONE;
   private volatile boolean ended;
   private volatile boolean used;
 
@@ -50,7 +50,8 @@ public final class Lease {
 
   /** Returns true if the engine has every write to the region that was acknowledged before this call. */
   public boolean isValid() {
-    if (loop.ticks() > lastTick) return false;
+    long end = endNanos;
+    if (end == NONE || loop.leaseClock.nanos() - end >= 0) return false;
     if (!used) used = true;
     return true;
   }
@@ -60,9 +61,9 @@ public final class Lease {
     return ended;
   }
 
-  /** @param tick the last value of {@link StoreLoop#ticks} at which the lease is valid; negative = it is not */
-  void setLastTick(long tick) {
-    if (lastTick != tick) lastTick = tick;
+  /** @param nanos by {@link StoreLoop#leaseClock}; {@link #NONE} = the lease is not valid */
+  void setEnd(long nanos) {
+    if (endNanos != nanos) endNanos = nanos;
   }
 
   /** Returns true if a read has used the lease since the last call. */
@@ -73,7 +74,7 @@ public final class Lease {
   }
 
   void end() {
-    lastTick = NONE;
+    endNanos = NONE;
     ended = true;
   }
 }

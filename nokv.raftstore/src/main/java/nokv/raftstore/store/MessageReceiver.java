@@ -113,6 +113,9 @@ final class MessageReceiver {
     receiver.handle(() -> {
       // A store that cannot write must not become the leader.
       if (decoded instanceof Message.TimeoutNow && disk.problem() != null) return;
+      if (decoded instanceof Message.HeartbeatResponse) {
+        receiver.onLeaseGranted(decoded.from(), message.getLeaseNanos());
+      }
       receiver.receive(message.getFrom(), decoded);
     });
   }

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the options that all stores must share, which their signs of life carry. A difference is only a warning,
- * because a change passes through it, store by store. Thread-safe.
+ * because a change passes through it, store by store, and leases do not rely on equal values ({@link LeasePromise}).
+ * Thread-safe.
  */
 final class OptionAgreement {
   final String own;
@@ -18,7 +19,7 @@ final class OptionAgreement {
 
   OptionAgreement(StoreOptions options, KnownStores stores, EventLog events) {
     this.own = "leaders = " + (options.together() ? "together" : "spread") + ", tick = " + options.tick().toMillis()
-        + "ms, election_ticks = " + options.electionTicks();
+        + "ms, election_ticks = " + options.electionTicks() + (options.leaseReads() ? "" : ", reads = majority");
     this.stores = stores;
     this.events = events;
   }

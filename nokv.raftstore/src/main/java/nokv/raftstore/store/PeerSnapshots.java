@@ -32,6 +32,7 @@ final class PeerSnapshots {
   private final StoreMessenger messenger;
   private final RegionPeer peer;
   private @Nullable PreparedSnapshot prepared;
+  private int transfers;
   /** A staged snapshot, while the node decides on it and while it is being installed. */
   private @Nullable SnapshotHeader offered;
   private @Nullable CompletableFuture<Void> offerCompletion;
@@ -71,6 +72,11 @@ final class PeerSnapshots {
     return peers.snapshotQueue.isWaiting(peer);
   }
 
+  /** Returns true if a snapshot of this peer is on its way, or waits for its turn. */
+  boolean isSending() {
+    return transfers > 0 || isWaitingToSend();
+  }
+
   private void releasePrepared() {
     if (prepared != null) prepared.pinned.pin().close();
     prepared = null;
@@ -86,12 +92,14 @@ final class PeerSnapshots {
       return;
     }
     peers.snapshotQueue.onSending();
+    transfers++;
     messenger.sendSnapshot(taken.pinned, peer.messageTo(to).setMessage(MessageCodec.encode(install)),
         error -> onSent(to, error));
   }
 
   private void onSent(Peer to, @Nullable Throwable error) {
     peers.snapshotQueue.onSent();
+    transfers--;
     long id = to.getPeerId();
     if (error == null) {
       report(id);

@@ -35,6 +35,8 @@ final class PeerTicker {
   static final int ATTEMPT_ELECTIONS = 4;
   /** Minimum number of rounds in an election timeout. */
   private static final int ROUNDS_PER_ELECTION = 4;
+  /** Keeps the endless lease of a single voter within the range of a clock. */
+  private static final int MAX_LEASE_TICKS = 50_000;
   /** Spreads region ids, which are allocated in steps, evenly (Fibonacci hashing). */
   private static final long SPREAD = 0x9E3779B97F4A7C15L;
 
@@ -45,6 +47,8 @@ final class PeerTicker {
   private final ElectionQueue queue;
   private final RegionPeer peer;
   private long lastTick;
+  /** The leaps of the wall clock that the node has been told of. */
+  private long leapNanos;
   /** Ticks without a request, and without work of this leader or a message of another. */
   private long quietTicks;
   private boolean asleep;
@@ -69,9 +73,10 @@ final class PeerTicker {
     return asleep;
   }
 
-  /** Returns the value of {@link StoreLoop#ticks} up to which the node's time has advanced. */
-  long lastTick() {
-    return lastTick;
+  /** Returns the end of the node's lease, for {@link Lease#setEnd}. */
+  long leaseEnd() {
+    long left = Math.min(peer.node.leaseTicksLeft(), MAX_LEASE_TICKS);
+    return left < 0 ? Lease.NONE : loop.nanosAt(lastTick + left + 1) + leapNanos;
   }
 
   // Waking
@@ -203,7 +208,8 @@ final class PeerTicker {
     return leading == null || liveness.isGone(leading);
   }
 
-  private boolean hasMajority() {
+  /** Returns true if this peer and the voters on present stores are a majority. */
+  boolean hasMajority() {
     int surplus = 0;
     for (Peer member : peer.region().getPeersList()) {
       if (!member.getLearner()) surplus += member.getPeerId() == peer.peerId || isAvailable(member) ? 1 : -1;
@@ -297,6 +303,7 @@ final class PeerTicker {
 
   /** Advances time, unless the peer is asleep. */
   void tick() {
+    if (peer.leads()) endLeaseAfterLeap();
     long now = loop.ticks();
     if (asleep || now <= lastTick) return;
     if (peer.takeLeaseUsed()) quietTicks = 0;
@@ -315,6 +322,13 @@ final class PeerTicker {
     if (waits) return;
     for (; due > 0; due--) peer.node.tick();
     peer.appends.tick();
+  }
+
+  /** The machine may have been suspended. Responses to earlier heartbeats must not renew the lease either. */
+  private void endLeaseAfterLeap() {
+    long leaps = loop.leaseClock.leapNanos();
+    if (leaps != leapNanos) peer.node.skip(options.electionTicks());
+    leapNanos = leaps;
   }
 
   private boolean awaitsSlowStore() {

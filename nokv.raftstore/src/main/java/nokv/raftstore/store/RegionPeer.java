@@ -54,6 +54,7 @@ final class RegionPeer {
   private final PeerRegistry peers;
   private final StoreMessenger messenger;
   private final RaftLogWriter logWriter;
+  private final LeasePromise promise;
   final long peerId;
   final RaftNode node;
   final RegionLog log;
@@ -94,12 +95,13 @@ final class RegionPeer {
    */
   RegionPeer(StoreLoop loop, StoreOptions options, PeerRegistry peers, StoreIdentities identities,
       StoreLiveness liveness, StoreMessenger messenger, RaftLogWriter logWriter, RegionLog log, RegionState state,
-      RandomGenerator random, Function<RegionPeer, Applier> applier) {
+      LeasePromise promise, RandomGenerator random, Function<RegionPeer, Applier> applier) {
     this.loop = loop;
     this.options = options;
     this.peers = peers;
     this.messenger = messenger;
     this.logWriter = logWriter;
+    this.promise = promise;
     this.log = log;
     peerId = state.peerId();
     region = state.region();
@@ -113,6 +115,7 @@ final class RegionPeer {
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);
+    if (log.hasState()) node.withholdVote(promise.earlierTicksLeft());
     appends = new PeerAppends(loop, node, this::sendNow);
     this.applier = applier.apply(this);
     rememberPeers(region);
@@ -240,6 +243,11 @@ final class RegionPeer {
     node.step(message);
   }
 
+  /** Called before a heartbeat response is received, with the lease that it grants. */
+  void onLeaseGranted(long from, long nanos) {
+    node.limitLease(from, promise.takenTicks(nanos));
+  }
+
   /** Called when messages to a store are being lost. */
   void unreachable(long store) {
     for (Peer peer : region.getPeersList()) if (peer.getStoreId() == store) node.reportUnreachable(peer.getPeerId());
@@ -275,8 +283,8 @@ final class RegionPeer {
   /** Called before the node's messages leave, see {@link Lease}. */
   private void publishLease() {
     if (lease == null) return;
-    long left = proposals.isChangingRegion() || RegionTransitions.isMergeSource(region) ? -1 : node.leaseTicksLeft();
-    lease.setLastTick(left < 0 ? -1 : ticker.lastTick() + left);
+    boolean changing = proposals.isChangingRegion() || RegionTransitions.isMergeSource(region);
+    lease.setEnd(changing ? Lease.NONE : ticker.leaseEnd());
   }
 
   private void handleReady(Ready ready) {
@@ -306,8 +314,13 @@ final class RegionPeer {
 
   private void sendNow(Message message) {
     Peer to = knownPeers.get(message.to());
-    if (message instanceof Message.InstallSnapshot install) snapshots.send(to, install);
-    else if (to != null) messenger.send(messageTo(to).setMessage(MessageCodec.encode(message)));
+    if (message instanceof Message.InstallSnapshot install) {
+      snapshots.send(to, install);
+    } else if (to != null) {
+      var envelope = messageTo(to).setMessage(MessageCodec.encode(message));
+      if (message instanceof Message.HeartbeatResponse) envelope.setLeaseNanos(promise.grantedNanos());
+      messenger.send(envelope);
+    }
   }
 
   /** Returns a message to another peer, with the addresses and the region but without contents. */

@@ -49,6 +49,8 @@ public final class Store implements AutoCloseable {
   final StoreLoop loop;
   final StoreIdentities identities;
   private final OptionAgreement agreement;
+  private final LeasePromise promise;
+  private final StalledLeaders stalledLeaders;
   private final StoreLiveness liveness;
   final PeerRegistry peers;
   final DiskHealth disk;
@@ -81,13 +83,14 @@ public final class Store implements AutoCloseable {
     identities = new StoreIdentities(loop, engine, own, known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
     var messenger = new StoreMessenger(loop, network, identities, engine, safePoint, environment.metrics());
+    promise = new LeasePromise(loop, options, engine);
     agreement = new OptionAgreement(options, stores, events);
-    liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, !states.isEmpty());
+    liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise, !states.isEmpty());
     var installer = new SnapshotInstaller(environment, engine, config.directory());
     var random = new SplittableRandom(environment.random().getAsLong());
     peers = new PeerRegistry(storeId, environment, loop, options, logs, installer,
         (registry, state) -> new RegionPeer(loop, options, registry, identities, liveness, messenger, logWriter,
-            logs.region(state.region().getId()), state, random.split(),
+            logs.region(state.region().getId()), state, promise, random.split(),
             peer -> new Applier(environment, tasks, engine, installer, recentWrites, state,
                 done -> onApplied(peer, done),
                 installed -> loop.post(() -> peer.onInstalled(installed)),
@@ -97,6 +100,7 @@ public final class Store implements AutoCloseable {
     primary = new PrimaryTracker(loop, options, peers, liveness, stores);
     primaryMonitor = new PrimaryMonitor(loop, options, peers, logWriter, liveness, primary, stores, events);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, events);
+    stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, peers, events);
@@ -171,6 +175,7 @@ public final class Store implements AutoCloseable {
   public void start() {
     loop.post(() -> {
       greeter.start();
+      promise.start();
       // Sleeping peers, too, apply the entries that are committed in their logs.
       for (RegionPeer peer : peers.all()) if (peer.isBusy()) peer.scheduleWork();
     });
@@ -215,6 +220,7 @@ public final class Store implements AutoCloseable {
       lastCheckTick = now;
       monitor.check(now);
       messages.askForLeaders(now);
+      stalledLeaders.check();
     }
     return peers.isIdle() ? liveness.ticksToNextCheck() : 1;
   }

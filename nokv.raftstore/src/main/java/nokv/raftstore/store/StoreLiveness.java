@@ -80,7 +80,7 @@ final class StoreLiveness {
 
   /** @param restarted true if this store has peers from an earlier start */
   StoreLiveness(StoreLoop loop, StoreOptions options, KnownStores stores, StoreIdentities identities,
-      StoreMessenger messenger, OptionAgreement agreement, boolean restarted) {
+      StoreMessenger messenger, OptionAgreement agreement, LeasePromise promise, boolean restarted) {
     this.loop = loop;
     this.stores = stores;
     this.identities = identities;
@@ -89,7 +89,7 @@ final class StoreLiveness {
     storeId = identities.own().getStoreId();
     electionTicks = options.electionTicks();
     signTicks = electionTicks / SIGNS_PER_ELECTION;
-    firstVoteTick = restarted ? electionTicks + 2 : 0;
+    firstVoteTick = restarted ? Math.max(electionTicks, promise.earlierTicksLeft()) + 2L : 0;
     onStoresChanged();
   }
 

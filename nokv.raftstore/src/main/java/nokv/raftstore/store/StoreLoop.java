@@ -16,6 +16,7 @@ import nokv.raftstore.net.ByteLimit;
 import nokv.raftstore.net.Network;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
+import nokv.spi.lease.LeaseClock;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -53,6 +54,7 @@ final class StoreLoop {
   private final StoreOptions options;
   private final Runnable endRound;
   private final Consumer<RegionException> onStop;
+  final LeaseClock leaseClock;
   private final long startNanos;
   private final long tickNanos;
   private final Queue<Event> events = new ConcurrentLinkedQueue<>();
@@ -88,6 +90,7 @@ final class StoreLoop {
     this.options = options;
     this.endRound = endRound;
     this.onStop = onStop;
+    leaseClock = new LeaseClock(environment.clock());
     startNanos = environment.clock().nanos();
     tickNanos = options.tick().toNanos();
   }
@@ -237,6 +240,11 @@ final class StoreLoop {
     ticksRun = ticksRun();
     nextTick.cancel();
     scheduleTick(1);
+  }
+
+  /** Returns the monotonic time at which {@link #ticks} reaches a value. */
+  long nanosAt(long tick) {
+    return startNanos + tick * tickNanos;
   }
 
   /** Returns the number of ticks since the start. */

@@ -20,17 +20,23 @@ import nokv.spi.Options;
  * @param mailboxBytes maximum bytes of events waiting for the store loop
  * @param feedHistoryBytes bytes that may be applied after the position of a feed
  * @param together true if all leaders are kept on one store
+ * @param leaseReads true if leaders read without asking a majority while they have a lease
  */
 public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks, long entryBytes, long cacheBytes,
-    long keepBytes, long pinnedBytes, long mailboxBytes, long feedHistoryBytes, boolean together) {
+    long keepBytes, long pinnedBytes, long mailboxBytes, long feedHistoryBytes, boolean together,
+    boolean leaseReads) {
   /** The options that the provider declares. */
   public static final List<Option> DECLARED = List.of(
       Option.oneOf("leaders", "spread", "`spread`: all stores lead regions, for data that outgrow one machine. "
           + "`together`: one store, the primary, leads all regions and issues the timestamps, which is faster if the "
-          + "data fit one machine. Must be the same on every store; a restart changes it.", "spread", "together"),
+          + "data fit one machine. Use one value on all stores; it can be changed store by store.", "spread",
+          "together"),
+      Option.oneOf("reads", "lease", "`lease`: a leader reads, and a timestamp server answers, without asking others "
+          + "while its lease lasts. `majority`: both ask a majority first, which costs a round trip but relies on no "
+          + "clock. Set it in all processes if a machine can be frozen together with its clocks.", "lease", "majority"),
       Option.of("tick", Option.Type.DURATION, "50ms",
-          "The raft groups' unit of time. Must be the same on every store. Longer: fewer elections on slow or distant "
-              + "hosts, but a longer pause when a leader is lost.")
+          "The raft groups' unit of time. Longer: fewer elections on slow or distant hosts, but a longer pause when a "
+              + "leader is lost. Use one value on all stores; it can be changed store by store.")
           .within("1ms", ""),
       Option.of("election_ticks", Option.Type.INTEGER, "12", "Ticks without a message from the leader after which a "
           + "peer starts an election. A random number of up to as many ticks is added.").within("3", "10000"),
@@ -73,7 +79,8 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
     }
     return new StoreOptions(tick, (int) election, (int) heartbeat, options.size("entry_size"),
         options.size("entry_cache_size"), options.size("log_keep"), options.size("log_limit"),
-        options.size("mailbox_size"), options.size("feed_history_size"), options.text("leaders").equals("together"));
+        options.size("mailbox_size"), options.size("feed_history_size"), options.text("leaders").equals("together"),
+        options.text("reads").equals("lease"));
   }
 
   RaftOptions raft(long peer) {

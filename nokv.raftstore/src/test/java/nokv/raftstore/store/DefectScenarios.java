@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -122,6 +123,54 @@ enum DefectScenarios {
     void run(long seed) {
       var script = new ScriptedCluster(seed, 3);
       staleRead(script, seed, List.of(Set.of(2L, 3L)), 2);
+    }
+  },
+
+  /** Store 1 has a longer election timeout than the others, and is isolated. */
+  A_LEASE_LASTS_AS_GRANTED {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3, store -> Map.of("election_ticks", store == 1 ? "100" : "12"));
+      awaitLease(script);
+      readAfterIsolation(script, Duration.ZERO);
+    }
+  },
+
+  /** Stores 2 and 3 grant a long lease, and restart with a short election timeout. */
+  A_PROMISE_OUTLASTS_ITS_OPTION {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3, store -> Map.of("election_ticks", "100"));
+      script.pass(Duration.ofSeconds(6));
+      awaitLease(script);
+      for (long store = 2; store <= 3; store++) {
+        script.store(store).crash();
+        script.store(store).setOptions(Map.of("election_ticks", "12"));
+        script.store(store).start();
+      }
+      readAfterIsolation(script, Duration.ZERO);
+    }
+  },
+
+  /** The monotonic clock of store 1 stands still during the election of store 2. */
+  A_LEASE_ENDS_IN_A_SUSPENSION {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3);
+      awaitLease(script);
+      script.store(1).suspend(Duration.ofSeconds(5), false);
+      readAfterIsolation(script, Duration.ofSeconds(5));
+    }
+  },
+
+  /** Both its clocks stand still, but its reads ask a majority. */
+  MAJORITY_READS_NEED_NO_CLOCK {
+    @Override
+    void run(long seed) {
+      var script = new ScriptedCluster(seed, 3, store -> Map.of("reads", "majority"));
+      read(script, 1);
+      script.store(1).suspend(Duration.ofSeconds(5), true);
+      readAfterIsolation(script, Duration.ofSeconds(5));
     }
   },
 
@@ -488,6 +537,17 @@ enum DefectScenarios {
   private static void awaitEndOfFirstLeader(ScriptedCluster script) {
     script.store(1).store.loop.post(() -> script.peer(1, 1).ticker.wake());
     script.runUntil("the end of the first leader", () -> !script.peer(1, 1).leads());
+  }
+
+  /** Store 2 is elected and takes a write. Then a client reads at store 1, which may be paused for some time. */
+  private static void readAfterIsolation(ScriptedCluster script, Duration pause) {
+    script.partition(List.of(Set.of(2L, 3L)));
+    script.elect(2, 1);
+    write(script, 2);
+    script.runUntil("a write at the new leader", () -> script.cluster.writes == 1);
+    script.cluster.read(script.store(1), script.peer(1, 1).region(), 0);
+    script.pass(pause.plusMillis(300));
+    script.settle();
   }
 
   private static void deposeSleepingLeader(ScriptedCluster script) {

@@ -9,8 +9,8 @@ import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.TxnStatus;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RaftNode;
-import nokv.raftstore.raft.RaftOptions;
 import nokv.spi.EngineBatch;
+import nokv.spi.lease.LeaseClock;
 
 /**
  * Faulty replacements for calls in the product, inserted by {@link DefectInjector}. The receiver of the original call
@@ -53,8 +53,43 @@ public final class InjectedDefects {
   }
 
   /** Makes the lease practically unlimited. */
-  public static int forEver(RaftOptions options) {
-    return Integer.MAX_VALUE;
+  public static void forEver(Object progress, long from, int ticks) {
+    set(progress, "leaseEnd", (long) Integer.MAX_VALUE);
+  }
+
+  /** Takes a failed snapshot for proof that the peer needs another. */
+  public static void probeAfterMatch(Object progress) {
+    set(progress, "pendingSnapshot", 0L);
+    try {
+      Method probe = progress.getClass().getDeclaredMethod("becomeProbe");
+      probe.setAccessible(true);
+      probe.invoke(progress);
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  private static void set(Object owner, String name, Object value) {
+    try {
+      var field = owner.getClass().getDeclaredField(name);
+      field.setAccessible(true);
+      field.set(owner, value);
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /** Takes the leader's own lease, whatever the follower grants. */
+  public static void notLimited(RaftNode node, long peer, int ticks) {}
+
+  /** Forgets the lease that the store granted before its restart. */
+  public static byte[] noRecord(Object engine, String name) {
+    return null;
+  }
+
+  /** Leaves the leaps of the wall clock out. */
+  public static long monotonic(LeaseClock clock) {
+    return clock.nanos() - clock.leapNanos();
   }
 
   public static boolean never(Object any) {
@@ -63,8 +98,8 @@ public final class InjectedDefects {
 
   public static void nothing(Object any) {}
 
-  public static void neverWithdrawn(Lease lease, long tick) {
-    if (tick >= 0) lease.setLastTick(tick);
+  public static void neverWithdrawn(Lease lease, long end) {
+    if (end != Lease.NONE) lease.setEnd(end);
   }
 
   public static boolean leadsForEver(RegionAccess regions, Object region, long term) {

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongFunction;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.Message;
@@ -28,7 +29,13 @@ final class ScriptedCluster {
   private final GroupInvariants invariants = new GroupInvariants();
 
   ScriptedCluster(long seed, int size, String... bounds) {
+    this(seed, size, store -> Map.of(), bounds);
+  }
+
+  /** @param options returns the block {@code raft} of a store */
+  ScriptedCluster(long seed, int size, LongFunction<Map<String, String>> options, String... bounds) {
     cluster = new SimulatedCluster(seed, SimulatedCluster.topology(size, size, bounds), Map.of(), null);
+    for (SimulatedStore store : cluster.stores) store.setOptions(options.apply(store.id));
     cluster.start();
     var environment = cluster.world.start().environment();
     router = new Router(environment, cluster.network.of(CLIENT), cluster.topology,

@@ -4,6 +4,7 @@ import com.codahale.metrics.MetricRegistry;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
@@ -45,7 +46,8 @@ final class SimulatedStore {
   private final Simulation world;
   private final SimulatedNetwork network;
   private Topology topology;
-  private final Map<String, String> raftOptions;
+  private Map<String, String> raftOptions;
+  private SuspendableClock clock;
   private final RegionAccess.LeadershipListener listener;
   private final Oracle oracle;
   /** Null to run without placement. */
@@ -89,6 +91,12 @@ final class SimulatedStore {
     topology = edited;
   }
 
+  /** Changes options of the block {@code raft} for the next start. */
+  void setOptions(Map<String, String> changed) {
+    raftOptions = new HashMap<>(raftOptions);
+    raftOptions.putAll(changed);
+  }
+
   void start() {
     start(List.of());
   }
@@ -100,7 +108,10 @@ final class SimulatedStore {
     faulty = !rules.isEmpty();
     life = world.start();
     hangingLog = new HangingLog();
-    environment = life.environment();
+    clock = new SuspendableClock(life);
+    Environment plain = life.environment();
+    environment = new Environment(clock, plain.io(), plain.background(), life, plain.random(), plain.memory(),
+        plain.metrics());
     openEngine(environment, faulty ? FaultVfs.over(disk, world.random().nextLong(), rules) : disk);
     known = StoreListRecord.restore(engine, topology, placement == null ? 0 : placement.replicas());
     Network own = network.of(id, other -> known.address(other) != null);
@@ -110,7 +121,7 @@ final class SimulatedStore {
     regions = store.regionAccess();
     regions.listen(listener);
     Executor reads = stallable(life);
-    commands = new TransactionScheduler(new Environment(life, reads, environment.background(), life,
+    commands = new TransactionScheduler(new Environment(clock, reads, environment.background(), life,
         environment.random(), environment.memory(), environment.metrics()), reads, watched(engine), regions,
         store.safePoint(),
         store.recentWrites(), 1 << 20);
@@ -264,9 +275,16 @@ final class SimulatedStore {
     network.pause(id, time);
   }
 
+  /** Like {@link #pause}, while the monotonic clock stands still, and perhaps the wall clock. */
+  void suspend(Duration time, boolean wallClockToo) {
+    if (clock.isSuspended()) return;
+    pause(time);
+    clock.suspend(time, wallClockToo);
+  }
+
   /** Like {@link #pause}, but messages reach the mailbox of the store loop meanwhile. */
   void pauseLoop(Duration time) {
-    life.pause(time);
+    if (!clock.isSuspended()) life.pause(time);
   }
 
   /** Delays the completion of each further log append. */

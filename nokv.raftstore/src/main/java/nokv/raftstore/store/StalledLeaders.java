@@ -1,0 +1,104 @@
+package nokv.raftstore.store;
+
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import nokv.raftstore.proto.Peer;
+import nokv.spi.EventLog;
+
+/*
+ * When a leader that commits nothing steps down
+ *
+ * Heartbeats can pass while entries do not, and then no follower starts an election. So a leader steps down if it has
+ * uncommitted entries, and the log of its majority has not grown for some seconds. Another leader uses other
+ * connections, and any new term starts replication afresh.
+ *
+ * An election does not help a group that is only slow:
+ * - The limit is longer than two appends that almost count as hanging. Stores with slower or full disks are not present
+ *   (StoreLiveness), and without a majority of present stores the leader stays and serves reads.
+ * - Entries in flight extend the limit. Those of all regions count, because they share the connections.
+ * - The time of a snapshot does not count.
+ * - The limit doubles each time, until the region commits again.
+ */
+/** Makes leaders step down that hear a majority but commit nothing. Used by the store loop only. */
+final class StalledLeaders {
+  private static final int LIMIT_ELECTIONS = 12;
+  private static final int MAX_DOUBLINGS = 6;
+  private static final long SLOWEST_BYTES_PER_SECOND = 1 << 20;
+
+  /** The wait of a region for its next commit. */
+  private static final class Stall {
+    final long committed;
+    long majorityIndex;
+    long ticks;
+    /** The most that was in flight during these ticks. */
+    long bytes;
+    int doublings;
+
+    Stall(long committed) {
+      this.committed = committed;
+    }
+  }
+
+  private final StoreLoop loop;
+  private final StoreOptions options;
+  private final PeerRegistry peers;
+  private final StoreLiveness liveness;
+  private final EventLog events;
+  private final Map<RegionPeer, Stall> stalls = new LinkedHashMap<>();
+  private long lastCheck;
+
+  StalledLeaders(StoreLoop loop, StoreOptions options, PeerRegistry peers, StoreLiveness liveness, EventLog events) {
+    this.loop = loop;
+    this.options = options;
+    this.peers = peers;
+    this.liveness = liveness;
+    this.events = events;
+  }
+
+  /** Called a few times in an election timeout. */
+  void check() {
+    long passed = loop.ticksRun() - lastCheck;
+    lastCheck += passed;
+    stalls.entrySet()
+        .removeIf(each -> each.getKey().isClosed() || each.getKey().node.committed() != each.getValue().committed);
+    long bytes = 0;
+    for (RegionPeer peer : peers.busy()) {
+      if (peer.isClosed() || !peer.leads()) continue;
+      bytes += bytesInFlight(peer);
+      if (awaitsCommit(peer)) stalls.putIfAbsent(peer, new Stall(peer.node.committed()));
+    }
+    for (var each : stalls.entrySet()) check(each.getKey(), each.getValue(), passed, bytes);
+  }
+
+  private void check(RegionPeer peer, Stall stall, long passedTicks, long bytesInFlight) {
+    if (!awaitsCommit(peer) || peer.node.majorityIndex() != stall.majorityIndex) {
+      stall.majorityIndex = peer.node.majorityIndex();
+      stall.ticks = 0;
+      stall.bytes = 0;
+      return;
+    }
+    if (!peer.snapshots.isSending()) stall.ticks += passedTicks;
+    stall.bytes = Math.max(stall.bytes, bytesInFlight);
+    long transferTicks = Duration.ofSeconds(stall.bytes / SLOWEST_BYTES_PER_SECOND).dividedBy(options.tick());
+    if (stall.ticks <= ((long) LIMIT_ELECTIONS * options.electionTicks() + transferTicks) << stall.doublings) return;
+    events.report(EventLog.Level.WARNING, "leader-stalled", "store " + peers.storeId + " steps down in region "
+        + peer.region().getId() + ": a majority answers, but has stored no entry for "
+        + options.tick().multipliedBy(stall.ticks).toSeconds() + " s; check the network between the stores");
+    stall.doublings = Math.min(MAX_DOUBLINGS, stall.doublings + 1);
+    peer.handle(peer.node::stepDown);
+  }
+
+  private boolean awaitsCommit(RegionPeer peer) {
+    return peer.leads() && peer.node.committed() < peer.node.lastIndex() && liveness.isPresent(peers.storeId)
+        && peer.ticker.hasMajority();
+  }
+
+  private long bytesInFlight(RegionPeer peer) {
+    long most = 0;
+    for (Peer member : peer.region().getPeersList()) {
+      if (liveness.isPresent(member.getStoreId())) most = Math.max(most, peer.node.bytesInFlight(member.getPeerId()));
+    }
+    return most;
+  }
+}

@@ -1,0 +1,76 @@
+package nokv.raftstore.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import nokv.raftstore.raft.Message;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Goal: a leader that commits nothing is replaced, unless its group is only slow. Method: simulated clusters in which
+ * heartbeats pass, while entries are lost or take long.
+ */
+final class StalledLeadersTest {
+  private final ScriptedCluster script = new ScriptedCluster(1, 3);
+  private final long firstTerm = script.peer(1, 1).node.term();
+
+  @AfterEach
+  void stop() {
+    script.cluster.stop();
+  }
+
+  private CompletionStage<Void> write(int bytes) {
+    RegionAccess regions = script.store(script.leader(1)).regions;
+    long version = script.get(script.cluster.oracle.next());
+    var entry = new EngineBatch.Entry(0, new byte[] {'a'}, version, Kind.PUT, version, 0, new byte[bytes]);
+    return regions.confirmLeadership(SimulatedCluster.context(script.region(1)))
+        .thenCompose(lead -> regions.propose(lead, List.of(entry)));
+  }
+
+  private long elections() {
+    return script.peer(2, 1).node.term() - firstTerm;
+  }
+
+  @Test
+  void aLeaderWhoseEntriesAreLostIsReplaced() {
+    script.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
+    write(10);
+    script.pass(Duration.ofSeconds(10));
+    assertTrue(script.leader(1) > 1);
+    script.get(write(10));
+  }
+
+  @Test
+  void aLargeEntryMayTakeLonger() {
+    script.cluster.network.filter = (from, to, said) -> said instanceof Message.Append;
+    var written = write(6 << 20);
+    script.pass(Duration.ofSeconds(12));
+    script.cluster.network.filter = null;
+    script.get(written);
+    assertEquals(0, elections());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2900, 1", "2900, 2", "20000, 1", "20000, 2"})
+  void slowDisksCauseNoElection(int syncMillis, long firstSlowStore) {
+    for (long store = firstSlowStore; store <= 3; store++) script.store(store).slowLog(Duration.ofMillis(syncMillis));
+    script.get(write(10));
+    assertEquals(0, elections());
+  }
+
+  @Test
+  void electionsThatDoNotHelpBecomeRarer() {
+    script.cluster.network.filter = (from, to, said) -> said instanceof Message.Append;
+    write(10);
+    script.pass(Duration.ofMinutes(3));
+    assertTrue(elections() > 1 && elections() < 12, elections() + " elections");
+  }
+}
