@@ -9,8 +9,8 @@ import java.util.Map;
 import nokv.api.CorruptException;
 import nokv.raftstore.log.RegionLog.EntryRun;
 import nokv.raftstore.raft.LogEntry;
-import nokv.spi.EngineLog.Position;
 import nokv.spi.EngineLog;
+import nokv.spi.EngineLog.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +26,7 @@ public final class RaftLogs {
   private final ArrayDeque<EntryRun> cachedRuns = new ArrayDeque<>();
   private long cachedBytes;
   private @Nullable Position releasedPosition;
-  private @Nullable Position lastReadPosition;
+  private @Nullable Position lastPosition;
   /** Can be freed at any time: a record may be large. */
   private SoftReference<List<LogEntry>> lastEntries = new SoftReference<>(List.of());
 
@@ -111,11 +111,17 @@ public final class RaftLogs {
     return cachedBytes;
   }
 
-  void addToCache(EntryRun run) {
+  /** @param record all entries of the record that contains the run */
+  void addToCache(EntryRun run, List<LogEntry> record) {
+    // A large run would evict all others, and be evicted by the next one before it is sent and applied.
+    if (run.bytes > cacheBytes / 2) {
+      run.cached = null;
+      remember(run.position, record);
+      return;
+    }
     cachedRuns.add(run);
     cachedBytes += run.bytes;
-    // The newest run is kept even if it is larger: it is about to be applied, and would be read back at once.
-    while (cachedBytes > cacheBytes && cachedRuns.size() > 1) forget(cachedRuns.remove());
+    while (cachedBytes > cacheBytes) forget(cachedRuns.remove());
   }
 
   void forget(EntryRun run) {
@@ -130,16 +136,30 @@ public final class RaftLogs {
    * Reads the entries of a record back. Caches the last record, because the next entry read is usually in the same one.
    */
   List<LogEntry> read(long region, Position position) {
-    List<LogEntry> last = lastEntries.get();
-    if (last != null && position.equals(lastReadPosition)) return last;
+    if (remembered(position) instanceof List<LogEntry> last) return last;
+    List<LogEntry> entries = readFromDisk(region, position);
+    remember(position, entries);
+    return entries;
+  }
+
+  private void remember(Position position, List<LogEntry> entries) {
+    lastEntries = new SoftReference<>(entries);
+    lastPosition = position;
+  }
+
+  /** Returns the entries of a record if it is the last that was read back or too large for the cache, or null. */
+  @Nullable
+  List<LogEntry> remembered(Position position) {
+    return position.equals(lastPosition) ? lastEntries.get() : null;
+  }
+
+  /** Thread-safe. */
+  List<LogEntry> readFromDisk(long region, Position position) {
     var record = log.read(position);
     if (record.type() != EntriesRecord.TYPE || EntriesRecord.region(record.payload()) != region) {
       throw new CorruptException("the log's record at segment " + position.segment() + ", offset " + position.offset()
           + " does not hold entries of region " + region);
     }
-    last = EntriesRecord.decode(record.payload());
-    lastEntries = new SoftReference<>(last);
-    lastReadPosition = position;
-    return last;
+    return EntriesRecord.decode(record.payload());
   }
 }

@@ -1,7 +1,14 @@
 package nokv.raftstore.log;
 
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import nokv.api.CorruptException;
 import nokv.raftstore.raft.Configuration;
 import nokv.raftstore.raft.HardState;
@@ -9,6 +16,7 @@ import nokv.raftstore.raft.LogEntry;
 import nokv.raftstore.raft.SnapshotMetadata;
 import nokv.raftstore.raft.Storage;
 import nokv.spi.EngineLog;
+import nokv.spi.EngineLog.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,6 +63,53 @@ public final class RegionLog implements Storage {
   private long startAppliedIndex;
   private Configuration configuration = Configuration.EMPTY;
   private SnapshotSource snapshotSource = () -> null;
+  private @Nullable Consumer<Load> loader;
+  private boolean loading;
+  /** The records of a {@link Load}, while they are being sent. */
+  private Map<EngineLog.Position, List<LogEntry>> loaded = Map.of();
+
+  /** Records that a peer needs and that are not cached. A region has one load at a time. */
+  public final class Load {
+    private final Set<EngineLog.Position> positions = new LinkedHashSet<>();
+    private final Map<EngineLog.Position, List<LogEntry>> records = new HashMap<>();
+    private long bytes;
+
+    private Load(long from, long maxBytes) {
+      for (int at = find(from); at < runs.size() && bytes < maxBytes && runs.get(at).cached == null; at++) {
+        positions.add(runs.get(at).position);
+        bytes += runs.get(at).bytes;
+      }
+    }
+
+    public long bytes() {
+      return bytes;
+    }
+
+    /** Reads the records, on a thread that may wait for the disk. */
+    public void read() {
+      for (var position : positions) records.put(position, logs.readFromDisk(region, position));
+    }
+
+    /**
+     * Ends the load, on the store loop. Throws the failure of {@link #read}, unless the log has released its records
+     * meanwhile.
+     *
+     * @param send finds the records in {@link #entriesToSend}
+     */
+    public void end(@Nullable Throwable failure, Runnable send) {
+      loading = false;
+      if (failure != null && firstNeededPosition() instanceof EngineLog.Position needed
+          && needed.compareTo(positions.iterator().next()) <= 0) {
+        throw failure instanceof RuntimeException known ? known : new IllegalStateException(failure);
+      }
+      loaded = records;
+      try {
+        send.run();
+      } finally {
+        loaded = Map.of();
+      }
+    }
+  }
 
   /** Creates the snapshots returned by {@link Storage#snapshot}. */
   @FunctionalInterface
@@ -88,6 +143,11 @@ public final class RegionLog implements Storage {
     }
     if (appliedIndex > lastIndex() || term(appliedIndex) != appliedTerm) reset(appliedIndex, appliedTerm);
     if (hardState.term() < lastTerm()) hardState = new HardState(lastTerm(), 0, hardState.commit());
+  }
+
+  /** Sets what runs the loads of {@link #entriesToSend}. */
+  public void setLoader(Consumer<Load> loader) {
+    this.loader = loader;
   }
 
   private long lastTerm() {
@@ -125,11 +185,35 @@ public final class RegionLog implements Storage {
 
   @Override
   public List<LogEntry> entries(long from, long to, long maxBytes) {
+    return entries(from, to, maxBytes, this::load);
+  }
+
+  @Override
+  public List<LogEntry> entriesToSend(long from, long to, long maxBytes) {
+    List<LogEntry> found = entries(from, to, maxBytes, this::inMemory);
+    if (found.isEmpty() && !loading) {
+      loading = true;
+      Objects.requireNonNull(loader).accept(new Load(from, maxBytes));
+    }
+    return found;
+  }
+
+  private @Nullable List<LogEntry> inMemory(EntryRun run) {
+    if (run.cached != null) return run.cached;
+    return loaded.get(run.position) instanceof List<LogEntry> record ? record : logs.remembered(run.position);
+  }
+
+  /** @param records null = the result ends before that run */
+  private List<LogEntry> entries(long from, long to, long maxBytes,
+      Function<EntryRun, @Nullable List<LogEntry>> records) {
     var found = new ArrayList<LogEntry>();
     long room = maxBytes;
     for (int at = find(from); at < runs.size(); at++) {
       EntryRun run = runs.get(at);
-      for (LogEntry entry : load(run)) {
+      if (run.first >= to || room <= 0 && !found.isEmpty()) break;
+      List<LogEntry> record = records.apply(run);
+      if (record == null) break;
+      for (LogEntry entry : record) {
         if (entry.index() < Math.max(from, run.first) || entry.index() > run.last) continue;
         room -= entry.bytes();
         if (entry.index() >= to || (room < 0 && !found.isEmpty())) return found;
@@ -250,7 +334,7 @@ public final class RegionLog implements Storage {
           position);
       runs.add(run);
       bytes += run.bytes;
-      logs.addToCache(run);
+      logs.addToCache(run, entries);
       from = to;
     }
   }

@@ -219,6 +219,10 @@ final class Leader implements NodeRole {
 
   // Replication
 
+  void sendAppends() {
+    for (var peer : peers.all()) while (peer.id != node.id() && maybeSendAppend(peer, false)) {}
+  }
+
   private void broadcastAppend() {
     for (var peer : peers.all()) if (peer.id != node.id()) maybeSendAppend(peer, true);
   }

@@ -99,6 +99,10 @@ final class RaftLog {
    */
   @Nullable
   List<LogEntry> entries(long from, long to, long maxBytes) {
+    return entries(from, to, maxBytes, false);
+  }
+
+  private @Nullable List<LogEntry> entries(long from, long to, long maxBytes, boolean toSend) {
     if (from >= to) return List.of();
     if (from < firstIndex()) return null;
     var found = new ArrayList<LogEntry>();
@@ -106,7 +110,7 @@ final class RaftLog {
     long remainingBytes = maxBytes;
     if (from < offset) {
       long end = Math.min(to, offset);
-      for (var entry : storage.entries(from, end, maxBytes)) {
+      for (var entry : toSend ? storage.entriesToSend(from, end, maxBytes) : storage.entries(from, end, maxBytes)) {
         found.add(entry);
         remainingBytes -= entry.bytes();
       }
@@ -125,7 +129,7 @@ final class RaftLog {
   /** Returns the entries from {@code from} on, for a peer; null if the first one is no longer in the log. */
   @Nullable
   List<LogEntry> entriesFrom(long from, long maxBytes) {
-    return entries(from, lastIndex() + 1, maxBytes);
+    return entries(from, lastIndex() + 1, maxBytes, true);
   }
 
   /**

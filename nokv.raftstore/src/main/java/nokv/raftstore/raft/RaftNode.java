@@ -440,6 +440,11 @@ public final class RaftNode {
     if (role instanceof Leader leading) leading.unreachable(peer);
   }
 
+  /** Sends peers the entries that they lack, see {@link Storage#entriesToSend}. */
+  public void sendAppends() {
+    if (role instanceof Leader leading) leading.sendAppends();
+  }
+
   /** Reports that the transfer of a snapshot to a peer has ended, with or without success. */
   public void reportSnapshot(long peer) {
     if (role instanceof Leader leading) leading.snapshotEnded(peer);

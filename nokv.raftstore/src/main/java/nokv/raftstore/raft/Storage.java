@@ -42,6 +42,14 @@ public interface Storage {
   List<LogEntry> entries(long from, long to, long maxBytes);
 
   /**
+   * Like {@link #entries}, for a peer. May return fewer entries or none instead of waiting for a disk; the driver then
+   * calls {@link RaftNode#sendAppends} when they are loaded.
+   */
+  default List<LogEntry> entriesToSend(long from, long to, long maxBytes) {
+    return entries(from, to, maxBytes);
+  }
+
+  /**
    * Returns a snapshot for a peer that needs removed entries, or null if none is available yet; the core asks again.
    * The snapshot must reflect the current applied index. An older one might not list the peer as a member, and the peer
    * would refuse it.

@@ -5,13 +5,15 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import nokv.api.BusyException;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
+import nokv.raftstore.proto.Merge;
 import nokv.raftstore.proto.MergeStep;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.ConfChange;
@@ -22,7 +24,6 @@ import nokv.raftstore.raft.Message;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.Kind;
-import nokv.spi.StorageEngine;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -30,10 +31,10 @@ import org.jspecify.annotations.Nullable;
 /*
  * How entries are applied
  *
- * The store loop submits committed entries. One task at a time takes all that have accumulated, combines them with the
- * region's new state in one engine batch, and applies it. The engine writes no log record for the batch, because the
- * raft entries are its redo log. Data, applied index, bounds and peers therefore change atomically; after a crash they
- * are all of one moment, and entries are applied again from there.
+ * The store loop submits committed entries. Each step combines them with the region's new state in one engine batch,
+ * which small steps share with other regions (`ApplyRound`); a large step has an I/O task. The engine writes no log
+ * record for the batch, because the raft entries are its redo log. Data, applied index, bounds and peers therefore
+ * change atomically; after a crash they are all of one moment, and entries are applied again from there.
  *
  * Applying an entry does not depend on the store: every peer either applies a given proposal or skips it.
  */
@@ -88,8 +89,7 @@ final class Applier {
   private record FlushMark(long sequence, long index) {}
 
   private final Environment environment;
-  private final Executor tasks;
-  private final StorageEngine engine;
+  private final ApplyRound round;
   private final SnapshotInstaller snapshotInstaller;
   private final RecentWrites recentWrites;
   private final Consumer<ApplyResult> onApplied;
@@ -99,6 +99,9 @@ final class Applier {
   private final ArrayDeque<ApplierTask> queue = new ArrayDeque<>();
   private boolean running;
   private RegionState state;
+  /** The region as it was last stored, and its bytes. It changes far less often than the applied index. */
+  private Region described = Region.getDefaultInstance();
+  private byte[] descriptor = {};
   /** The fields from here to {@link #staleProposals} belong to the batch under construction. */
   private List<EngineBatch.Entry> writes = new ArrayList<>();
   private List<AppliedConfiguration> changes = new ArrayList<>();
@@ -116,13 +119,12 @@ final class Applier {
    * @param failed receives an error after which the region cannot continue
    * @param bringUp makes the source of a merge apply all its entries and end, before the merge is committed
    */
-  Applier(Environment environment, Executor tasks, StorageEngine engine, SnapshotInstaller staging,
+  Applier(Environment environment, ApplyRound round, SnapshotInstaller staging,
       RecentWrites recentWrites, RegionState state, Consumer<ApplyResult> done,
       Consumer<RegionState> installed, Consumer<Throwable> failed,
       Function<RegionCommand.Merge, CompletionStage<Void>> bringUp) {
     this.environment = environment;
-    this.tasks = tasks;
-    this.engine = engine;
+    this.round = round;
     this.snapshotInstaller = staging;
     this.recentWrites = recentWrites;
     this.state = state;
@@ -135,22 +137,20 @@ final class Applier {
   }
 
   void submit(EntriesTask work) {
-    long bytes = 0;
-    for (LogEntry entry : work.entries) bytes += entry.bytes();
-    add(work, bytes < SMALL_TASK_BYTES ? tasks : environment.io());
+    add(work);
   }
 
   void submit(InstallTask install) {
-    add(install, environment.io());
+    add(install);
   }
 
-  private void add(ApplierTask work, Executor executor) {
+  private void add(ApplierTask work) {
     synchronized (queue) {
       queue.add(work);
       if (running) return;
       running = true;
     }
-    executor.execute(this::run);
+    next();
   }
 
   private @Nullable ApplierTask take() {
@@ -161,27 +161,34 @@ final class Applier {
     }
   }
 
-  private void run() {
-    for (ApplierTask job; (job = take()) != null;) {
-      if (job instanceof InstallTask install) {
-        install(install);
-        return;
-      }
-      if (job instanceof BarrierTask stop) {
-        stop.then.run();
-        continue;
-      }
-      EntriesTask current = (EntriesTask) job;
-      RegionCommand.Merge commit = committedMerge(current);
-      if (commit != null) {
-        catchUpSource.apply(commit).whenCompleteAsync((caughtUp, error) -> {
-          if (error != null) stopAfterError(current, error);
-          else if (apply(current)) run();
-        }, environment.io());
-        return;
-      }
-      if (!apply(current)) return;
+  /** Begins the next step, if there is one. */
+  private void next() {
+    switch (take()) {
+      case null -> {}
+      case InstallTask install -> environment.io().execute(() -> install(install));
+      case BarrierTask barrier -> environment.io().execute(() -> {
+        barrier.then.run();
+        next();
+      });
+      case EntriesTask work when isSmall(work) -> round.join(batch -> begin(work, batch));
+      case EntriesTask work -> environment.io().execute(() -> applyAfterSource(work));
     }
+  }
+
+  private static boolean isSmall(EntriesTask work) {
+    long bytes = 0;
+    for (LogEntry entry : work.entries) bytes += entry.bytes();
+    return bytes < SMALL_TASK_BYTES && !RegionCommand.isMerge(work.entries.getFirst().data());
+  }
+
+  /** Applies entries alone. The commit of a merge first waits for its source. */
+  private void applyAfterSource(EntriesTask work) {
+    RegionCommand.Merge commit = committedMerge(work);
+    if (commit == null) applyAlone(work);
+    else catchUpSource.apply(commit).whenCompleteAsync((caughtUp, error) -> {
+      if (error != null) stopAfterError(work, error);
+      else applyAlone(work);
+    }, environment.io());
   }
 
   /** Returns the merge that {@code work} commits, or null. Such work consists of that entry alone. */
@@ -198,28 +205,36 @@ final class Applier {
     return valid ? merge : null;
   }
 
-  /** Returns false if applying continues in another task or has failed. */
-  private boolean apply(EntriesTask current) {
+  private void applyAlone(EntriesTask work) {
+    var batch = new EngineBatch();
+    var receiver = begin(work, batch);
+    if (receiver != null) receiver.accept(round.apply(batch));
+  }
+
+  /** See {@link ApplyRound.Step}. */
+  private @Nullable Consumer<CompletableFuture<Long>> begin(EntriesTask work, EngineBatch batch) {
     try {
-      prepare(current);
+      prepare(work);
       recentWrites.onApplying(state.region().getId(), writes);
-      var applied = engine.apply(batch()).toCompletableFuture();
-      if (!applied.isDone() || applied.isCompletedExceptionally()) {
-        var _ = applied
-            .whenComplete((sequence, error) -> environment.io().execute(() -> resume(current, sequence, error)));
-        return false;
-      }
-      complete(current, applied.join());
-      return true;
     } catch (RuntimeException e) {
-      stopAfterError(current, e);
-      return false;
+      stopAfterError(work, e);
+      return null;
+    }
+    addTo(batch);
+    return applied -> await(work, applied);
+  }
+
+  private void await(EntriesTask work, CompletableFuture<Long> applied) {
+    if (applied.state() == Future.State.SUCCESS) {
+      resume(work, applied.resultNow(), null);
+    } else {
+      var _ = applied.whenComplete((sequence, error) -> environment.io().execute(() -> resume(work, sequence, error)));
     }
   }
 
   /** Runs an action when everything submitted so far has been applied. */
   void runAfterAll(Runnable then) {
-    add(new BarrierTask(then), environment.io());
+    add(new BarrierTask(then));
   }
 
   private void install(InstallTask install) {
@@ -237,7 +252,7 @@ final class Applier {
             flushedIndex = installed.appliedIndex();
           }
           this.onInstalled.accept(installed);
-          run();
+          next();
         }, environment.io());
   }
 
@@ -256,8 +271,13 @@ final class Applier {
   private void resume(EntriesTask work, @Nullable Long sequence, @Nullable Throwable error) {
     Throwable cause = error == null ? null : Stages.cause(error);
     if (sequence != null) {
-      complete(work, sequence);
-      run();
+      try {
+        complete(work, sequence);
+      } catch (RuntimeException e) {
+        stopAfterError(work, e);
+        return;
+      }
+      next();
     } else if (cause instanceof BusyException || cause instanceof DiskFullException) {
       // Nothing was applied. The entries are committed, so the only way is to retry.
       diskFull = cause instanceof DiskFullException noSpace ? noSpace : null;
@@ -268,22 +288,27 @@ final class Applier {
   }
 
   private void retry(EntriesTask work) {
-    engine.apply(batch())
-        .whenComplete((sequence, error) -> environment.io().execute(() -> resume(work, sequence, error)));
+    var batch = new EngineBatch();
+    addTo(batch);
+    await(work, round.apply(batch));
   }
 
-  private EngineBatch batch() {
-    var batch = new EngineBatch(writes.size() + 1 + newRegions.size());
+  private void addTo(EngineBatch batch) {
     for (EngineBatch.Entry write : writes) {
       // A rollback may be written after newer versions of its key. The locks of transactions ensure that all other
       // versions are written in ascending order.
       if (write.kind() == Kind.ROLLBACK) batch.setOutOfOrder();
       batch.add(write);
     }
-    if (state.status() != RegionState.Status.TOMBSTONE) state.addTo(batch);
+    if (state.status() != RegionState.Status.TOMBSTONE) addState(batch);
     for (RegionState region : newRegions) region.addTo(batch);
     for (RegionState region : mergedTombstones) region.addTo(batch);
-    return batch;
+  }
+
+  private void addState(EngineBatch batch) {
+    if (!state.region().equals(described)) descriptor = state.region().toByteArray();
+    described = state.region();
+    state.addTo(batch, descriptor);
   }
 
   private void complete(EntriesTask work, long sequence) {
@@ -342,7 +367,7 @@ final class Applier {
       if (entry.kind() == LogEntry.Kind.CHANGE) {
         change(entry);
       } else if (entry.data().length > 0) {
-        command(RegionCommand.decode(entry.data()), entry);
+        command(commandOf(entry, proposed), entry);
       } else {
         skipReason = RegionErrors
             .busy("another membership change of region " + state.region().getId() + " is in progress");
@@ -350,6 +375,14 @@ final class Applier {
       state = state.withApplied(entry.index(), entry.term());
       if (proposed != null) answer(proposed);
     }
+  }
+
+  /** The proposer still has the writes, so it need not copy them out of the entry. */
+  private static RegionCommand commandOf(LogEntry entry, @Nullable LoggedProposals proposed) {
+    if (proposed == null || RegionCommand.changesRegions(entry.data())) return RegionCommand.decode(entry.data());
+    var proposals = new ArrayList<RegionCommand.Proposal>(proposed.proposals.size());
+    for (PendingProposal each : proposed.proposals) proposals.add(each.proposal());
+    return new RegionCommand.Writes(proposals);
   }
 
   /** For each proposal of the current entry: true if it was applied. */

@@ -5,6 +5,7 @@ import nokv.api.KeyRange;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
+import nokv.raftstore.proto.Peer;
 import nokv.spi.StorageEngine;
 
 /**
@@ -17,6 +18,8 @@ final class LogTruncator {
   private static final Duration CATCH_UP = Duration.ofMinutes(5);
   /** Beyond this part of the data, a snapshot costs less than the log. */
   private static final int DATA_PER_LOG = 4;
+  /** Multiple of {@code log_keep} that is kept for a running follower: two large values can exceed the option. */
+  private static final int KEEP_FOR_RUNNING = 8;
 
   private final StoreLoop loop;
   private final StoreOptions options;
@@ -73,7 +76,9 @@ final class LogTruncator {
   private void truncateLongLogs(LogBatch batch, long keepBytes) {
     for (RegionPeer peer : flushed ? peers.all() : peers.busy()) {
       if (!flushed && peer.isClosed()) continue;
-      long index = peer.log.truncationIndex(durableIndex(peer), keepBytes);
+      long durable = durableIndex(peer);
+      long index = Math.max(peer.log.truncationIndex(Math.min(durable, replicatedIndex(peer)), keepBytes),
+          peer.log.truncationIndex(durable, Math.max(keepBytes, KEEP_FOR_RUNNING * options.keepBytes())));
       if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
     }
     flushed = false;
@@ -98,6 +103,18 @@ final class LogTruncator {
     if (unflushed) engine.flush();
     // Writes may fill several segments a second. Copies could keep the log above its limit for good.
     else if (!copies) nextTick = loop.ticks() + 1;
+  }
+
+  /** Returns the index that all followers on running stores have, if this peer leads. */
+  private long replicatedIndex(RegionPeer peer) {
+    long index = Long.MAX_VALUE;
+    if (!peer.leads()) return index;
+    for (Peer other : peer.region().getPeersList()) {
+      if (other.getPeerId() != peer.peerId && liveness.quietTicks(other.getStoreId()) <= 2L * options.electionTicks()) {
+        index = Math.min(index, peer.node.matchIndex(other.getPeerId()));
+      }
+    }
+    return index;
   }
 
   private static long durableIndex(RegionPeer peer) {

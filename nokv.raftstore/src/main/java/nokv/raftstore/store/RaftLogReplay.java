@@ -140,7 +140,7 @@ public final class RaftLogReplay {
     RegionReplay(RegionState state) {
       this.state = state;
       log = openLog(state);
-      applier = new Applier(environment, environment.io(), engine, snapshotInstaller,
+      applier = new Applier(environment, new ApplyRound(environment.io(), engine), snapshotInstaller,
           new RecentWrites(engine, environment), state,
           this::onApplied, installed -> {}, error -> step.completeExceptionally(error),
           commit -> catchUpSource(commit.step().getOther()));

@@ -83,11 +83,19 @@ public record RegionState(Region region, long peerId, Status status, long applie
 
   /** Adds the state to a batch. */
   public void addTo(EngineBatch batch) {
-    batch.put(ColumnFamily.LOCAL.id(), key(region.getId()), ENGINE_VERSION, 0, 0, encode());
+    addTo(batch, region.toByteArray());
+  }
+
+  /** @param descriptor the serialized region */
+  void addTo(EngineBatch batch, byte[] descriptor) {
+    batch.put(ColumnFamily.LOCAL.id(), key(region.getId()), ENGINE_VERSION, 0, 0, encode(descriptor));
   }
 
   byte[] encode() {
-    byte[] descriptor = region.toByteArray();
+    return encode(region.toByteArray());
+  }
+
+  private byte[] encode(byte[] descriptor) {
     return ByteBuffer.allocate(REGION_OFFSET + descriptor.length).order(ByteOrder.LITTLE_ENDIAN).put(FORMAT_VERSION)
         .put((byte) status.ordinal()).putLong(appliedIndex)
         .putLong(appliedTerm).putLong(peerId).put(descriptor).array();

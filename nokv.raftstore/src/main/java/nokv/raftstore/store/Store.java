@@ -88,14 +88,17 @@ public final class Store implements AutoCloseable {
     liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise, !states.isEmpty());
     var installer = new SnapshotInstaller(environment, engine, config.directory());
     var random = new SplittableRandom(environment.random().getAsLong());
+    var applyRound = new ApplyRound(tasks, engine);
+    var logLoader = new RaftLogLoader(loop, environment.io());
     peers = new PeerRegistry(storeId, environment, loop, options, logs, installer,
-        (registry, state) -> new RegionPeer(loop, options, registry, identities, liveness, messenger, logWriter,
-            logs.region(state.region().getId()), state, promise, random.split(),
-            peer -> new Applier(environment, tasks, engine, installer, recentWrites, state,
-                done -> onApplied(peer, done),
-                installed -> loop.post(() -> peer.onInstalled(installed)),
-                error -> loop.post(() -> registry.stopBroken(peer, error)),
-                commit -> registry.catchUpSource(commit.step().getOther()))));
+        (registry, state) -> logLoader
+            .serve(new RegionPeer(loop, options, registry, identities, liveness, messenger, logWriter,
+                logs.region(state.region().getId()), state, promise, random.split(),
+                peer -> new Applier(environment, applyRound, installer, recentWrites, state,
+                    done -> onApplied(peer, done),
+                    installed -> loop.post(() -> peer.onInstalled(installed)),
+                    error -> loop.post(() -> registry.stopBroken(peer, error)),
+                    commit -> registry.catchUpSource(commit.step().getOther())))));
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness);
     primary = new PrimaryTracker(loop, options, peers, liveness, stores);
     primaryMonitor = new PrimaryMonitor(loop, options, peers, logWriter, liveness, primary, stores, events);

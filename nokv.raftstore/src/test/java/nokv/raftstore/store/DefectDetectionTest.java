@@ -71,7 +71,7 @@ class DefectDetectionTest {
         new CallSite("raft.Leader", "maybeCommit", "term", "sameTerm"),
         new CallSite("raft.Leader", "maybeCommit", "term", "sameTermOfEntry")),
     APPLIED_INDEX_AHEAD_OF_DATA(DefectScenarios.APPLIED_MEANS_THERE,
-        new CallSite(place(Applier.class), "batch", "addTo", "ahead")),
+        new CallSite(place(Applier.class), "addState", "addTo", "ahead")),
     EPOCH_NOT_CHECKED(DefectScenarios.A_WRITE_IS_FOR_ONE_EPOCH,
         new CallSite(place(Applier.class), "command", "getVersion", "sameEpoch"),
         new CallSite(place(Applier.class), "command", "epochVersion", "sameEpochOfCommand")),

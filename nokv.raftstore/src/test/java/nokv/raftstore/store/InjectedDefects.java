@@ -136,8 +136,8 @@ public final class InjectedDefects {
   }
 
   /** Stores an applied index that is one too high. */
-  public static void ahead(RegionState state, EngineBatch batch) {
-    state.withApplied(state.appliedIndex() + 1, state.appliedTerm()).addTo(batch);
+  public static void ahead(RegionState state, EngineBatch batch, byte[] descriptor) {
+    state.withApplied(state.appliedIndex() + 1, state.appliedTerm()).addTo(batch, descriptor);
   }
 
   /** Treats all epochs as equal. */

@@ -1,0 +1,36 @@
+package nokv.raftstore.store;
+
+import java.util.concurrent.Executor;
+import nokv.raftstore.log.RegionLog;
+import nokv.raftstore.net.Admission;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+
+/** Reads log entries back for peers that lag, in I/O tasks, so that the store loop does not wait for the disk. */
+final class RaftLogLoader {
+  /** A store that returns needs entries of all regions at once. */
+  private static final long MAX_BYTES = 4 << 20;
+
+  private final StoreLoop loop;
+  private final Executor io;
+  private final Admission admission;
+
+  RaftLogLoader(StoreLoop loop, Executor io) {
+    this.loop = loop;
+    this.io = io;
+    admission = new Admission(io, MAX_BYTES);
+  }
+
+  /** Serves the log of a new peer, and returns the peer. */
+  RegionPeer serve(RegionPeer peer) {
+    peer.log.setLoader(load -> admission.enter(load.bytes()).thenRunAsync(load::read, io)
+        .whenComplete((done, failure) -> loop.post(() -> end(peer, load, failure))));
+    return peer;
+  }
+
+  private void end(RegionPeer peer, RegionLog.Load load, @Nullable Throwable failure) {
+    admission.leave(load.bytes());
+    if (peer.isClosed()) load.end(null, () -> {});
+    else peer.handle(() -> load.end(failure == null ? null : Stages.cause(failure), peer.node::sendAppends));
+  }
+}
