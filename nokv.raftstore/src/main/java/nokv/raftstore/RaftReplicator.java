@@ -145,7 +145,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), endpoint));
       awaitAdmission(store, own);
       var router = router(environment, settings, config,
-          closeLater(parts, new LocalNetwork(network, own, endpoint, environment.timer())), stores);
+          closeLater(parts, new LocalNetwork(network, own, endpoint, environment)), stores);
       closeLater(parts, new RegionSplitter(environment, store.catalog(), store.sizes(), opened,
           new RegionAdmin(environment, router, config.topology()), settings.regionMaxBytes, commands.loadStats(),
           settings.regionMaxPerSecond)).start();

@@ -12,6 +12,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import nokv.api.ClosedException;
@@ -77,8 +78,6 @@ public final class Router {
   /** So many waits for a switch of leaders do not grow: that could double the pause. */
   private static final int MAX_BRIEF_WAITS = 25;
   private static final int WAITS_PER_REFRESH = 10;
-  /** An answer is prompt if it takes less than this part of the deadline. */
-  private static final int PROMPT_PART = 10;
 
   private final Environment environment;
   private final Network network;
@@ -87,6 +86,8 @@ public final class Router {
   private final RegionCache cache;
   private final SplittableRandom random;
   private final Counter retries;
+  /** When a call of this client has last failed for lack of an answer. */
+  private final AtomicLong lastFailureNanos;
   /** The time by which all requests of this router end; null = each request has its own deadline. */
   private final @Nullable Long commonDeadlineNanos;
   /** Shared with other operations; null = this router has none. */
@@ -136,6 +137,7 @@ public final class Router {
     this.retries = environment.metrics().counter("client.retries");
     directory = new ClusterDirectory(network, stores);
     cache = directory.regions;
+    lastFailureNanos = new AtomicLong(environment.clock().nanos());
     commonDeadlineNanos = null;
     requestDeadline = null;
     for (var region : topology.regions()) {
@@ -161,6 +163,7 @@ public final class Router {
     cache = other.cache;
     random = other.random;
     retries = other.retries;
+    lastFailureNanos = other.lastFailureNanos;
     commonDeadlineNanos = deadlineNanos;
     requestDeadline = request;
   }
@@ -168,9 +171,21 @@ public final class Router {
   /**
    * Returns a router for one operation, whose requests share a deadline: that of a request that begins now. After it,
    * requests fail without being sent.
+   *
+   * @param request what the operation belongs to; null = nothing
    */
-  public Router forOperation() {
-    return new Router(this, deadlineNanos(), RequestDeadline.current());
+  public Router forOperation(@Nullable RequestDeadline request) {
+    return new Router(this, beginCall(request), request);
+  }
+
+  /** Returns a router like this one whose time limit begins now. */
+  public Router renewed() {
+    return new Router(this, beginCall(null), requestDeadline);
+  }
+
+  /** Returns a router like this one whose deadline is later. */
+  public Router endingLater(long nanos) {
+    return new Router(this, deadlineNanos() + nanos, requestDeadline);
   }
 
   /** Returns a router like this one whose deadline is earlier, by a part of the remaining time. */
@@ -179,9 +194,14 @@ public final class Router {
     return new Router(this, deadlineNanos() - (long) (remaining * part), requestDeadline);
   }
 
-  /** See {@link RequestDeadline#isTentative}. */
-  public boolean isTentative() {
-    return requestDeadline != null && requestDeadline.isTentative();
+  public boolean endsBefore(Router other) {
+    return deadlineNanos() - other.deadlineNanos() < 0;
+  }
+
+  /** Notes that a call has waited in vain. That time counts against its request, and against those queued behind it. */
+  public void onFailure() {
+    lastFailureNanos.set(environment.clock().nanos());
+    if (requestDeadline != null) requestDeadline.onCallFailed();
   }
 
   /** Returns the time that a request sent now has; 0 or less if the deadline has passed. */
@@ -354,7 +374,6 @@ public final class Router {
     return answer.handle((response, failure) -> {
       if (failure == null && !response.hasRegionError()) {
         if (!follower) route.setLeader(peer);
-        if (!write) noteAnswer(began);
         if (!check) return new AttemptResult.Answered(route, response);
         trial.leaderConfirmed = true;
         trial.newRound();
@@ -384,12 +403,6 @@ public final class Router {
       }
       return evaluateFailure(trial, route, peer, error, write, pauseMicros);
     }).toCompletableFuture();
-  }
-
-  private void noteAnswer(long askedNanos) {
-    if (requestDeadline == null) return;
-    long now = environment.clock().nanos();
-    if (now - askedNanos < settings.deadline.toNanos() / PROMPT_PART) requestDeadline.onPromptAnswer(askedNanos, now);
   }
 
   private AttemptResult evaluateFailure(RetryState trial, Peer peer, Throwable failure, boolean write,
@@ -495,6 +508,7 @@ public final class Router {
   }
 
   private RuntimeException failure(RetryState trial) {
+    onFailure();
     int attempts = trial.waits + trial.redirects;
     String tried = (attempts == 0 ? ": " : " after " + attempts + " attempts; last: ") + trial.lastError;
     if (trial.outcomeUnknown) return new OutcomeUnknownException("the write was not confirmed" + tried);
@@ -559,10 +573,12 @@ public final class Router {
   }
 
   private long deadlineNanos() {
-    if (commonDeadlineNanos != null) return commonDeadlineNanos;
-    RequestDeadline request = RequestDeadline.current();
+    return commonDeadlineNanos != null ? commonDeadlineNanos : beginCall(RequestDeadline.current());
+  }
+
+  private long beginCall(@Nullable RequestDeadline request) {
     long limit = settings.deadline.toNanos();
-    return request != null ? request.nanos(limit) : environment.clock().nanos() + limit;
+    return request != null ? request.beginCall(limit, lastFailureNanos.get()) : environment.clock().nanos() + limit;
   }
 
   private long jitter(long bound) {

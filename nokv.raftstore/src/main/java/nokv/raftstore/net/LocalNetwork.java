@@ -9,6 +9,7 @@ import nokv.api.OutcomeUnknownException;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
+import nokv.spi.Environment;
 import nokv.spi.Timer;
 
 /** The network of a store's own clients: their requests to that store are calls of its endpoint. */
@@ -17,14 +18,19 @@ public final class LocalNetwork implements Network {
   private final long storeId;
   private final StoreEndpoint endpoint;
   private final Timer timer;
+  private final long maxRequestBytes;
   private volatile boolean closed;
 
-  /** @param others reaches the other stores; closing this network leaves it open */
-  public LocalNetwork(Network others, long storeId, StoreEndpoint endpoint, Timer timer) {
+  /**
+   * @param others reaches the other stores; closing this network leaves it open
+   * @param environment its caches must be open
+   */
+  public LocalNetwork(Network others, long storeId, StoreEndpoint endpoint, Environment environment) {
     this.others = others;
     this.storeId = storeId;
     this.endpoint = endpoint;
-    this.timer = timer;
+    timer = environment.timer();
+    maxRequestBytes = Math.min(GrpcTransport.REQUEST_BYTES, ReceiveMemory.of(environment.memory()).limitBytes());
   }
 
   @Override
@@ -32,10 +38,12 @@ public final class LocalNetwork implements Network {
     return to == storeId ? callHere(request, timeout) : others.call(to, request, timeout);
   }
 
-  /** Large requests take the connection even to this store, which bounds their memory. */
+  /** A request that is too large for this store takes the connection, which refuses it as it does for any client. */
   @Override
   public CompletionStage<Response> callAlone(long to, Request request, Duration timeout) {
-    return others.callAlone(to, request, timeout);
+    return to == storeId && request.getSerializedSize() <= maxRequestBytes
+        ? callHere(request, timeout)
+        : others.callAlone(to, request, timeout);
   }
 
   private CompletionStage<Response> callHere(Request request, Duration timeout) {

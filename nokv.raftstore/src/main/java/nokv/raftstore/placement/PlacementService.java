@@ -144,10 +144,9 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
         throw RegionErrors.keyNotInRegion(lead.region());
       }
       PlacementTerm duty = activeTerm(lead.region().getId(), lead.term());
-      registry.read();
-      return request.hasChangeStore()
+      return registry.refresh(environment.io()).thenCompose(list -> request.hasChangeStore()
           ? changeStore(lead, duty, request.getChangeStore())
-          : CompletableFuture.completedFuture(handleActive(lead, request, duty, recent == null));
+          : CompletableFuture.completedFuture(handleActive(lead, request, duty, recent == null)));
     });
   }
 

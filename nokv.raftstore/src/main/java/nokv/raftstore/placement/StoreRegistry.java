@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
@@ -20,6 +21,9 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.spi.Version;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,8 +56,17 @@ final class StoreRegistry {
     this.stores = stores;
   }
 
+  /** Like {@link #read}, but waits for the disk only in a task. */
+  CompletionStage<StoreList> refresh(Executor io) {
+    try {
+      return CompletableFuture.completedFuture(MemoryOnly.call(this::read));
+    } catch (MissException miss) {
+      return Stages.on(io, this::read);
+    }
+  }
+
   /** Returns the current list. Call it only after leadership was confirmed. */
-  StoreList read() {
+  private StoreList read() {
     Version newest = engine.find(ColumnFamily.REGISTER.id(), PlacementKey.storeList(), Timestamp.MAX);
     StoreList list = newest == null ? StoreList.getDefaultInstance() : StoreListRecord.decode(newest.value());
     stores.update(list);

@@ -219,7 +219,7 @@ class RouterTest {
   @Test
   void requestsOfAnOperationShareItsDeadline() {
     cluster.leaders.remove(1L);
-    var operation = router.forOperation();
+    var operation = router.forOperation(null);
     failure(operation.send(new byte[] {'a'}, write(List.of("a"))));
     cluster.leaders.put(1L, 1L);
     cluster.calls = 0;

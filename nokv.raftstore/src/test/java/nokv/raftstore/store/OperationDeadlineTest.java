@@ -3,11 +3,11 @@ package nokv.raftstore.store;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +28,7 @@ import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.spi.txn.RequestDeadline;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -129,23 +130,30 @@ class OperationDeadlineTest {
     script.settle();
   }
 
-  /** Its requests are then repeated one by one, so it must leave them their time, no write and no lock. */
-  @ParameterizedTest
-  @EnumSource(Fault.class)
-  void aTentativeCommitGivesUpEarlyWithoutAnEffect(Fault fault) {
-    var script = new ScriptedCluster(fault.ordinal(), 3, "m");
-    fault.start.accept(script);
+  @Test
+  void computingQueueingAndSuccessfulCallsDoNotCount() {
+    var script = new ScriptedCluster(1, 3, "m");
     var deadline = RequestDeadline.since(script.cluster.world.start(), script.cluster.world.nanos());
-    deadline.setTentative();
-    var commit = deadline.call(() -> script.client.writeAsync(new WriteBatch().put(FAMILY, A, A).put(FAMILY, Z, Z)));
-    script.pass(Duration.ofMillis(550));
-    assertInstanceOf(UnavailableException.class, commit.toCompletableFuture().exceptionNow());
-    if (fault == Fault.ONE_REGION_REFUSES_ALL_LOCKS) {
-      var alone = script.client.writeAsync(new WriteBatch().delete(FAMILY, A)).toCompletableFuture();
-      script.cluster.await("a write to the other region", Duration.ofMillis(50), alone::isDone);
-    }
-    script.settle();
-    assertEquals(Arrays.asList(null, null), script.get(script.client.multiGetAsync(FAMILY, List.of(A, Z))));
+    script.pass(DEADLINE.multipliedBy(2));
+    var transaction = script.get(deadline.call(() -> script.client.beginAsync(TransactionOptions.SERIALIZABLE)));
+    script.pass(Duration.ofSeconds(60));
+    assertNull(script.get(deadline.call(() -> transaction.getAsync(FAMILY, B))));
+    transaction.put(FAMILY, A, A);
+    transaction.put(FAMILY, Z, Z);
+    script.get(deadline.call(transaction::commitAsync));
+    script.cluster.stores.forEach(store -> store.slowLog(Duration.ofMillis(300)));
+    for (int i = 0; i < 50; i++) script.get(deadline.call(() -> script.client.writeAsync(new WriteBatch().put(B, B))));
+  }
+
+  @Test
+  void theWaitBehindAFailedRequestCounts() {
+    var script = new ScriptedCluster(1, 3, "m");
+    Fault.REQUESTS_ARE_LOST.start.accept(script);
+    var queued = RequestDeadline.since(script.cluster.world.start(), script.cluster.world.nanos());
+    var second = script.client.getAsync(FAMILY, A)
+        .exceptionallyCompose(failure -> queued.call(() -> script.client.getAsync(FAMILY, A)));
+    script.pass(DEADLINE.plusMillis(50));
+    assertInstanceOf(UnavailableException.class, second.toCompletableFuture().exceptionNow());
   }
 
   /** The prewrites arrive in any order, so writers often get one of the locks each. */

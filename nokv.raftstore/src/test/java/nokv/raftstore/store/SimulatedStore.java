@@ -7,8 +7,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.admin.ClusterId;
 import nokv.raftstore.admin.StorePrimary;
@@ -32,6 +34,8 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import nokv.testkit.Simulation;
 import nokv.vfs.MemVfs;
 import nokv.vfs.fault.FaultVfs;
@@ -62,6 +66,10 @@ final class SimulatedStore {
   RegionAccess regions;
   StoreEndpoint endpoint;
   private TransactionScheduler commands;
+  /** Selects the keys that are never in memory. */
+  Predicate<byte[]> isCold = key -> false;
+  /** Reads of such keys that would have waited for the disk. */
+  int diskReads;
   private long stalledUntil;
   private @Nullable Runnable beforeLocalRead;
   private boolean faulty;
@@ -156,6 +164,10 @@ final class SimulatedStore {
   private StorageEngine watched(StorageEngine real) {
     return (StorageEngine) Proxy.newProxyInstance(StorageEngine.class.getClassLoader(),
         new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> {
+          if (arguments != null && arguments.length == 3 && arguments[1] instanceof byte[] key && isCold.test(key)) {
+            if (MemoryOnly.isActive()) throw new MissException(CompletableFuture.completedFuture(true));
+            diskReads++;
+          }
           if (method.getName().equals("getEntry") && beforeLocalRead instanceof Runnable events) {
             beforeLocalRead = null;
             events.run();
@@ -188,7 +200,7 @@ final class SimulatedStore {
   }
 
   RaftStore localClient(Environment own, Network others, Router.Settings settings) {
-    var router = new Router(own, new LocalNetwork(others, id, endpoint, own.timer()), topology, settings);
+    var router = new Router(own, new LocalNetwork(others, id, endpoint, own), topology, settings);
     return new RaftStore(own, router, oracle, 1 << 20, Duration.ofHours(1), () -> {
       throw new UnsupportedOperationException();
     }, localReader(), store.primary() == null ? null : new StorePrimary(own, store.primary(), regions, engine, router));

@@ -18,8 +18,10 @@ import org.jspecify.annotations.Nullable;
  * times. A frontend therefore executes its requests in a scope (`run`). The store counts the limit of every call in the
  * scope from the start of the request. Only the store knows the limit; a store in the same process has none.
  *
- * Reads that are answered promptly do not count: a script or a large scan may take longer than the limit, as long as
- * the cluster works. After a conflict they do count, because the request makes no progress.
+ * The limit measures lack of progress. Computing and calls that succeed do not count, so a script or a large command may
+ * take any time while the cluster works. Three things count: calls that fail, attempts that end in a conflict, and the
+ * wait in a queue if other requests have failed meanwhile. An attempt counts for at most a quarter of the limit, so
+ * that a long one can be repeated.
  *
  * A pipeline executes its requests one after the other. After one that failed for lack of time, each gets only a
  * quarter of the time of the one before, down to a small part. So a pipeline does not take the limit once for each
@@ -28,15 +30,19 @@ import org.jspecify.annotations.Nullable;
 /** The deadline that all calls of a store for one request share. Thread-safe. */
 public final class RequestDeadline {
   private static final ScopedValue<RequestDeadline> CURRENT = ScopedValue.newInstance();
+  private static final int LONG_ATTEMPTS = 4;
   private static final double LEAST_SHARE = 1 / 500.0;
 
   private final Clock clock;
   private final long maxNanos;
   private long startNanos;
-  /** Time spent on reads that were answered promptly. */
-  private long promptNanos;
-  /** Until here, time has been added to {@link #promptNanos}: reads may run in parallel. */
+  /** Time that does not count, and its part before the present attempt. */
+  private long progressNanos;
+  private long earlierProgressNanos;
+  /** Until here, it is decided which time counts: calls may run in parallel. */
   private long countedNanos;
+  /** The store's limit; the maximum until the first {@link #beginCall}. */
+  private long storeLimitNanos = Long.MAX_VALUE;
   /** Part of the store's limit that the present request has. */
   private double share = 1;
   private volatile boolean tentative;
@@ -157,7 +163,7 @@ public final class RequestDeadline {
   public static void onFailure(Throwable failure) {
     RequestDeadline current = current();
     if (current == null) return;
-    if (failure instanceof ConflictException || failure instanceof BusyException) current.countAll();
+    if (failure instanceof ConflictException || failure instanceof BusyException) current.countAttempt();
     else current.restart(failure instanceof UnavailableException || failure instanceof OutcomeUnknownException ? 4 : 1);
   }
 
@@ -180,11 +186,13 @@ public final class RequestDeadline {
     share = Math.max(LEAST_SHARE, share / divisor);
     startNanos = clock.nanos();
     countedNanos = startNanos;
-    promptNanos = 0;
+    progressNanos = 0;
+    earlierProgressNanos = 0;
   }
 
-  private synchronized void countAll() {
-    promptNanos = 0;
+  private synchronized void countAttempt() {
+    progressNanos = Math.max(earlierProgressNanos, progressNanos - storeLimitNanos / LONG_ATTEMPTS);
+    earlierProgressNanos = progressNanos;
     countedNanos = clock.nanos();
   }
 
@@ -195,7 +203,28 @@ public final class RequestDeadline {
    * @return in terms of {@link Clock#nanos}
    */
   public synchronized long nanos(long limitNanos) {
-    return startNanos + promptNanos + Math.min(maxNanos, (long) (limitNanos * share));
+    return startNanos + progressNanos + Math.min(maxNanos, (long) (limitNanos * share));
+  }
+
+  /**
+   * Like {@link #nanos}, for a store that reports its failures with {@link #onCallFailed}. The time since the last call
+   * began or failed was progress, and does not count. Preview.
+   *
+   * @param limitNanos the store's time limit for a request
+   * @param lastFailureNanos when a call of any request has last failed
+   * @return in terms of {@link Clock#nanos}
+   */
+  public synchronized long beginCall(long limitNanos, long lastFailureNanos) {
+    boolean first = storeLimitNanos == Long.MAX_VALUE;
+    if (first && lastFailureNanos - countedNanos > 0) countedNanos = lastFailureNanos;
+    storeLimitNanos = limitNanos;
+    onPromptAnswer(countedNanos, clock.nanos());
+    return nanos(limitNanos);
+  }
+
+  /** Notes that a call has waited in vain, so that its time counts. Preview. */
+  public synchronized void onCallFailed() {
+    countedNanos = clock.nanos();
   }
 
   /**
@@ -207,7 +236,7 @@ public final class RequestDeadline {
   public synchronized void onPromptAnswer(long fromNanos, long toNanos) {
     long from = fromNanos - countedNanos > 0 ? fromNanos : countedNanos;
     if (toNanos - from <= 0) return;
-    promptNanos += toNanos - from;
+    progressNanos += toNanos - from;
     countedNanos = toNanos;
   }
 }

@@ -81,6 +81,21 @@ class RequestDeadlineTest implements Clock {
   }
 
   @Test
+  void aLongAttemptIsRepeatedAfterAConflictButNotForEver() {
+    long lastFailure = nanos();
+    RequestDeadline.run(this, () -> {
+      RequestDeadline deadline = Objects.requireNonNull(RequestDeadline.current());
+      for (int attempts = 4; attempts > 0; attempts--) {
+        millis += 60_000;
+        deadline.beginCall(LIMIT * 1_000_000, lastFailure);
+        assertEquals(attempts * LIMIT / 4, remaining());
+        RequestDeadline.onFailure(new ConflictException("again"));
+      }
+      assertEquals(0, remaining());
+    });
+  }
+
+  @Test
   void aShorterLimitAppliesInsteadOfTheStores() {
     RequestDeadline.run(this, Duration.ofSeconds(2), () -> assertEquals(2_000, remaining()));
     RequestDeadline.run(this, Duration.ofSeconds(20), () -> assertEquals(LIMIT, remaining()));

@@ -74,10 +74,10 @@ final class ClusterReader {
     return isKnown(here) ? CompletableFuture.completedFuture(here) : get(family, key.clone(), version, parts.begin());
   }
 
-  /** Reads a key from the store of this process, see {@link LocalReader#get}. */
+  /** Reads a key from the store of this process, see {@link LocalReader#getFromMemory}. */
   @Nullable
   Entry getHere(int family, byte[] key, long version) {
-    return parts.local() instanceof LocalReader local ? local.get(family, key, version) : LocalReader.UNKNOWN;
+    return parts.local() instanceof LocalReader local ? local.getFromMemory(family, key, version) : LocalReader.UNKNOWN;
   }
 
   @SuppressWarnings("ReferenceEquality")

@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the newest state of independent keys with one request for each region. A key that this request does not answer,
- * because of a lock, its size or a failure, is read alone within the same deadline, and so gets its own error. For a
- * single use.
+ * because of a lock, its size, a disk read or a failure, is read alone within the same deadline, and so gets its own
+ * error. For a single use.
  */
 final class CombinedGets {
-  /** A store reads the keys of a request one after the other, and each may take a page from the disk. */
+  /** A store reads the keys of a request one after the other. */
   private static final int MAX_KEYS = 64;
   private static final int MAX_ANSWER_BYTES = 256 << 10;
 

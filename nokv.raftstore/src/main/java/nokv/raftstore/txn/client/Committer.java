@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import nokv.api.ConflictException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Timestamp;
@@ -51,8 +52,12 @@ import org.jspecify.annotations.Nullable;
  * Deadlocks. Two commits may each get one lock and wait for the other. So a commit that holds locks does not wait for an
  * older one: it rolls back, and fails with a conflict once that lock is gone (wait-die: Rosenkrantz et al., TODS 1978).
  *
- * A tentative commit (`RequestDeadline`) has two phases, because only then can the committer give up without an answer
+ * A tentative commit (`CombinedWrites`) has two phases, because only then can the committer give up without an answer
  * of any region.
+ *
+ * A commit of very many keys or bytes has two phases too, and goes through each in small steps, the primary first. In
+ * one request it would hold most latches, the log and the applier of its region for seconds. Each step renews the time
+ * limit. The commit ends when its last lock is gone, because a reader would resolve them one by one.
  *
  * Invariants:
  * - No lock becomes a version before all locks exist. For serializable transactions, the reads must also have been
@@ -69,10 +74,14 @@ final class Committer {
   private static final int MAX_SECONDARIES = 256;
   private static final int MAX_SECONDARY_BYTES = 8 << 10;
 
+  /** Limits of a commit without steps: the keys that it writes or validates, and the bytes beside its largest write. */
+  private static final int MAX_KEYS_AT_ONCE = 16 << 10;
+  private static final long MAX_BYTES_AT_ONCE = 16 << 20;
+
   /** The whole commit. */
-  private final Operation operation;
+  private volatile Operation operation;
   /** The steps until all locks exist. */
-  private final Operation prewriting;
+  private Operation prewriting;
   private final List<Mutation> mutations;
   private final long start;
   private final Key primary;
@@ -80,6 +89,7 @@ final class Committer {
   private final long givenVersion;
   private final boolean asyncCommit;
   private final boolean tentative;
+  private final boolean inSteps;
   private final AtomicBoolean finished = new AtomicBoolean();
   /** True once a prewrite has asked for locks. */
   private final AtomicBoolean locks = new AtomicBoolean();
@@ -95,6 +105,9 @@ final class Committer {
   private long minCommitVersion;
   /** True if a prewrite was refused because of a lock. A delayed copy of that prewrite may still succeed. */
   private boolean metLocks;
+  private boolean validated;
+  /** The number of mutations whose step has begun. */
+  private int sentInSteps;
   /** The lock to which this commit has given way; null = none. */
   private @Nullable KeyError olderLock;
 
@@ -112,8 +125,9 @@ final class Committer {
     this.start = start;
     this.reads = reads;
     this.givenVersion = givenVersion;
-    tentative = operation.router.isTentative();
-    onePhase = givenVersion == 0 && !tentative;
+    tentative = operation.tentative;
+    inSteps = needsSteps(mutations, reads == null ? 0 : reads.size());
+    onePhase = givenVersion == 0 && !tentative && !inSteps;
     asyncCommit = onePhase && reads == null && fitInPrimaryLock(mutations);
     primary = mutations.getFirst().getKey();
   }
@@ -123,6 +137,22 @@ final class Committer {
     var committer = new Committer(operation, mutations, start, null, 0);
     committer.blind = true;
     return committer;
+  }
+
+  static long bytesOf(List<Mutation> mutations) {
+    long bytes = 0;
+    for (Mutation mutation : mutations) bytes += mutation.getSerializedSize();
+    return bytes;
+  }
+
+  static boolean needsSteps(List<Mutation> mutations, int reads) {
+    long largest = 0;
+    for (Mutation mutation : mutations) largest = Math.max(largest, mutation.getSerializedSize());
+    return mutations.size() + reads > MAX_KEYS_AT_ONCE || bytesOf(mutations) - largest > MAX_BYTES_AT_ONCE;
+  }
+
+  private List<List<Mutation>> stepsOf(List<Mutation> part) {
+    return inSteps || part.isEmpty() ? Steps.divide(part, Mutation::getSerializedSize) : List.of(part);
   }
 
   private static boolean fitInPrimaryLock(List<Mutation> mutations) {
@@ -143,16 +173,28 @@ final class Committer {
   private CompletionStage<Long> commit(long now) {
     startNanos = operation.parts.environment().clock().nanos();
     ageMillis = Math.max(0, now - Timestamp.physicalMillis(start));
-    return prewrite(mutations).handle((version, error) -> {
+    return (inSteps ? prewriteInSteps() : prewrite(mutations)).handle((version, error) -> {
       if (error != null) return handlePrewriteFailure(Stages.cause(error));
       if (version != 0) return CompletableFuture.completedFuture(version);
       if (!asyncCommit) return afterPrewrite();
-      commitLocksInBackground(mutations, minCommitVersion);
+      commitLocks(mutations, minCommitVersion);
       return CompletableFuture.completedFuture(minCommitVersion);
     }).thenCompose(stage -> stage).whenComplete((version, error) -> finished.set(true));
   }
 
   // Prewrite
+
+  private CompletionStage<Long> prewriteInSteps() {
+    return Steps.run(operation, stepsOf(mutations), (renewed, step) -> {
+      operation = renewed;
+      prewriting = renewed.beforeEnding();
+      sentInSteps += step.size();
+      return prewrite(step);
+    }).thenApply(_ -> {
+      operation = operation.renewed();
+      return 0L;
+    });
+  }
 
   /**
    * Locks the keys of some mutations. Completes with the commit version if the transaction is already committed (in one
@@ -168,7 +210,7 @@ final class Committer {
             if (result.getCommitVersion() != 0) {
               // Another client has committed the transaction; keys of other regions may still be locked.
               if (answer.items().size() < mutations.size())
-                commitLocksInBackground(mutations, result.getCommitVersion());
+                commitLocks(mutations, result.getCommitVersion());
               return CompletableFuture.completedFuture(result.getCommitVersion());
             }
             boolean inOnePhase = isOnePhase(answer.region(), answer.items());
@@ -210,7 +252,7 @@ final class Committer {
   private Request.Builder request(Region region, List<Mutation> group) {
     boolean inOnePhase = isOnePhase(region, group);
     if (inOnePhase) sentOnePhase = true;
-    else if (mutations.size() > 1 && !locks.getAndSet(true)) keepAlive();
+    else if ((mutations.size() > 1 || inSteps) && !locks.getAndSet(true)) keepAlive();
     var prewrite = Prewrite.newBuilder().addAllMutations(group).setPrimary(primary).setStartVersion(start)
         .setLockTtlMillis(timeToLiveMillis())
         .setOnePhase(inOnePhase).setBlind(blind && inOnePhase).setAsyncCommit(asyncCommit && !inOnePhase);
@@ -243,7 +285,7 @@ final class Committer {
       if (finished.get()) return;
       var beat = TxnHeartBeat.newBuilder().setPrimary(primary).setStartVersion(start)
           .setLockTtlMillis(timeToLiveMillis());
-      operation.router.send(primary.getKey().toByteArray(), Request.newBuilder().setTxnHeartBeat(beat))
+      operation.parts.router().send(primary.getKey().toByteArray(), Request.newBuilder().setTxnHeartBeat(beat))
           .whenComplete((response, error) -> {
             if (!finished.get()) keepAlive();
           });
@@ -258,7 +300,12 @@ final class Committer {
         commitVersion -> (reads == null
             ? CompletableFuture.<@Nullable Void>completedFuture(null)
             : reads.validate(operation, commitVersion))
-            .thenApply(ignored -> commitVersion))
+            .thenApply(ignored -> {
+              // Once only: readers that keep raising the commit version are a lack of progress.
+              if (inSteps && !validated) operation = operation.renewed();
+              validated = true;
+              return commitVersion;
+            }))
         .handle((commitVersion, error) -> error == null
             ? commitPrimary(commitVersion)
             : rollBack(error))
@@ -272,8 +319,8 @@ final class Committer {
             ? resolveOutcome(unknown)
             : rollBack(failure);
       if (error == null) {
-        commitLocksInBackground(secondaries(), commitVersion);
-        return CompletableFuture.completedFuture(commitVersion);
+        CompletionStage<?> rest = commitLocks(secondaries(), commitVersion);
+        return inSteps ? rest.handle((_, _) -> commitVersion) : CompletableFuture.completedFuture(commitVersion);
       }
       if (error.hasSnapshotTooOld())
         return CompletableFuture.<Long>failedFuture(
@@ -291,14 +338,16 @@ final class Committer {
         .thenApply(response -> response.getCommit().hasError() ? response.getCommit().getError() : null);
   }
 
-  /**
-   * Turns locks into versions in the background. A lock that this misses is resolved by the next client that meets it.
-   */
-  private void commitLocksInBackground(List<Mutation> locked, long commitVersion) {
-    if (locked.isEmpty()) return;
-    operation.parts.router().sendEach(keys(locked), key -> key.getKey().toByteArray(),
-        (region, group) -> Request.newBuilder()
-            .setCommit(Commit.newBuilder().addAllKeys(group).setStartVersion(start).setCommitVersion(commitVersion)));
+  /** Turns locks into versions. A lock that this misses is resolved by the next client that meets it. */
+  private CompletionStage<?> commitLocks(List<Mutation> locked, long commitVersion) {
+    return sendKeys(operation.parts.begin(null), locked, group -> Request.newBuilder()
+        .setCommit(Commit.newBuilder().addAllKeys(group).setStartVersion(start).setCommitVersion(commitVersion)));
+  }
+
+  private CompletionStage<?> sendKeys(Operation first, List<Mutation> part,
+      Function<List<Key>, Request.Builder> request) {
+    return Steps.run(first, stepsOf(part), (each, step) -> each.router.sendEach(keys(step),
+        key -> key.getKey().toByteArray(), (region, group) -> request.apply(group)));
   }
 
   private static List<Key> keys(List<Mutation> mutations) {
@@ -328,9 +377,8 @@ final class Committer {
    */
   private CompletableFuture<Long> rollBack(Throwable error) {
     var failed = new CompletableFuture<Long>();
-    operation.router
-        .sendEach(keys(mutations), key -> key.getKey().toByteArray(), (region, group) -> Request.newBuilder()
-            .setBatchRollback(BatchRollback.newBuilder().addAllKeys(group).setStartVersion(start)))
+    sendKeys(operation, inSteps ? mutations.subList(0, sentInSteps) : mutations, group -> Request.newBuilder()
+        .setBatchRollback(BatchRollback.newBuilder().addAllKeys(group).setStartVersion(start)))
         .whenComplete((answers, rollbackError) -> {
           boolean mayBeDone = rollbackError != null && blind && Stages.cause(error) instanceof ConflictException;
           failed.completeExceptionally(mayBeDone
@@ -354,7 +402,7 @@ final class Committer {
                 : new OutcomeUnknownException("the transaction may be committed: " + error.getMessage()));
       }
       if (status.getState() == TxnStatus.State.COMMITTED) {
-        commitLocksInBackground(mutations, status.getCommitVersion());
+        commitLocks(mutations, status.getCommitVersion());
         return CompletableFuture.completedFuture(status.getCommitVersion());
       }
       return rollBack(error instanceof OutcomeUnknownException

@@ -14,6 +14,7 @@ import nokv.spi.Environment;
 import nokv.spi.Oracle;
 import nokv.spi.Timer;
 import nokv.spi.txn.LoopScope;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -37,13 +38,20 @@ final class Operation {
    */
   record Parts(Environment environment, Router router, Oracle oracle, @Nullable LocalReader local) {
     Operation begin() {
-      return new Operation(this, router.forOperation());
+      return begin(RequestDeadline.current());
+    }
+
+    /** @param request null = the operation has a deadline of its own */
+    Operation begin(@Nullable RequestDeadline request) {
+      return new Operation(this, router.forOperation(request), request != null && request.isTentative());
     }
   }
 
   /** Sends the requests of this operation. */
   final Router router;
   final Parts parts;
+  /** True for a commit that fails rather than wait for a lock or an election, see {@link CombinedWrites}. */
+  final boolean tentative;
   private @Nullable SplittableRandom random;
   private long waitMicros = FIRST_WAIT_MICROS;
   /**
@@ -52,19 +60,34 @@ final class Operation {
    */
   boolean metLock;
 
-  private Operation(Parts parts, Router router) {
+  private Operation(Parts parts, Router router, boolean tentative) {
+    this.tentative = tentative;
     this.parts = parts;
     this.router = router;
   }
 
   /** Returns the first steps of a commit as an operation of their own, which leaves some time for the last ones. */
   Operation beforeEnding() {
-    return new Operation(parts, router.endingEarlier(router.isTentative() ? TENTATIVE_ENDING : ENDING));
+    return new Operation(parts, router.endingEarlier(tentative ? TENTATIVE_ENDING : ENDING), tentative);
   }
 
   /** Returns an operation with the same deadline, for steps that run beside those of this one. */
   Operation fork() {
-    return new Operation(parts, router);
+    return new Operation(parts, router, tentative);
+  }
+
+  Operation tentative() {
+    return new Operation(parts, router, true);
+  }
+
+  /** Returns an operation whose time limit begins now, because this one has made progress. */
+  Operation renewed() {
+    return new Operation(parts, router.renewed(), tentative);
+  }
+
+  /** Returns an operation whose deadline is later. */
+  Operation extended(long nanos) {
+    return new Operation(parts, router.endingLater(nanos), tentative);
   }
 
   boolean hasTime() {
@@ -92,7 +115,9 @@ final class Operation {
       if (error == null) next.execute(() -> result.complete(timestamp));
       else result.completeExceptionally(Stages.cause(error));
     });
-    return result;
+    return result.whenComplete((timestamp, failure) -> {
+      if (failure != null) router.onFailure();
+    });
   }
 
   LockResolver locks() {
@@ -126,8 +151,10 @@ final class Operation {
     if (random == null) random = new SplittableRandom(parts.environment.random().getAsLong());
     long micros = waitMicros / 2 + random.nextLong(waitMicros / 2 + 1);
     waitMicros = Math.min(LONGEST_WAIT_MICROS, waitMicros * 2);
-    if (router.isTentative() || router.remainingNanos() <= micros * 1000)
+    if (tentative || router.remainingNanos() <= micros * 1000) {
+      router.onFailure();
       return CompletableFuture.failedFuture(ProtoConversions.toException(reason));
+    }
     return parts.environment.timer().completeAfter(Duration.ofNanos(micros * 1000));
   }
 }

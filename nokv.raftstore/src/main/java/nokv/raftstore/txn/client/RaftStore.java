@@ -46,6 +46,7 @@ import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
+import nokv.spi.commit.BatchWriter;
 import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.BatchReader;
@@ -71,6 +72,7 @@ public final class RaftStore extends AbstractAsyncReader
       KvStore,
       RegionLookup,
       BatchReader,
+      BatchWriter,
       KeyHistory,
       KeyGroups.Sampler {
   private static final int BLIND_ATTEMPTS = 32;
@@ -82,6 +84,7 @@ public final class RaftStore extends AbstractAsyncReader
   final Environment environment;
   final Operation.Parts operationParts;
   final StoreChanges storeChanges;
+  final LargeCommits largeCommits;
   final long maxTransactionBytes;
   final Counter committed;
   final Counter conflicts;
@@ -91,6 +94,7 @@ public final class RaftStore extends AbstractAsyncReader
   private final ReadTimestampReporter timestampReporter;
   private final Supplier<BackupTarget> backupTarget;
   private final Feeds feeds;
+  private final CombinedWrites combinedWrites;
   private final @Nullable Primary primary;
   private volatile boolean closed;
 
@@ -125,6 +129,8 @@ public final class RaftStore extends AbstractAsyncReader
     this.maxTransactionBytes = maxTransactionBytes;
     this.backupTarget = backupTarget;
     operationParts = parts;
+    combinedWrites = new CombinedWrites(parts, this::writeAsync, maxTransactionBytes);
+    largeCommits = new LargeCommits(environment);
     storeChanges = router.storeChanges();
     committed = environment.metrics().counter("txn.committed");
     conflicts = environment.metrics().counter("txn.conflicts");
@@ -147,7 +153,9 @@ public final class RaftStore extends AbstractAsyncReader
   public byte @Nullable [] get(ColumnFamily family, byte[] key) {
     check();
     Limits.checkKey(key);
-    Entry here = clusterReader.getHere(family.id(), key, NEWEST);
+    Entry here = operationParts.local() instanceof LocalReader local
+        ? local.get(family.id(), key, NEWEST)
+        : LocalReader.UNKNOWN;
     if (!ClusterReader.isKnown(here)) return super.get(family, key);
     return here == null ? null : here.value();
   }
@@ -281,6 +289,10 @@ public final class RaftStore extends AbstractAsyncReader
    */
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
+    return writeAsync(operationParts.begin(), batch);
+  }
+
+  private CompletionStage<Long> writeAsync(Operation operation, WriteBatch batch) {
     return checked(() -> {
       // The transaction limit does not apply to a single write; its value may have the maximum value size.
       if (batch.size() > 1) Limits.checkSize(batch.byteSize(), maxTransactionBytes);
@@ -306,14 +318,22 @@ public final class RaftStore extends AbstractAsyncReader
         }
       }
       List<Mutation> mutations = List.copyOf(sorted.values());
-      Operation operation = operationParts.begin();
       if (ranges.isEmpty())
-        return mutations.isEmpty() ? oracle.next() : writeBlind(operation, mutations, BLIND_ATTEMPTS);
+        return mutations.isEmpty() ? oracle.next() : writeBlind(operation, mutations);
       return deleteRanges(operation, ranges, 0).thenCompose(
           version -> mutations.isEmpty()
               ? CompletableFuture.completedFuture(version)
-              : writeBlind(operation, mutations, BLIND_ATTEMPTS));
+              : writeBlind(operation, mutations));
     });
+  }
+
+  @Override
+  public List<CompletionStage<Long>> writeEach(List<BatchWriter.Commit> commits) {
+    return combinedWrites.write(commits);
+  }
+
+  private CompletionStage<Long> writeBlind(Operation operation, List<Mutation> mutations) {
+    return largeCommits.run(operation, mutations, admitted -> writeBlind(admitted, mutations, BLIND_ATTEMPTS));
   }
 
   /**

@@ -197,7 +197,8 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
     var mutations = new ArrayList<Mutation>(writes.size());
     writes.all().forEach((key, write) -> mutations.add(mutation(key, write)));
     ReadValidation reads = ReadValidation.of(footprint.reads(), writes, start);
-    return new Committer(store.operationParts.begin(), mutations, start, reads, givenVersion).commit()
+    return store.largeCommits.run(store.operationParts.begin(), mutations,
+        admitted -> new Committer(admitted, mutations, start, reads, givenVersion).commit())
         .whenComplete((version, error) -> {
           if (error == null) store.committed.inc();
           else if (Stages.cause(error) instanceof ConflictException) store.conflicts.inc();

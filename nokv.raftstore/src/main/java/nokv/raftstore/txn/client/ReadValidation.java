@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * the conflict check of the writes covers them.
  */
 final class ReadValidation {
+  /** What a range counts in a step: each takes a request of its own. */
+  private static final long RANGE_BYTES = 512;
+
   private record Range(int family, KeyRange keys) {}
 
   private final long start;
@@ -49,6 +52,11 @@ final class ReadValidation {
         validation.ranges.add(new Range(passed.family(), range));
     }
     return validation.keys.isEmpty() && validation.ranges.isEmpty() ? null : validation;
+  }
+
+  /** Returns the number of keys and ranges. */
+  int size() {
+    return keys.size() + ranges.size();
   }
 
   /** Returns true if a region contains all reads. */
@@ -79,15 +87,15 @@ final class ReadValidation {
    * it (the read refresh of CockroachDB: Taft et al., SIGMOD 2020).
    */
   CompletionStage<@Nullable Void> validate(Operation operation, long commitVersion) {
-    var work = new ArrayList<CompletionStage<?>>();
-    if (!keys.isEmpty()) {
-      work.add(operation.router.sendEach(keys, key -> key.getKey().toByteArray(),
-          (region, group) -> Request.newBuilder().setRefresh(refresh().addAllKeys(group).setTo(commitVersion)))
-          .thenAccept(answers -> answers.forEach(answer -> check(answer.response().getRefresh()))));
-    }
-    for (Range range : ranges) work.add(validate(operation, range.family, range.keys, commitVersion));
-    return CompletableFuture.allOf(
-        work.stream().map(CompletionStage::toCompletableFuture).toArray(CompletableFuture[]::new));
+    CompletionStage<?> ofKeys = Steps.run(operation, Steps.divide(keys, Key::getSerializedSize),
+        (each, step) -> each.router.sendEach(step, key -> key.getKey().toByteArray(),
+            (region, group) -> Request.newBuilder().setRefresh(refresh().addAllKeys(group).setTo(commitVersion)))
+            .thenAccept(answers -> answers.forEach(answer -> check(answer.response().getRefresh()))));
+    CompletionStage<?> ofRanges = Steps.run(operation, Steps.divide(ranges, range -> RANGE_BYTES),
+        (each, step) -> CompletableFuture.allOf(step.stream()
+            .map(range -> validate(each, range.family, range.keys, commitVersion).toCompletableFuture())
+            .toArray(CompletableFuture[]::new)));
+    return CompletableFuture.allOf(ofKeys.toCompletableFuture(), ofRanges.toCompletableFuture());
   }
 
   private CompletionStage<@Nullable Void> validate(Operation operation, int family, KeyRange range, long to) {

@@ -6,7 +6,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Runs many short tasks on few threads. Tasks are mostly memory-bound but may read a page from disk. The first task
+ * Runs many short tasks on few threads. Tasks work on memory and must not wait for a disk. The first task
  * runs on the executor of short work, which then continues with all queued ones. An additional I/O thread starts
  * whenever the queue exceeds a few tasks per thread. A small load thus needs no thread switch, and a large one uses all
  * processors. Thread-safe.

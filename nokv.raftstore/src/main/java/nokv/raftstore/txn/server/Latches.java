@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Queue;
 import java.util.stream.IntStream;
+import nokv.api.ColumnFamily;
 import nokv.raftstore.key.RegionOrderedKey;
 import org.jspecify.annotations.Nullable;
 
@@ -17,9 +18,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class Latches {
   private static final int SLOT_BITS = 15;
+  /** Registers have slots of their own, so that the renewal of a lease never waits for a commit of many keys. */
+  private static final int REGISTER_SLOT = 1 << SLOT_BITS;
+  private static final int REGISTER_SLOTS = 256;
   private static final int[] ALL = IntStream.range(0, 1 << SLOT_BITS).toArray();
 
-  private final @Nullable LatchRequest[] owners = new LatchRequest[1 << SLOT_BITS];
+  private final @Nullable LatchRequest[] owners = new LatchRequest[REGISTER_SLOT + REGISTER_SLOTS];
   private final Map<Integer, Queue<LatchRequest>> waiting = new HashMap<>();
 
   /** The slots of one command, and the number of those already acquired. */
@@ -42,14 +46,19 @@ final class Latches {
   static LatchRequest request(Collection<RegionOrderedKey> keys, Runnable then) {
     int[] slots = new int[keys.size()];
     int count = 0;
-    for (RegionOrderedKey key : keys) slots[count++] = (key.hashCode() * 0x9E3779B1) >>> (32 - SLOT_BITS);
+    for (RegionOrderedKey key : keys) slots[count++] = slot(key);
     Arrays.sort(slots);
     int distinct = 0;
     for (int slot : slots) if (distinct == 0 || slot != slots[distinct - 1]) slots[distinct++] = slot;
     return new LatchRequest(distinct == count ? slots : Arrays.copyOf(slots, distinct), then);
   }
 
-  /** Creates a request for the latches of all keys. */
+  private static int slot(RegionOrderedKey key) {
+    int slot = (key.hashCode() * 0x9E3779B1) >>> (32 - SLOT_BITS);
+    return key.family() == ColumnFamily.REGISTER.id() ? REGISTER_SLOT + slot % REGISTER_SLOTS : slot;
+  }
+
+  /** Creates a request for the latches of all keys except registers. */
   static LatchRequest requestAll(Runnable then) {
     return new LatchRequest(ALL, then);
   }

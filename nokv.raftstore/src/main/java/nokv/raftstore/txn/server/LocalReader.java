@@ -7,12 +7,14 @@ import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.store.Lease;
 import nokv.raftstore.store.RegionAccess;
 import nokv.spi.StorageEngine;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Reads single keys for the clients in a store's own process, on their thread and without a request. The steps are
  * those of {@link MvccReader}. If anything is in the way, such as a lock or a lease that is not valid, the client sends
- * a request as usual. May read a page from the disk. Thread-safe.
+ * a request as usual. Thread-safe.
  */
 public final class LocalReader {
   /** Stands for the result of a read that needs a request. */
@@ -42,8 +44,20 @@ public final class LocalReader {
     engine.prefetch(family, keys);
   }
 
+  /** Like {@link #get}, but never waits: a key that is not in memory begins to load, and is {@link #UNKNOWN}. */
+  public @Nullable Entry getFromMemory(int family, byte[] key, long version) {
+    try {
+      return MemoryOnly.isActive()
+          ? get(family, key, version)
+          : MemoryOnly.<@Nullable Entry>call(() -> get(family, key, version));
+    } catch (MissException miss) {
+      return UNKNOWN;
+    }
+  }
+
   /**
-   * Returns the entry of a key, null if there is none, or {@link #UNKNOWN}.
+   * Returns the entry of a key, null if there is none, or {@link #UNKNOWN}. May wait for the disk, or throw
+   * {@link MissException} in {@link MemoryOnly}.
    *
    * @param key the entry may contain this array
    * @param version 0 = the newest state

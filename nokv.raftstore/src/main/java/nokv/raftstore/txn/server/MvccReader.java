@@ -33,6 +33,8 @@ import nokv.raftstore.store.SafePoint;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Version;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
@@ -141,7 +143,15 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
     return entry == null ? GetResult.getDefaultInstance() : GetResult.newBuilder().setEntry(entry).build();
   }
 
-  /** Reads several keys; parameters and errors as for {@link #get}. */
+  /** Returns true for the reads of several clients, which have no common version and accept unread keys. */
+  private static boolean hasIndependentKeys(BatchGet batch) {
+    return batch.getVersion() == 0 && batch.getMaxBytes() > 0 && batch.getKeysCount() > 1;
+  }
+
+  /**
+   * Reads several keys; parameters and errors as for {@link #get}. In {@link MemoryOnly}, independent keys end at the
+   * first miss. Their client reads the rest one by one, so a cached key does not wait for the disk.
+   */
   BatchGetResult batchGet(BatchGet batch, long now, boolean lockFree) {
     var keys = new ArrayList<byte[]>(batch.getKeysCount());
     for (var key : batch.getKeysList()) keys.add(key.toByteArray());
@@ -150,9 +160,16 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
     long bytes = 0;
     for (int i = 0; i < batch.getKeysCount(); i++) {
       var key = new RegionOrderedKey(batch.getFamily(), keys.get(i));
-      KeyError locked = lockFree ? null : blockingLock(key, batch.getVersion());
-      if (locked != null) return BatchGetResult.newBuilder().setError(locked).build();
-      Entry entry = findEntry(key, batch.getVersion(), now);
+      Entry entry;
+      try {
+        KeyError locked = lockFree ? null : blockingLock(key, batch.getVersion());
+        if (locked != null) return BatchGetResult.newBuilder().setError(locked).build();
+        entry = findEntry(key, batch.getVersion(), now);
+      } catch (MissException miss) {
+        if (!hasIndependentKeys(batch)) throw miss;
+        result.setUnread(batch.getKeysCount() - i);
+        break;
+      }
       if (entry == null) continue;
       bytes += key.key().length + entry.getValue().size() + ENTRY_OVERHEAD_BYTES;
       if (batch.getMaxBytes() > 0 && bytes > batch.getMaxBytes() && result.getEntriesCount() > 0) {
@@ -227,14 +244,15 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
     return Math.max(Timestamp.endOf(millis), maxReadTimestamp.greatest());
   }
 
-  ScanResult scan(Scan scan, Region region) {
+  /** @param lockFree true if the region is known to have no lock */
+  ScanResult scan(Scan scan, Region region, boolean lockFree) {
     if (scan.getVersion() == 0 || (scan.getSince() != 0 && scan.getReverse()))
       return ScanResult.newBuilder()
           .setError(PrewriteAction.invalid("a scan needs a version, and finds changes only forwards")).build();
     KeyRange range = RegionRange.clip(scan.getStartKey().toByteArray(), RegionRange.end(scan.getEndKey()), region);
     if (scan.getListFamilies()) return listFamilies(scan, range, region.getId());
     Direction direction = scan.getReverse() ? Direction.REVERSE : Direction.FORWARD;
-    KeyError locked = firstBlockingLock(scan.getFamily(), range, direction, scan.getVersion(), 0);
+    KeyError locked = lockFree ? null : firstBlockingLock(scan.getFamily(), range, direction, scan.getVersion(), 0);
     var result = ScanResult.newBuilder();
     // The page ends before the lock, so that a client that needs no further entries does not wait for it.
     boolean more = addPage(scan, locked == null ? range : rangeUntilLock(range, direction, locked.getLocked().getKey()),
@@ -354,7 +372,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       Lock lock = records.lock(key);
       if (lock != null && lock.start() != refresh.getStartVersion() && blocks(lock, refresh.getTo()))
         return KeyResult.newBuilder().setError(locked(key, lock)).build();
-      if (!records.hasVersionsAbove(refresh.getFrom())) continue;
+      if (!records.hasVersionAbove(key, refresh.getFrom())) continue;
       Version newest = records.newest(key, refresh.getTo());
       if (newest != null && newest.version() > refresh.getFrom())
         return KeyResult.newBuilder()

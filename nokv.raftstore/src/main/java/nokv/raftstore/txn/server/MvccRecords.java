@@ -52,6 +52,16 @@ final class MvccRecords {
     return engine.maxVersion() > version;
   }
 
+  /** Like {@link #hasVersionsAbove}, for one key. Reads neither its value nor tables older than the version. */
+  boolean hasVersionAbove(RegionOrderedKey key, long version) {
+    return hasVersionsAbove(version) && engine.newestVersionAfter(version, key.family(), key.key()) != 0;
+  }
+
+  /** Begins to load the locks of keys in parallel. Their outcome records are stored next to them. */
+  void prefetchLocks(List<RegionOrderedKey> keys) {
+    engine.prefetch(LOCK_FAMILY, keys.stream().map(LockKey::lock).toList());
+  }
+
   @Nullable
   OutcomeRecord outcome(RegionOrderedKey key, long start) {
     Version found = engine.find(LOCK_FAMILY, LockKey.outcome(key, start), Timestamp.MAX);
@@ -60,7 +70,7 @@ final class MvccRecords {
 
   /** Returns the version at which the transaction that started at {@code start} committed the key; 0 = it has not. */
   long commitVersion(RegionOrderedKey key, long start) {
-    return commitVersion(key, start, newest(key, Timestamp.MAX));
+    return hasVersionAbove(key, start) ? commitVersion(key, start, newest(key, Timestamp.MAX)) : 0;
   }
 
   /**

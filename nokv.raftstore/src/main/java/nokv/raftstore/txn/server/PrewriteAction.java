@@ -111,7 +111,7 @@ final class PrewriteAction {
       result.setMinCommitVersion(Math.max(result.getMinCommitVersion(), lock.minCommitVersion()));
       return 0;
     }
-    Version newest = records.hasVersionsAbove(start) ? records.newest(key, nokv.api.Timestamp.MAX) : null;
+    Version newest = records.hasVersionAbove(key, start) ? records.newest(key, nokv.api.Timestamp.MAX) : null;
     long committed = records.commitVersion(key, start, newest);
     if (committed != 0) return committed;
     OutcomeRecord outcome = lockFree ? null : records.outcome(key, start);

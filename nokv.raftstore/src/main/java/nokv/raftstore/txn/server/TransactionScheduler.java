@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
-import nokv.raftstore.net.ByteLimit;
+import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.AwaitWrite;
 import nokv.raftstore.proto.AwaitWriteResult;
 import nokv.raftstore.proto.Context;
@@ -30,13 +30,14 @@ import nokv.raftstore.store.RegionAccess;
 import nokv.raftstore.store.RegionErrors;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.SafePoint;
+import nokv.raftstore.txn.server.Evaluator.Cost;
 import nokv.spi.CumulativeGauge;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
 import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
 import nokv.spi.StorageEngine;
-import nokv.spi.txn.LoopScope;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -56,8 +57,7 @@ import org.jspecify.annotations.Nullable;
  *
  * While a command holds its latches, the keys it reads cannot change until its own writes are applied. A command is
  * therefore evaluated once, on the leader. The log carries the resulting writes, and the other replicas only apply
- * them. Commands with few keys are evaluated on the thread that handles the request, because reading a page from disk
- * costs no more than a thread switch. Larger ones run as I/O tasks.
+ * them. {@code Evaluator} chooses the thread, so that no command waits for the disk read of another.
  *
  * If the leader chooses the commit version (one-phase and asynchronous commit), the command first publishes its keys in
  * {@code MemoryLockTable} and then takes the greatest read timestamp. An earlier reader has a timestamp below the
@@ -73,11 +73,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TransactionScheduler implements RequestHandler, AutoCloseable {
   private static final int MAX_INLINE_KEYS = 8;
-  /** The longest scan that an event loop of this process evaluates itself. */
+  /** The longest scan that an event loop of this process evaluates itself, unless it must not wait. */
   private static final int MAX_LOOP_ENTRIES = 128;
-  private static final Executor HERE = Runnable::run;
-  private final Executor io;
-  private final InlineExecutor inlineExecutor;
+  /** A scan for locks passes all that were removed lately, so it counts as so many lookups. */
+  private static final int LOOKUPS_PER_SCAN = 1024;
+
+  private final Evaluator evaluator;
   private final RegionAccess regions;
   private final RecentWrites recentWrites;
   private final MvccRecords records;
@@ -91,7 +92,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private final TransactionActions transactionActions;
   private final RegisterActions registers;
   private final MemoryBudget.Claim memory;
-  private final ByteLimit bytesInProgress = new ByteLimit();
+  private final CommandAdmission admission;
   private final OwnMetrics metrics;
 
   /**
@@ -102,18 +103,18 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
    */
   public TransactionScheduler(Environment environment, Executor tasks, StorageEngine engine, RegionAccess regions,
       SafePoint safePoint, RecentWrites recentWrites, long bytes) {
-    io = environment.io();
-    inlineExecutor = new InlineExecutor(tasks, io);
+    evaluator = new Evaluator(tasks, environment.io());
     this.regions = regions;
     this.recentWrites = recentWrites;
     memory = environment.memory().claim("commands", bytes);
+    admission = new CommandAdmission(environment, memory.bytes());
     records = new MvccRecords(engine);
     maxReadTimestamp = new MaxReadTimestamp(environment);
     regions.listen(maxReadTimestamp);
     lockFree = new LockFreeRegions(environment, records);
     regions.listen(lockFree);
     mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, safePoint, recentWrites);
-    changeFinder = new ChangeFinder(io, regions, mvccReader);
+    changeFinder = new ChangeFinder(environment.io(), regions, mvccReader);
     transactionActions = new TransactionActions(records, safePoint);
     registers = new RegisterActions(records);
     metrics = new OwnMetrics(environment.metrics());
@@ -148,12 +149,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
 
   @Override
   public CompletionStage<Response> handle(Request request) {
-    long bytes = request.getSerializedSize();
-    if (!bytesInProgress.tryAdd(bytes, memory.bytes()))
-      return CompletableFuture.failedFuture(
-          RegionErrors.busy("commands of " + bytesInProgress.bytes() + " bytes are in progress; raft.commands_size is "
-              + memory.bytes()));
-    return toStage(() -> run(request)).whenComplete((response, error) -> bytesInProgress.remove(bytes));
+    return admission.run(request, () -> toStage(() -> run(request)));
   }
 
   private CompletionStage<Response> run(Request request) {
@@ -166,7 +162,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
             mvccReader.batchGet(request.getBatchGet(), now, hasNoLocks(lead, request.getBatchGet().getKeysCount())))
             .build());
       case SCAN -> read(request, (lead, now) -> Response.newBuilder()
-          .setScan(mvccReader.scan(request.getScan(), lead.region())).build());
+          .setScan(mvccReader.scan(request.getScan(), lead.region(), hasNoLocks(lead, LOOKUPS_PER_SCAN))).build());
       case FIND_CHANGES -> changeFinder.find(request.getFindChanges())
           .thenApply(found -> Response.newBuilder().setFindChanges(found).build());
       case SAMPLE_KEYS -> changeFinder.sample(request.getSampleKeys())
@@ -184,7 +180,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       case READ_INDEX ->
         read(request, (lead, now) -> Response.newBuilder()
             .setReadIndex(ReadIndexResult.newBuilder().setIndex(lead.applied())).build());
-      case PREWRITE -> prewrite(request.getContext(), withoutGuard(request.getPrewrite()));
+      case PREWRITE -> prewrite(request.getContext(), withoutGuard(request.getPrewrite()), isLarge(request));
       case COMMIT -> write(request, lead -> transactionActions.commit(request.getCommit()));
       case BATCH_ROLLBACK -> write(request, lead -> transactionActions.rollback(request.getBatchRollback()));
       case RESOLVE_LOCK -> write(request, lead -> transactionActions.resolveLocks(request.getResolveLock()));
@@ -197,13 +193,17 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     };
   }
 
+  private static boolean isLarge(Request request) {
+    return request.getSerializedSize() > Network.LARGE_BYTES;
+  }
+
   /** Returns the keys that a command names. All of them must belong to its region. */
   private static List<RegionOrderedKey> keys(Request request) {
     return switch (request.getCommandCase()) {
       case GET -> List.of(RegionOrderedKey.of(request.getGet().getKey()));
       case BATCH_GET ->
-        request.getBatchGet().getKeysList().stream().map(key -> new RegionOrderedKey(0, key.toByteArray()))
-            .toList();
+        request.getBatchGet().getKeysList().stream()
+            .map(key -> new RegionOrderedKey(request.getBatchGet().getFamily(), key.toByteArray())).toList();
       case SCAN -> List.of(new RegionOrderedKey(0, request.getScan().getStartKey().toByteArray()));
       case RANGE_SIZE -> List.of(new RegionOrderedKey(0, request.getRangeSize().getStartKey().toByteArray()));
       case REFRESH -> keys(request.getRefresh().getKeysList());
@@ -302,8 +302,11 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
         || request.hasBatchGet() && keys.size() <= MAX_INLINE_KEYS;
     boolean bounded = brief || request.hasBatchGet()
         || request.hasScan() && !request.getScan().getListFamilies()
-            && request.getScan().getLimit() <= MAX_LOOP_ENTRIES;
-    return Stages.on(bounded && LoopScope.isActive() ? HERE : brief ? inlineExecutor : io, () -> {
+            && (request.getScan().getLimit() <= MAX_LOOP_ENTRIES || MemoryOnly.isActive());
+    Runnable prefetch = () -> {
+      if (keys.size() > 1 && !hasNoLocks(lead, 0)) records.prefetchLocks(keys);
+    };
+    return evaluator.run(brief ? Cost.BRIEF : bounded ? Cost.BOUNDED : Cost.LONG, prefetch, () -> {
       try {
         return read.evaluate(lead, now);
       } catch (MvccReader.TimeUnknownException e) {
@@ -336,7 +339,8 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     loadStats.recordWrite(request.getContext().getRegionId(), keys);
     return withLatches(keys, false, () -> leading(request.getContext()).thenCompose(lead -> {
       checkKeysInRegion(lead.region(), keys);
-      return Stages.on(keys.size() <= MAX_INLINE_KEYS ? inlineExecutor : io, () -> write.evaluate(lead))
+      return evaluator.run(keys.size() <= MAX_INLINE_KEYS ? Cost.BRIEF : Cost.LONG,
+          () -> records.prefetchLocks(keys), () -> write.evaluate(lead))
           .thenCompose(effect -> propose(request.getContext(), lead, effect));
     }));
   }
@@ -391,7 +395,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     return prewrite.toBuilder().removeMutations(last).build();
   }
 
-  private CompletionStage<Response> prewrite(Context context, Prewrite prewrite) {
+  private CompletionStage<Response> prewrite(Context context, Prewrite prewrite, boolean large) {
     var keys = prewrite.getMutationsList().stream().map(mutation -> RegionOrderedKey.of(mutation.getKey())).toList();
     loadStats.recordWrite(context.getRegionId(), keys);
     boolean hasRangeDelete = prewrite.getMutationsList().stream()
@@ -400,7 +404,8 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     List<RegionOrderedKey> latched = prewrite.hasReads()
         ? Stream.concat(keys.stream(), keys(prewrite.getReads().getKeysList()).stream()).toList()
         : keys;
-    boolean brief = !hasRangeDelete && latched.size() <= MAX_INLINE_KEYS && prewrite.getReads().getRangesCount() == 0;
+    boolean brief = latched.size() <= MAX_INLINE_KEYS && prewrite.getReads().getRangesCount() == 0;
+    Cost cost = hasRangeDelete || large ? Cost.LONG : brief ? Cost.BRIEF : Cost.BOUNDED;
     return withLatches(latched, hasRangeDelete, () -> leading(context).thenCompose(lead -> {
       checkKeysInRegion(lead.region(), latched);
       if (leaderChoosesVersion && !maxReadTimestamp.isKnown(lead))
@@ -409,9 +414,13 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       var published = leaderChoosesVersion
           ? memoryLocks.publish(keys, hasRangeDelete ? ranges(prewrite, lead.region()) : List.of())
           : null;
-      var done = Stages.on(!hasRangeDelete && LoopScope.isActive() ? HERE : brief ? inlineExecutor : io,
+      boolean unlocked = lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size());
+      Runnable prefetch = () -> {
+        if (!unlocked) records.prefetchLocks(latched);
+      };
+      var done = evaluator.run(cost, prefetch,
           () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published)
-              .run(lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size())))
+              .run(unlocked))
           .thenCompose(effect -> propose(context, lead, effect));
       return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
     }));

@@ -1,0 +1,80 @@
+package nokv.raftstore.txn.server;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
+import nokv.raftstore.net.Admission;
+import nokv.raftstore.net.ByteLimit;
+import nokv.raftstore.net.Network;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
+import nokv.raftstore.store.RegionErrors;
+import nokv.spi.Environment;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How small commands overtake large ones
+ *
+ * Logs are written, sent and applied in order, so a small write waits for every large entry before it. Large commands
+ * therefore wait here, before they take latches or enter a log, and a small one finds at most `raft.commands_size` and
+ * one more command ahead of it.
+ *
+ * If small writes had to wait, a command above that size keeps its place for as long again as it has taken. Small
+ * writes then have half of the time, in which flushes and the slowest follower also catch up.
+ */
+/** Limits the commands that a store executes at a time. Thread-safe; never blocks the caller. */
+final class CommandAdmission {
+  private static final long MAX_WAITING_BYTES = 128 << 20;
+  private static final long MAX_REST_NANOS = 500_000_000;
+
+  private final Environment environment;
+  private final long limitBytes;
+  private final ByteLimit small = new ByteLimit();
+  private final Admission large;
+  private final LongAdder smallWrites = new LongAdder();
+
+  CommandAdmission(Environment environment, long limitBytes) {
+    this.environment = environment;
+    this.limitBytes = limitBytes;
+    large = new Admission(environment.io(), limitBytes);
+  }
+
+  /** @param command reports every error in its stage */
+  CompletionStage<Response> run(Request request, Supplier<CompletionStage<Response>> command) {
+    // A lease must be renewed under any load, and its holder sends one request at a time.
+    if (request.hasRegister()) return command.get();
+    long bytes = request.getSerializedSize();
+    if (bytes > Network.LARGE_BYTES) return runLarge(bytes, command);
+    if (!small.tryAdd(bytes, limitBytes)) return busy(small.bytes());
+    if (request.hasPrewrite()) smallWrites.increment();
+    return command.get().whenComplete((response, error) -> small.remove(bytes));
+  }
+
+  private CompletionStage<Response> runLarge(long bytes, Supplier<CompletionStage<Response>> command) {
+    if (large.waitingBytes() >= MAX_WAITING_BYTES) return busy(large.waitingBytes());
+    var answer = new CompletableFuture<Response>();
+    large.enter(bytes).thenCompose(_ -> {
+      long began = environment.clock().nanos();
+      long writesBefore = smallWrites.sum();
+      return command.get().thenCompose(response -> {
+        answer.complete(response);
+        long rest = Math.min(MAX_REST_NANOS, environment.clock().nanos() - began);
+        return bytes > limitBytes && smallWrites.sum() > writesBefore
+            ? environment.timer().completeAfter(Duration.ofNanos(rest))
+            : CompletableFuture.<@Nullable Void>completedFuture(null);
+      });
+    }).whenComplete((rested, failure) -> {
+      large.leave(bytes);
+      if (failure != null) answer.completeExceptionally(Stages.cause(failure));
+    });
+    return answer;
+  }
+
+  private CompletionStage<Response> busy(long bytes) {
+    return CompletableFuture.failedFuture(
+        RegionErrors.busy("commands of " + bytes + " bytes are in progress; raft.commands_size is " + limitBytes));
+  }
+}

@@ -1,0 +1,101 @@
+package nokv.raftstore.store;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import nokv.api.ColumnFamily;
+import nokv.api.ConflictException;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.api.Reader;
+import nokv.api.TransactionOptions;
+import nokv.api.WriteBatch;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.txn.client.RaftStore;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/** Goal: only a task of the command that needs a key waits for its disk read. Method: one key is never in memory. */
+@Execution(ExecutionMode.CONCURRENT)
+class ColdKeysTest {
+  private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
+  private static final byte[] COLD = {'c'};
+  private static final byte[] HOT = {'h'};
+
+  private final ScriptedCluster script = new ScriptedCluster(1, 3);
+  private final SimulatedStore leader = script.store(1);
+  private final RaftStore local = leader.localClient(script.cluster.world.start().environment(),
+      script.cluster.network.of(98));
+
+  ColdKeysTest() {
+    script.get(local.writeAsync(new WriteBatch().put(COLD, COLD).put(HOT, HOT)));
+    script.get(local.getAsync(FAMILY, HOT));
+    leader.isCold = key -> Arrays.equals(key, COLD);
+  }
+
+  @Test
+  void asynchronousReadsNeitherWaitNorFail() {
+    for (Reader reader : List.<Reader>of(local, script.get(local.snapshotAsync()),
+        script.get(local.beginAsync(TransactionOptions.SERIALIZABLE)))) {
+      leader.diskReads = 0;
+      var outside = reader.getAsync(FAMILY, COLD);
+      var inside = MemoryOnly.call(() -> reader.getAsync(FAMILY, COLD));
+      var both = MemoryOnly.call(() -> reader.multiGetAsync(FAMILY, List.of(HOT, COLD)));
+      assertEquals(0, leader.diskReads);
+      assertArrayEquals(COLD, script.get(outside));
+      assertArrayEquals(COLD, script.get(inside));
+      assertArrayEquals(new byte[][] {HOT, COLD}, script.get(both).toArray());
+    }
+  }
+
+  @Test
+  void cachedDataAreReadAtOnceAndOthersMiss() {
+    var snapshot = script.get(local.snapshotAsync());
+    MemoryOnly.run(() -> {
+      assertArrayEquals(HOT, snapshot.getAsync(FAMILY, HOT).toCompletableFuture().resultNow());
+      assertEquals(1, snapshot.scanAsync(FAMILY, KeyRange.prefix(HOT), Direction.FORWARD, 1_000)
+          .toCompletableFuture().resultNow().size());
+      assertThrows(MissException.class, () -> local.get(FAMILY, COLD));
+    });
+  }
+
+  @Test
+  void aCachedKeyOfACombinedGetDoesNotWaitForAColdOne() {
+    script.cluster.network.filter = (from, to, said) -> said instanceof Request request
+        && Arrays.equals(request.getGet().getKey().getKey().toByteArray(), COLD);
+    var values = script.client.getEach(FAMILY, List.of(HOT, COLD, HOT));
+    assertArrayEquals(HOT, script.get(values.getFirst()));
+    assertArrayEquals(HOT, script.get(values.getLast()));
+    assertEquals(0, leader.diskReads);
+    script.cluster.network.filter = null;
+    assertArrayEquals(COLD, script.get(values.get(1)));
+  }
+
+  @Test
+  void onlyAConflictNeedsTheDisk() {
+    var first = script.get(local.beginAsync(TransactionOptions.READ_WRITE));
+    var second = script.get(local.beginAsync(TransactionOptions.READ_WRITE));
+    script.get(local.writeAsync(new WriteBatch().put(HOT, HOT)));
+    first.put(FAMILY, COLD, HOT);
+    second.put(FAMILY, COLD, HOT);
+    script.get(first.commitAsync());
+    script.get(local.writeAsync(new WriteBatch().put(COLD, HOT)));
+    var refused = MemoryOnly.call(second::commitAsync);
+    assertEquals(0, leader.diskReads);
+    assertConflict(refused);
+  }
+
+  private void assertConflict(CompletionStage<Long> commit) {
+    assertInstanceOf(ConflictException.class,
+        assertThrows(CompletionException.class, () -> script.get(commit)).getCause());
+  }
+}
