@@ -76,6 +76,7 @@ public final class Cli {
     commands.put("restore", () -> new RestoreCommand(plugins));
     commands.put("standby", () -> PromoteCommand.group(plugins));
     commands.put("config", () -> ConfigCommand.create(plugins));
+    commands.put("plugins", () -> new ListPluginsCommand(plugins));
     commands.put("rehearse", () -> new AotTrainingCommand(plugins));
     DataCommands.add(commands, plugins);
     return commands;

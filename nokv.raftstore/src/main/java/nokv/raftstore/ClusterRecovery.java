@@ -51,7 +51,8 @@ public final class ClusterRecovery {
       + "the stores was lost for good. Keeps all data that the store has applied or logged. Other stores join with "
       + "empty directories.";
 
-  static final List<Command> COMMANDS = List.of(new Command("recover", DOC, false, List.of(), ClusterRecovery::run));
+  static final List<Command> COMMANDS = List
+      .of(new Command("recover", DOC, false, List.of(), ClusterRecovery::run).onStoppedNode());
 
   private ClusterRecovery() {}
 

@@ -48,7 +48,8 @@ public final class EmbeddedStorePromotion {
           + "into the first replica of a cluster, as the store --store-id of --config.",
       false,
       List.of(), context -> run(context.node(),
-          Node.assemble(context.node(), context.environment(), context.plugins()))));
+          Node.assemble(context.node(), context.environment(), context.plugins())))
+      .onStoppedNode());
 
   private EmbeddedStorePromotion() {}
 

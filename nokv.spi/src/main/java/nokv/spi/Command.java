@@ -66,4 +66,32 @@ public record Command(String name, String doc, boolean readOnly, List<Option> op
   public static Command readOnly(String name, String doc, Action action) {
     return new Command(name, doc, true, List.of(), action);
   }
+
+  /**
+   * Declares that this command opens the data directory itself. A running node holds the directory's lock, so its admin
+   * endpoint does not offer the command. The launcher runs a read-only command on a temporary checkpoint of a running
+   * node; for any other command, it tells the user to stop the node. Preview.
+   *
+   * @return a copy of this command for which {@link #needsStoppedNode} is true
+   */
+  public Command onStoppedNode() {
+    return new Command(name, doc, readOnly, options, new StoppedNodeAction(action));
+  }
+
+  /**
+   * Returns whether this command cannot run inside a running node. Preview.
+   *
+   * @return true if the command was declared with {@link #onStoppedNode}
+   */
+  public boolean needsStoppedNode() {
+    return action instanceof StoppedNodeAction;
+  }
+
+  /** Marks the action, because a further record component would break the record patterns of existing plugins. */
+  private record StoppedNodeAction(Action target) implements Action {
+    @Override
+    public Map<String, Object> run(Context context) {
+      return target.run(context);
+    }
+  }
 }

@@ -204,6 +204,18 @@ public final class PluginRegistry {
   }
 
   /**
+   * Returns the providers of all kinds that are loaded, grouped by kind. Preview.
+   *
+   * @return a copy, whose keys are names such as {@code value_store} for {@link ValueStoreProvider}
+   */
+  public synchronized Map<String, List<Provider>> byKind() {
+    var groups = new LinkedHashMap<String, List<Provider>>();
+    byKind.forEach((kind, found) -> groups.computeIfAbsent(kindName(kind), _ -> new ArrayList<>())
+        .addAll(found.values()));
+    return groups;
+  }
+
+  /**
    * Returns all providers of all kinds that are loaded.
    *
    * @return a copy

@@ -6,7 +6,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
 import nokv.service.AdminRoute;
@@ -27,9 +26,6 @@ import org.slf4j.LoggerFactory;
  * object, a command that changes nothing is a GET with its options as parameters, and {@code GET /commands} lists all.
  */
 final class CommandRoutes {
-  /** Commands on the directory of a stopped node, which a running one has locked. */
-  private static final Set<String> ON_STOPPED_NODES = Set.of("check", "export", "ingest", "manifest", "promote",
-      "recover", "repair", "vlog", "encryption status", "encryption convert", "encryption rekey", "encryption remove");
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
 
   private final Command.Context context;
@@ -49,7 +45,7 @@ final class CommandRoutes {
       // The commands of a service's provider are for stopped nodes; the running service has its own.
       if (!names.contains(provider.name()) || provider instanceof ServiceProvider) continue;
       for (Command command : provider.commands()) {
-        if (!ON_STOPPED_NODES.contains(command.name())) ofPlugins.add(command);
+        if (!command.needsStoppedNode()) ofPlugins.add(command);
       }
     }
   }

@@ -33,14 +33,14 @@ import nokv.spi.Vfs;
 final class EngineCommands {
   static final List<Command> ALL = List.of(
       Command.readOnly("manifest", "Prints the manifest: every table by level, the first log segment needed, and the "
-          + "names of stored metadata.", EngineCommands::manifest),
+          + "names of stored metadata.", EngineCommands::manifest).onStoppedNode(),
       Command.readOnly("vlog", "Lists the segments of the value log with their total and garbage bytes.",
-          EngineCommands::valueSegments),
+          EngineCommands::valueSegments).onStoppedNode(),
       Command.readOnly("check", "Reads every byte and verifies every checksum: manifest, tables, log and value log.",
-          EngineCommands::check),
+          EngineCommands::check).onStoppedNode(),
       new Command("repair", "Repairs a damaged directory so that it opens with all intact data: rebuilds a lost "
           + "manifest from tables and log, and moves unreadable parts to lost/.",
-          false, List.of(), EngineCommands::repair));
+          false, List.of(), EngineCommands::repair).onStoppedNode());
 
   private EngineCommands() {}
 

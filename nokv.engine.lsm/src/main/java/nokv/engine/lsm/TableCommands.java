@@ -35,12 +35,12 @@ final class TableCommands {
               Option.of("start", Option.Type.TEXT, "", "First key, written as in the config file. Default: the first "
                   + "key of the store."),
               Option.of("end", Option.Type.TEXT, "", "Key before which the export ends. Default: after the last key.")),
-          TableCommands::export),
+          TableCommands::export).onStoppedNode(),
       new Command("ingest", "Adds exported tables to a stopped embedded node: all of them or, on failure, none. If a "
           + "key exists already, the later version wins, as always.", false,
           List.of(Option.of("from", Option.Type.TEXT, "", "Directory of the tables; every .sst file in it is "
               + "ingested.")),
-          TableCommands::ingest));
+          TableCommands::ingest).onStoppedNode());
 
   private TableCommands() {}
 

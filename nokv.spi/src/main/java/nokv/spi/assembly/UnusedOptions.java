@@ -54,6 +54,15 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
     return found;
   }
 
+  /**
+   * Returns true if a plugin runs in some process of a configuration.
+   *
+   * @param services the services that the processes run
+   */
+  public static boolean runs(Provider provider, NodeConfig config, PluginRegistry plugins, List<String> services) {
+    return new Finder(config, plugins, services).missingSetting(provider) == null;
+  }
+
   /** Returns the options of a file system that protect the data but are unused, or null if there are none. */
   public static @Nullable UnusedOptions keyOf(NodeConfig config, PluginRegistry plugins) {
     var finder = new Finder(config, plugins, List.of());

@@ -27,7 +27,7 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
   List<Command> all() {
     return List.of(
         Command.readOnly("encryption status", "Counts the files of a directory by master key, and lists plain ones.",
-            context -> run(context, EncryptionCommands::status)),
+            context -> run(context, EncryptionCommands::status)).onStoppedNode(),
         change("convert", "Encrypts the directory of a stopped node, or a backup.", Conversion::encrypt),
         change("rekey", "Wraps the data keys of a stopped node, or of a backup, with the current master key.",
             Conversion::rekey),
@@ -36,7 +36,7 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
 
   private Command change(String name, String doc, ToIntFunction<Conversion> change) {
     return new Command("encryption " + name, doc, false, List.of(),
-        context -> run(context, directory -> change(directory, change, context.progress())));
+        context -> run(context, directory -> change(directory, change, context.progress()))).onStoppedNode();
   }
 
   private Map<String, Object> run(Command.Context context, Function<Directory, Map<String, Object>> action) {

@@ -35,7 +35,7 @@ public final class RdbExport {
           + "is complete."),
           Option.of("match", Option.Type.TEXT, "*", "Pattern of the keys to export, as for KEYS."),
           Option.of("db", Option.Type.INTEGER, "-1", "Redis database to export; -1 = all.")),
-      RdbExport::run);
+      RdbExport::run).onStoppedNode();
 
   private RdbExport() {}
 
