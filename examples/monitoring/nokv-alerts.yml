@@ -79,6 +79,16 @@ groups:
           description: >-
             A sync took over a second; the log names the file. Look for other load on the disk, or limits of a rented
             one. disk.sync_latency shows it in advance.
+      - alert: NoStoreMayFail
+        expr: min by (job) (nokv_cluster_stores_may_fail >= 0) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the loss of one more store would stop {{ $labels.job }}"
+          description: >-
+            Too few stores acknowledge writes. /health names those that are down or lag. Stop no other store until they
+            have caught up.
       - alert: ReplicaMissing
         expr: sum by (job) (nokv_region_missing_replica) > 0
         for: 10m

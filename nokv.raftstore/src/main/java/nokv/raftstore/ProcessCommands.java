@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import nokv.raftstore.health.HealthSummary;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.spi.Command;
@@ -21,8 +22,9 @@ final class ProcessCommands {
   private static final int MAX_LAGGING_REGIONS = 20;
 
   static final List<Command> COMMANDS = List.of(
-      Command.readOnly("processes", "Shows the process of each store that answers: version, data, free disk space, and "
-          + "the regions whose replica lags behind, with the 20 greatest lags in log entries.",
+      Command.readOnly("processes", "Shows how many more stores may fail, and the process of each store that answers: "
+          + "version, data, free disk space, and the regions whose replica lags behind, with the 20 greatest lags in "
+          + "log entries.",
           context -> RegionCommands.runOnCluster(context,
               client -> list(() -> Stages.await(client.admin().stores()), client::storeIds, client::replicas))));
 
@@ -41,13 +43,18 @@ final class ProcessCommands {
     var answers = new HashMap<>(ask.get());
     if (!answers.keySet().containsAll(ids.get())) answers.putAll(ask.get());
     var result = new LinkedHashMap<String, Object>();
+    var health = new HealthSummary(answers);
+    if (health.storesMayFail() >= 0) result.put("stores_may_fail", health.storesMayFail());
+    if (health.primary() != 0) result.put("primary", health.primary());
     result.put("processes", describe(answers));
     List<Long> silent = ids.get().stream().filter(store -> !answers.containsKey(store)).toList();
     if (!silent.isEmpty()) result.put("stores_that_do_not_answer", silent);
     Map<Long, Integer> regions = votersByRegion(answers);
     long lacking = regions.values().stream().filter(voters -> voters < replicas.getAsInt()).count();
     if (lacking > 0) result.put("regions_with_too_few_replicas", lacking);
-    if (lacking > 0 || regions.isEmpty() || !silent.isEmpty()) {
+    if (health.warning(ids.get(), replicas.getAsInt()) instanceof String warning) {
+      result.put("warning", warning);
+    } else if (lacking > 0 || regions.isEmpty() || !silent.isEmpty()) {
       result.put("warning", "stores or replicas are missing; do not stop or empty another store");
     }
     return result;

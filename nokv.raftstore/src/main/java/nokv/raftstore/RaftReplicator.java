@@ -22,6 +22,7 @@ import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.admin.RegionSplitter;
 import nokv.raftstore.admin.StorePrimary;
 import nokv.raftstore.client.Router;
+import nokv.raftstore.health.HealthPoller;
 import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.net.GrpcNetwork;
 import nokv.raftstore.net.GrpcServer;
@@ -72,6 +73,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   private final NodeConfig config;
   private final GrpcTransport transport;
   private final Router router;
+  private final HealthPoller health;
   private final @Nullable TransactionScheduler commands;
   private final @Nullable PlacementService placement;
   private final @Nullable StorageEngine engine;
@@ -92,7 +94,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       PlacementOptions placement) {}
 
   private RaftReplicator(Environment environment, ReplicatorSettings settings, NodeConfig config,
-      GrpcTransport transport,
+      GrpcTransport transport, HealthPoller health,
       Router router, @Nullable TransactionScheduler commands, @Nullable PlacementService placement,
       @Nullable StorageEngine engine, @Nullable Store ownStore, Deque<AutoCloseable> parts) {
     this.environment = environment;
@@ -100,6 +102,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     this.config = config;
     this.transport = transport;
     this.router = router;
+    this.health = health;
     this.commands = commands;
     this.placement = placement;
     this.engine = engine;
@@ -124,7 +127,9 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
         // A client that is idle while all stores of its config file are replaced would find none otherwise. Stores
         // receive the list with their reports.
         closeLater(parts, PeriodicTask.start(environment, "list of stores", STORES_REFRESH, router::refreshStores));
-        return new RaftReplicator(environment, settings, config, transport, router, null, null, null, null, parts);
+        var health = closeLater(parts, new HealthPoller(environment, network, stores, 0, address -> {}));
+        return new RaftReplicator(environment, settings, config, transport, health, router, null, null, null, null,
+            parts);
       }
       StorageEngine opened = engine.get();
       var stores = StoreListRecord.restore(opened, config.topology(), settings.placement.replicas());
@@ -144,12 +149,14 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
           request -> PlacementService.isFor(request) ? placement.handle(request) : commands.handle(request));
       closeLater(parts, new GrpcServer(transport, listenAddr(config, own), endpoint));
       awaitAdmission(store, own);
-      var router = router(environment, settings, config,
-          closeLater(parts, new LocalNetwork(network, own, endpoint, environment)), stores);
+      var local = closeLater(parts, new LocalNetwork(network, own, endpoint, environment));
+      var router = router(environment, settings, config, local, stores);
+      var health = closeLater(parts, new HealthPoller(environment, local, stores, own, store::announceFrontend));
+      health.start();
       closeLater(parts, new RegionSplitter(environment, store.catalog(), store.sizes(), opened,
           new RegionAdmin(environment, router, config.topology()), settings.regionMaxBytes, commands.loadStats(),
           settings.regionMaxPerSecond)).start();
-      return new RaftReplicator(environment, settings, config, transport, router, commands, placement,
+      return new RaftReplicator(environment, settings, config, transport, health, router, commands, placement,
           opened, store, parts);
     } catch (RuntimeException e) {
       close(parts);
@@ -246,7 +253,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     if (commands != null) commands.start(oracle);
     var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes,
         settings.placement.assumedLease(),
-        () -> BackupTarget.open(environment, config), commands == null ? null : commands.localReader(), primary);
+        () -> BackupTarget.open(environment, config), commands == null ? null : commands.localReader(),
+        primary == null ? List.of(health) : List.of(health, primary));
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());
     return store;
@@ -268,6 +276,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     stats.put("transport", transport.stats());
     String certificateProblem = transport.certificateProblem(ownStore != null);
     if (certificateProblem != null) stats.put("certificate", Map.of("waits_for", certificateProblem));
+    Map<String, Object> cluster = health.stats();
+    if (!cluster.isEmpty()) stats.put("cluster", cluster);
     if (placement != null) stats.put("placement", placement.stats());
     if (ownStore != null) {
       stats.put("store", ownStore.stats());
@@ -276,13 +286,15 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     return stats;
   }
 
-  private static Map<String, Object> identity(Store store) {
+  private Map<String, Object> identity(Store store) {
     var identity = new LinkedHashMap<String, Object>();
     StoreIdentity own = store.identities().own();
     identity.put("cluster", Long.toHexString(own.getClusterId()));
     identity.put("store", own.getStoreId());
     identity.put("directory", Long.toHexString(own.getDirectoryId()));
     if (!store.startupObstacle().isEmpty()) identity.put("waits_for", store.startupObstacle());
+    if (!health.hasCaughtUp()) identity.put("catching_up", true);
+    if (store.hasStopped()) identity.put("stopped", true);
     return identity;
   }
 

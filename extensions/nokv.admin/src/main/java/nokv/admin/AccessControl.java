@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /*
  * Who may do what
  *
- * With metrics.password, every route but /health needs it. Without it, routes for operators answer only requests from
+ * With metrics.password, all but the probes need it. Without it, routes for operators answer only requests from
  * this machine, and need an operator's password if a frontend requires a login (`OperatorLogins`). That is not enough,
  * because a web page from anywhere can make a browser on this machine send requests:
  *
@@ -39,7 +39,7 @@ final class AccessControl {
 
   /**
    * @param configuredHost host in {@code metrics.listen_addr}
-   * @param password password for all routes but /health; empty = none
+   * @param password password for all routes but /health, /livez and /readyz; empty = none
    * @param operatorPassword a password for the routes of operators that needs no store; empty = none
    * @param logins see {@link OperatorLogins#required}
    * @param nanos monotonic clock
@@ -60,7 +60,7 @@ final class AccessControl {
    */
   @Nullable
   AdminResponse refusal(InetAddress from, String method, String path, Headers headers, Access access) {
-    if (path.equals("/health")) return null;
+    if (path.equals("/health") || path.equals("/livez") || path.equals("/readyz")) return null;
     boolean changes = method.equals("POST");
     String host = Objects.requireNonNullElse(headers.getFirst("Host"), "");
     if (changes && isForeign(headers.getFirst("Origin"), host)) {

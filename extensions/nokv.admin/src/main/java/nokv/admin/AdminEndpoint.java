@@ -90,6 +90,8 @@ final class AdminEndpoint implements AutoCloseable {
     // Not virtual threads: they would share their carriers with the reads of the store.
     threads = Executors.newCachedThreadPool(Thread.ofPlatform().name("nokv-admin-", 0).daemon().factory());
     addRoute("GET", "/health", Access.PUBLIC, node::health);
+    addRoute("GET", "/livez", Access.PUBLIC, node::liveness);
+    addRoute("GET", "/readyz", Access.PUBLIC, node::readiness);
     addRoute("GET", "/stats", Access.PUBLIC, node::stats);
     addRoute("GET", "/tso", Access.PUBLIC, node::timestamps);
     addRoute("POST", "/checkpoint", Access.PUBLIC, node::checkpoint);

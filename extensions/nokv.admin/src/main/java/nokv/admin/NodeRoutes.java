@@ -1,5 +1,6 @@
 package nokv.admin;
 
+import com.codahale.metrics.Gauge;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -9,6 +10,7 @@ import java.util.concurrent.CompletionException;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import nokv.service.AdminRequest;
 import nokv.service.AdminResponse;
 import nokv.service.Health;
@@ -16,7 +18,7 @@ import nokv.service.ServiceContext;
 import nokv.spi.Oracle;
 import org.jspecify.annotations.Nullable;
 
-/** The routes about the node itself: {@code /health}, {@code /stats}, {@code /tso} and {@code /checkpoint}. */
+/** The routes about the node itself: its health, {@code /stats}, {@code /tso} and {@code /checkpoint}. */
 final class NodeRoutes {
   private static final Pattern BATCH = Pattern.compile("batch=(\\d{1,6})");
   private static final int MAX_BATCH = 10_000;
@@ -80,8 +82,34 @@ final class NodeRoutes {
   }
 
   AdminResponse health(AdminRequest request) {
+    return answer(host.health());
+  }
+
+  /** Answers {@code /livez}, which fails only if a restart would help. It needs no other process. */
+  AdminResponse liveness(AdminRequest request) {
+    return answer(host.isReady() && reports("read_only", "stopped")
+        ? Health.failed("the store has stopped after a failure; see the log, then restart the node")
+        : Health.OK);
+  }
+
+  /** Answers {@code /readyz}. A store of a cluster that cannot write still serves, through the others. */
+  AdminResponse readiness(AdminRequest request) {
     Health health = host.health();
+    if (!health.isReady() && !health.status().equals("unwritable")) return answer(health);
+    return answer(reports("catching_up") ? Health.waiting("this store does not vote yet, or lags") : Health.OK);
+  }
+
+  private boolean reports(String... flags) {
+    return host.stats().values().stream().anyMatch(group -> group instanceof Map<?, ?> figures
+        && Stream.of(flags).map(figures::get).anyMatch(Boolean.TRUE::equals));
+  }
+
+  private AdminResponse answer(Health health) {
     var tree = new LinkedHashMap<String, Object>(Map.of("status", health.status()));
+    if (host.node().environment().metrics().getMetrics().get("cluster.stores_may_fail") instanceof Gauge<?> gauge
+        && gauge.getValue() instanceof Integer stores && stores >= 0) {
+      tree.put("stores_may_fail", stores);
+    }
     if (health.reason() != null) tree.put(health.isReady() ? "warning" : "cause", health.reason());
     return AdminResponse.json(health.isReady() ? 200 : 503, tree);
   }

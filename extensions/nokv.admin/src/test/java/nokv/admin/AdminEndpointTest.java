@@ -16,6 +16,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
@@ -29,7 +30,13 @@ import org.junit.jupiter.api.Test;
 
 final class AdminEndpointTest {
   private volatile Supplier<Health> health = () -> Health.OK;
+  private volatile Map<String, Object> stats = Map.of();
   private final TestNode endpoint = TestNode.with(new TestNode.Idle() {
+    @Override
+    public Map<String, Object> stats() {
+      return stats;
+    }
+
     @Override
     public Health health() {
       return health.get();
@@ -50,6 +57,7 @@ final class AdminEndpointTest {
     try (var node = new TestNode()) {
       node.host.openNode(List.of(), store -> {
         assertEquals("503 { \"status\": \"starting\" }", node.ask("GET", "/health"));
+        assertEquals("200 503", node.ask("HEAD", "/livez") + " " + node.ask("HEAD", "/readyz"));
         assertEquals("503 starting", node.ask("GET", "/stats"));
         assertTrue(node.ask("GET", "/data/feeds").startsWith("503 the node is starting"));
         assertTrue(node.ask("GET", "/metrics").contains("nokv_wal_syncs "));
@@ -68,6 +76,30 @@ final class AdminEndpointTest {
       throw new IllegalStateException("broken");
     };
     assertEquals("503 { \"status\": \"failed\", \"cause\": \"broken\" }", ask("GET", "/health"));
+  }
+
+  private String probes() {
+    return ask("HEAD", "/livez") + " " + ask("HEAD", "/readyz") + " " + ask("HEAD", "/health");
+  }
+
+  @Test
+  void livenessFailsOnlyIfARestartHelpsAndReadinessUntilTheStoreHasCaughtUp() {
+    assertEquals("200 200 200", probes());
+    stats = Map.of("catching_up", true);
+    assertEquals("200 503 200", probes());
+    stats = Map.of("unwritable", "the disk is full");
+    assertEquals("200 200 503", probes());
+    stats = Map.of("read_only", true);
+    assertEquals("503 503 503", probes());
+    stats = Map.of();
+    health = () -> Health.failed("no majority");
+    assertEquals("200 503 503", probes());
+  }
+
+  @Test
+  void healthSaysHowManyStoresMayFail() {
+    endpoint.host.node().environment().metrics().registerGauge("cluster.stores_may_fail", () -> 1);
+    assertEquals("200 { \"status\": \"ok\", \"stores_may_fail\": 1 }", ask("GET", "/health"));
   }
 
   @Test

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Executes the requests of administrators and of the placement service. */
 record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownStores stores, StorageEngine engine,
-    String directory, RegionCatalog catalog, RegionSizes sizes, Executor io) implements RequestHandler {
+    String directory, RegionCatalog catalog, RegionSizes sizes, ReplicaMonitor replicas,
+    Executor io) implements RequestHandler {
   /** Mailbox bytes charged for a request. */
   private static final long REQUEST_COST_BYTES = 256;
   private static final int MAX_ROUTES = 1024;
@@ -51,9 +52,7 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
       case TRANSFER_LEADER -> transfer(context, request.getTransferLeader().getPeer());
       case CHANGE_PEER -> change(context, request.getChangePeer());
       case MERGE_REGION -> merge(context, request.getMergeRegion().getNeighbour());
-      case STORE_STATUS -> request.getStoreStatus().getRoutes() != 0
-          ? CompletableFuture.completedFuture(routes(request.getStoreStatus()))
-          : status(request.getStoreStatus());
+      case STORE_STATUS -> status(request.getStoreStatus());
       default -> CompletableFuture.failedFuture(RegionErrors.invalid("this store does not support "
           + request.getCommandCase()));
     };
@@ -232,6 +231,12 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
   }
 
   private CompletionStage<Response> status(StoreStatusRequest asked) {
+    if (asked.hasReplication()) {
+      return replicas.query(asked.getReplication()).thenApply(report -> Response.newBuilder()
+          .setStoreStatus(StoreStatus.newBuilder().setStoreId(peers.storeId).setReplication(report)).build());
+    }
+    if (asked.getRoutes() != 0) return CompletableFuture.completedFuture(routes(asked));
+    var status = storeStatus();
     var found = new CompletableFuture<List<RegionStatus.Builder>>();
     loop.post(() -> {
       catalog.publish();
@@ -239,17 +244,18 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
       for (RegionStatus known : select(asked)) {
         RegionPeer peer = peers.findActive(known.getRegion().getId());
         if (peer == null) continue;
-        var status = RegionStatus.newBuilder().setRegion(peer.region()).setTerm(peer.node.term())
+        var region = RegionStatus.newBuilder().setRegion(peer.region()).setTerm(peer.node.term())
             .setCommitted(peer.node.committed()).setApplied(peer.appliedIndex());
         Peer leader = peer.leader();
-        if (leader != null) status.setLeader(leader);
-        regions.add(status);
+        if (leader != null) region.setLeader(leader);
+        regions.add(region);
       }
+      status.setReplication(replicas.current());
       loop.complete(found, regions);
     });
     return found.thenApplyAsync(regions -> {
       sizes.measure();
-      var status = storeStatus().setProcess(process());
+      status.setProcess(process());
       for (var region : regions) {
         RegionStatus measured = catalog.find(region.getRegion().getId());
         status.addRegions(region.setApproximateBytes(measured == null ? 0 : measured.getApproximateBytes()));

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * - the regions (PeerRegistry, RegionPeer) use StoreIdentities, StoreLiveness, StoreMessenger and RaftLogWriter
  * - MessageReceiver, SnapshotReceiver, StoreGreeter, LocalRegionAccess and AdminHandler pass on to the regions what
  *   other processes send
- * - DiskHealth, PrimaryTracker, RegionMonitor and LogTruncator check the regions that are awake or have changed
+ * - DiskHealth, PrimaryTracker, the monitors and LogTruncator check the regions that are awake or have changed
  *
  * Two calls go the other way, as functions: the loop calls this class at the end of each round and when it stops, and
  * the registry has new peers created here.
@@ -65,8 +65,10 @@ public final class Store implements AutoCloseable {
   private final RegionSizes sizes;
   private final PrimaryTracker primary;
   private final PrimaryMonitor primaryMonitor;
+  private final ReplicaMonitor replicas;
   private final AdminHandler admin;
   private long lastCheckTick;
+  private volatile boolean stopped;
 
   private Store(Environment environment, Executor tasks, Timer ticks, StoreOptions options, NodeConfig config,
       StorageEngine engine, KnownStores stores, Network network, RaftLogs logs, MemoryBudget.Claim memory,
@@ -101,7 +103,8 @@ public final class Store implements AutoCloseable {
                     commit -> registry.catchUpSource(commit.step().getOther())))));
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness);
     primary = new PrimaryTracker(loop, options, peers, liveness, stores);
-    primaryMonitor = new PrimaryMonitor(loop, options, peers, logWriter, liveness, primary, stores, events);
+    primaryMonitor = new PrimaryMonitor(options, peers, logWriter, primary, events);
+    replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, events);
     stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
@@ -110,7 +113,8 @@ public final class Store implements AutoCloseable {
     regionAccess = new LocalRegionAccess(loop, peers, disk);
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
-    admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, environment.io());
+    admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,
+        environment.io());
     metrics = new OwnMetrics(environment.metrics());
     monitor = new RegionMonitor(options, stores, peers, messages, events, metrics);
     metrics.gauge("region.count", peers::regionCount);
@@ -200,12 +204,15 @@ public final class Store implements AutoCloseable {
     peers.publish();
     catalog.publish();
     primary.publish();
+    replicas.answerWaiters();
     logTruncator.work();
     logWriter.work();
   }
 
   private void stopRegions(RegionException reason) {
+    stopped = true;
     peers.stopAll(reason);
+    replicas.answerWaiters();
     primary.publish();
     catalog.publish();
   }
@@ -215,7 +222,8 @@ public final class Store implements AutoCloseable {
     long now = loop.ticks();
     greeter.tick(now);
     disk.check();
-    if (loop.stopReason() == null) liveness.check(disk.problem() == null).forEach(peers::onStoreChanged);
+    if (loop.stopReason() == null) liveness.check(disk.problem() == null).forEach(this::onStoreChanged);
+    replicas.tick();
     peers.tick(now);
     primary.gather();
     if (options.together()) primaryMonitor.tick();
@@ -228,7 +236,17 @@ public final class Store implements AutoCloseable {
     return peers.isIdle() ? liveness.ticksToNextCheck() : 1;
   }
 
+  private void onStoreChanged(StoreLiveness.Change change) {
+    peers.onStoreChanged(change);
+    replicas.onStoreChanged();
+  }
+
   // The parts that others use
+
+  /** Sets the address of the frontend in this process, which the reports of this store carry. */
+  public void announceFrontend(String address) {
+    replicas.address = address;
+  }
 
   /** Returns the access of the transaction layer to the regions of this store. */
   public RegionAccess regionAccess() {
@@ -248,6 +266,11 @@ public final class Store implements AutoCloseable {
   /** Returns the part that knows the primary; null = the leaders are spread. */
   public @Nullable PrimaryTracker primary() {
     return options.together() ? primary : null;
+  }
+
+  /** Returns true if this store takes no part until a restart. */
+  public boolean hasStopped() {
+    return stopped;
   }
 
   /** Returns true while the disk is full or hangs. */
@@ -313,7 +336,6 @@ public final class Store implements AutoCloseable {
   /** Returns the entry {@code unwritable} or {@code warning} with its reason, or an empty map if all is well. */
   public Map<String, Object> stats() {
     if (disk.problem() instanceof String problem) return Map.of("unwritable", problem);
-    if (primaryMonitor.warning() instanceof String lag) return Map.of("warning", lag);
     return agreement.problem() instanceof String problem ? Map.of("warning", problem) : Map.of();
   }
 

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -130,40 +129,6 @@ final class LeadersTogetherTest {
     for (var each : cluster.stores) each.slowLog(Duration.ofMillis(each == primary ? ownMillis : otherMillis));
     writeFor(cluster, 10);
     assertEquals(handsOver, awaitPrimary(cluster, Duration.ZERO) != primary);
-    cluster.stop();
-  }
-
-  @Test
-  void thePrimaryWarnsWhileAFollowerLags() {
-    var cluster = start(1, TOGETHER);
-    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
-    SimulatedStore follower = cluster.stores.get((int) primary.id % 3);
-    follower.slowLog(Duration.ofMillis(2900));
-    writeFor(cluster, 13);
-    assertTrue(primary.store.stats().toString().contains("store " + follower.id + " lags"));
-    follower.slowLog(Duration.ZERO);
-    writeFor(cluster, 7);
-    assertEquals(Map.of(), primary.store.stats());
-    cluster.stop();
-  }
-
-  @Test
-  void thePrimaryWarnsWhileAStoreIsAwayOrHasLostItsData() {
-    var cluster = start(1, TOGETHER);
-    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
-    SimulatedStore follower = cluster.stores.get((int) primary.id % 3);
-    follower.crash();
-    cluster.pass(Duration.ofSeconds(3));
-    assertTrue(primary.store.stats().toString().contains("only the stores"));
-    follower.start();
-    cluster.pass(Duration.ofSeconds(11));
-    assertEquals(Map.of(), primary.store.stats());
-    follower.crash();
-    follower.loseDisk();
-    follower.start();
-    cluster.await("a warning", Duration.ofSeconds(2), () -> !primary.store.stats().isEmpty());
-    cluster.await("its end", Duration.ofSeconds(60), () -> primary.store.stats().isEmpty());
-    assertTrue(follower.store.peers.isServing());
     cluster.stop();
   }
 

@@ -203,7 +203,8 @@ final class SimulatedStore {
     var router = new Router(own, new LocalNetwork(others, id, endpoint, own), topology, settings);
     return new RaftStore(own, router, oracle, 1 << 20, Duration.ofHours(1), () -> {
       throw new UnsupportedOperationException();
-    }, localReader(), store.primary() == null ? null : new StorePrimary(own, store.primary(), regions, engine, router));
+    }, localReader(),
+        store.primary() == null ? List.of() : List.of(new StorePrimary(own, store.primary(), regions, engine, router)));
   }
 
   LocalReader localReader() {

@@ -6,7 +6,7 @@ import {clusterView} from './cluster.js';
 import {dataView} from './data.js';
 import {h, problem, replace} from './dom.js';
 import {eventsView} from './events.js';
-import {clock, duration} from './format.js';
+import {clock, count, duration} from './format.js';
 import {get} from './http.js';
 import {live, start, subscribe} from './live.js';
 import {overview} from './overview.js';
@@ -44,7 +44,33 @@ function open() {
   leave = section.show(content) ?? (() => {});
 }
 
+/** Of more stores, the head shows only some that need attention. */
+const SHOWN_STORES = 7;
+const STORE_COLORS = {down: 'bad', lagging: 'at-risk'};
+
+function describeStore({store, state, lag_entries: entries, lag_millis: millis}) {
+  const lag = millis >= 1000 ? `, ${duration(millis)} behind (${count(entries)} entries)` : '';
+  return h('span', {class: STORE_COLORS[state] ?? ''}, `Store ${store}: ${state.replace('_', ' ')}${lag}`);
+}
+
+/** Returns how many stores may fail, the primary, and the lag of the stores. */
+function replication({stores_may_fail: spare, primary, stores, warning}) {
+  const address = stores.find(each => each.store === primary)?.address;
+  const shown = stores.length > SHOWN_STORES ? stores.filter(each => each.state in STORE_COLORS) : stores;
+  return [
+    h(
+      'strong',
+      {class: spare === 0 ? 'bad' : warning ? 'at-risk' : 'good', title: warning ?? ''},
+      `${spare || 'No'} more ${spare > 1 ? 'stores' : 'store'} may fail`
+    ),
+    primary !== undefined && h('span', {}, `Primary: store ${primary}${address ? ` at ${address}` : ''}`),
+    ...shown.slice(0, SHOWN_STORES).map(describeStore)
+  ];
+}
+
 function describe() {
+  const {cluster} = live.stats;
+  replace(document.getElementById('replication'), cluster && !live.problem ? replication(cluster) : []);
   const health = document.getElementById('health');
   const readOnly = Object.values(live.stats).some(group => group?.read_only === true);
   const unwritable = Object.values(live.stats)
@@ -56,7 +82,9 @@ function describe() {
       ? 'read-only after a disk failure'
       : unwritable
         ? `cannot write: ${unwritable}`
-        : 'serving';
+        : (live.stats.cluster?.state ?? 'available') !== 'available'
+          ? 'no majority'
+          : 'serving';
   if (health.textContent !== text) health.textContent = text;
   health.className = text === 'serving' ? 'good' : 'bad';
   const {node} = live;

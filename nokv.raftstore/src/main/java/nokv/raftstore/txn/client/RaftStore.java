@@ -95,7 +95,7 @@ public final class RaftStore extends AbstractAsyncReader
   private final Supplier<BackupTarget> backupTarget;
   private final Feeds feeds;
   private final CombinedWrites combinedWrites;
-  private final @Nullable Primary primary;
+  private final List<?> extras;
   private volatile boolean closed;
 
   /**
@@ -104,25 +104,25 @@ public final class RaftStore extends AbstractAsyncReader
   public RaftStore(Environment environment, Router router, Oracle oracle, long maxTransactionBytes, Duration lease) {
     this(environment, router, oracle, maxTransactionBytes, lease, () -> {
       throw new InvalidArgumentException("this client takes no backups");
-    }, null, null);
+    }, null, List.of());
   }
 
   /**
    * @param lease how long placement remembers a client's oldest read timestamp; must be equal in all processes
    * @param backupTarget opens what {@link #backup} writes with
    * @param local null = this process has no store
-   * @param primary null = that too, or the leaders are spread
+   * @param extras other parts of this process that {@link #unwrap} offers, such as its {@link Primary}
    */
   public RaftStore(Environment environment, Router router, Oracle oracle, long maxTransactionBytes, Duration lease,
-      Supplier<BackupTarget> backupTarget, @Nullable LocalReader local, @Nullable Primary primary) {
+      Supplier<BackupTarget> backupTarget, @Nullable LocalReader local, List<?> extras) {
     this(environment, router, oracle, new Operation.Parts(environment, router, oracle, local), maxTransactionBytes,
-        lease, backupTarget, primary);
+        lease, backupTarget, extras);
   }
 
   private RaftStore(Environment environment, Router router, Oracle oracle, Operation.Parts parts,
-      long maxTransactionBytes, Duration lease, Supplier<BackupTarget> backupTarget, @Nullable Primary primary) {
+      long maxTransactionBytes, Duration lease, Supplier<BackupTarget> backupTarget, List<?> extras) {
     super(new ClusterReader(parts));
-    this.primary = primary;
+    this.extras = extras;
     this.environment = environment;
     this.router = router;
     this.oracle = oracle;
@@ -146,7 +146,7 @@ public final class RaftStore extends AbstractAsyncReader
 
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
-    return type == Primary.class ? Optional.ofNullable(type.cast(primary)) : KvStore.super.unwrap(type);
+    return KvStore.super.unwrap(type).or(() -> extras.stream().filter(type::isInstance).map(type::cast).findFirst());
   }
 
   @Override

@@ -1,0 +1,5 @@
+/** Combines the reports of all stores into the health of the cluster. */
+@NullMarked
+package nokv.raftstore.health;
+
+import org.jspecify.annotations.NullMarked;
