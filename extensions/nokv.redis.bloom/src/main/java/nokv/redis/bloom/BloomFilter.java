@@ -42,7 +42,8 @@ final class BloomFilter extends Filter {
   private final int flags;
 
   private BloomFilter(long flags, long expansion) {
-    require((flags & ~(UNROUNDED | WIDE_HASHES | NONSCALING)) == 0 && expansion >>> 31 == 0, BAD_DATA);
+    require((flags & ~(UNROUNDED | WIDE_HASHES | NONSCALING)) == 0, BAD_DATA);
+    require(expansion >= 0 && expansion <= Integer.MAX_VALUE, BAD_DATA);
     require((flags & WIDE_HASHES) != 0, "ERR Bloom filters with 32-bit hashes are not supported; fill a new one");
     this.scales = (flags & NONSCALING) == 0;
     this.flags = (int) flags;
@@ -67,8 +68,10 @@ final class BloomFilter extends Filter {
     append(bytes, bytes * 8, new Layer(0, error, bitsPerItem, hashes, (long) capacity + spare, exponent));
   }
 
+  /** Adds a layer. Checks every field, because clients can supply headers. */
   private void append(long bytes, long bits, Layer layer) {
-    require(bytes > 0 && bits == bytes * 8 && layer.exponent >>> 6 == 0 && bits >> layer.exponent > 0, BAD_DATA);
+    require(bytes > 0 && bits == bytes * 8, BAD_DATA);
+    require(layer.exponent >= 0 && layer.exponent < Long.SIZE && (bits >> layer.exponent) > 0, BAD_DATA);
     require(layer.error > 0 && layer.error < 1 && layer.items >= 0 && layer.capacity >= 0, BAD_DATA);
     require(layer.hashes == Math.clamp((long) Math.ceil(LN_2 * layer.bitsPerItem), 1, MAX_HASHES), BAD_DATA);
     extend((double) bytes);
@@ -76,13 +79,16 @@ final class BloomFilter extends Filter {
     items += layer.items;
   }
 
-  /** Returns the hashes of items, whose pages are read in two steps. */
+  /**
+   * Hashes items, and requests their pages in two batches: first a few probes of each full layer, then all probes of
+   * the layers that can still contain the item. A cluster thus needs two round trips, whatever the number of items.
+   */
   private List<Hash> prepare(Pages pages, List<byte[]> batch) {
     var hashes = new ArrayList<Hash>();
     int last = layers() - 1;
     for (byte[] item : batch) {
-      long first = hash(item, MURMUR);
-      hashes.add(new Hash(first, hash(item, first)));
+      long first = MurmurHash.hash(item, MurmurHash.MULTIPLIER);
+      hashes.add(new Hash(first, MurmurHash.hash(item, first)));
       for (int layer = 0; layer < last; layer++) want(pages, layer, hashes.getLast(), FIRST_PROBES);
     }
     for (Hash hash : hashes) {
@@ -99,14 +105,20 @@ final class BloomFilter extends Filter {
     return 8L * start(layer) + Long.remainderUnsigned(hash.first + probe * hash.step, bits);
   }
 
+  private static int maskOf(long bit) {
+    return 1 << (bit % 8);
+  }
+
   private void want(Pages pages, int layer, Hash hash, int probes) {
-    for (int i = 0; i < Math.min(probes, chain.get(layer).hashes); i++) pages.want((int) (bit(layer, hash, i) / 8), 1);
+    for (int i = 0; i < Math.min(probes, chain.get(layer).hashes); i++) {
+      pages.want((int) (bit(layer, hash, i) / 8), 1);
+    }
   }
 
   private boolean matches(Pages pages, int layer, Hash hash, int probes) {
     for (int i = 0; i < Math.min(probes, chain.get(layer).hashes); i++) {
       long bit = bit(layer, hash, i);
-      if ((pages.get((int) (bit / 8)) & 1 << bit % 8) == 0) return false;
+      if ((pages.get((int) (bit / 8)) & maskOf(bit)) == 0) return false;
     }
     return true;
   }
@@ -145,7 +157,7 @@ final class BloomFilter extends Filter {
     items++;
     for (int i = 0; i < last.hashes; i++) {
       long bit = bit(layers() - 1, hash, i);
-      pages.set((int) (bit / 8), pages.get((int) (bit / 8)) | 1 << bit % 8);
+      pages.set((int) (bit / 8), pages.get((int) (bit / 8)) | maskOf(bit));
     }
   }
 
@@ -165,11 +177,21 @@ final class BloomFilter extends Filter {
     require(header.length > FIXED_BYTES, BAD_DATA);
     ByteBuffer in = littleEndian(header);
     long items = in.getLong();
-    require(header.length == FIXED_BYTES + (long) LAYER_BYTES * in.getInt(), BAD_DATA);
-    var filter = new BloomFilter(in.getInt(), in.getInt());
+    int layers = in.getInt();
+    int flags = in.getInt();
+    int expansion = in.getInt();
+    require(header.length == FIXED_BYTES + (long) LAYER_BYTES * layers, BAD_DATA);
+    var filter = new BloomFilter(flags, expansion);
     while (in.hasRemaining()) {
-      filter.append(in.getLong(), in.getLong(),
-          new Layer(in.getLong(), in.getDouble(), in.getDouble(), in.getInt(), in.getLong(), in.get()));
+      long bytes = in.getLong();
+      long bits = in.getLong();
+      long layerItems = in.getLong();
+      double error = in.getDouble();
+      double bitsPerItem = in.getDouble();
+      int hashes = in.getInt();
+      long capacity = in.getLong();
+      byte exponent = in.get();
+      filter.append(bytes, bits, new Layer(layerItems, error, bitsPerItem, hashes, capacity, exponent));
     }
     require(filter.items == items, BAD_DATA);
     return filter;
@@ -191,10 +213,14 @@ final class BloomFilter extends Filter {
     }
   }
 
+  /** Reads Redis's encoding, and adds the bytes of each layer to {@code contents}. */
   static BloomFilter restore(DumpInput in, int version, List<byte[]> contents) {
     long items = in.readLong();
     long layers = in.readLong();
-    var filter = new BloomFilter(version < 2 ? 0 : in.readLong(), version < 4 ? 2 : in.readLong());
+    // Encoding 2 added the flags. Before encoding 4, each layer doubled the capacity.
+    long flags = version < 2 ? 0 : in.readLong();
+    long expansion = version < 4 ? 2 : in.readLong();
+    var filter = new BloomFilter(flags, expansion);
     while (filter.layers() < layers) {
       long capacity = in.readLong();
       double error = in.readDouble();
@@ -203,7 +229,8 @@ final class BloomFilter extends Filter {
       long bits = in.readLong();
       long exponent = in.readLong();
       byte[] bytes = in.readBytes();
-      filter.append(bytes.length, bits, new Layer(in.readLong(), error, bitsPerItem, hashes, capacity, exponent));
+      long layerItems = in.readLong();
+      filter.append(bytes.length, bits, new Layer(layerItems, error, bitsPerItem, hashes, capacity, exponent));
       contents.add(bytes);
     }
     require(layers > 0 && filter.items == items, BAD_DATA);

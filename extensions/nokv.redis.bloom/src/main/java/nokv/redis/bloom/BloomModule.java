@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import nokv.redis.CommandBinder;
-import nokv.redis.RedisFormat;
 import nokv.redis.RedisModule;
 import nokv.redis.ValueType;
 import nokv.spi.Environment;
@@ -14,16 +13,19 @@ import org.jspecify.annotations.Nullable;
 
 /** Provides the Bloom and cuckoo filters of Redis 8.8, unless another plugin has one of their commands or types. */
 public final class BloomModule implements RedisModule {
-  private static final List<ValueType> TYPES = List.of(DumpFormat.BLOOM, DumpFormat.CUCKOO);
+  /** Not {@code bloom}, which an older plugin may have: two plugins of one name keep the server from starting. */
+  static final String NAME = "nokv-bloom";
+  /** The name that clients look for in MODULE LIST. */
+  static final String LISTED_NAME = "bf";
+  static final List<ValueType> TYPES = List.of(DumpFormat.BLOOM, DumpFormat.CUCKOO);
 
   private @Nullable PluginRegistry plugins;
   /** Decided at the first use, because the other modules are not ready during {@link #withPlugins}. */
   private volatile @Nullable Boolean replaced;
 
-  /** Not {@code bloom}, which an older plugin may have: two of one name keep the server from starting. */
   @Override
   public String name() {
-    return "nokv-bloom";
+    return NAME;
   }
 
   @Override
@@ -34,20 +36,13 @@ public final class BloomModule implements RedisModule {
   }
 
   private boolean isReplaced() {
-    if (replaced == null) replaced = plugins != null && plugins.all(RedisModule.class).stream().anyMatch(this::clashes);
+    if (replaced == null) {
+      replaced = plugins != null && plugins.all(RedisModule.class).stream().anyMatch(ModuleClash::with);
+    }
     return replaced;
   }
 
-  private boolean clashes(RedisModule other) {
-    if (other.name().equals(name())) return false;
-    for (ValueType type : other.types()) {
-      String format = type.format() instanceof RedisFormat known ? known.name() : "";
-      for (var own : TYPES) if (own.name().equalsIgnoreCase(type.name()) || own.name().equals(format)) return true;
-    }
-    return other.listedName().equals("bf") || names(other.commandTable()).stream().anyMatch(names(table())::contains);
-  }
-
-  private static String table() {
+  static String readCommandTable() {
     try (var file = BloomModule.class.getResourceAsStream("commands.txt")) {
       return new String(file.readAllBytes(), StandardCharsets.UTF_8);
     } catch (IOException e) {
@@ -55,18 +50,14 @@ public final class BloomModule implements RedisModule {
     }
   }
 
-  private static List<String> names(String table) {
-    return table.lines().filter(line -> line.startsWith("f.", 1)).map(line -> line.split("[ :]")[0]).toList();
-  }
-
   @Override
   public String listedName() {
-    return isReplaced() ? "nokv-bloom-replaced" : "bf";
+    return isReplaced() ? "nokv-bloom-replaced" : LISTED_NAME;
   }
 
   @Override
   public int version() {
-    return 80800;
+    return 8_08_00; // 8.8.0
   }
 
   @Override
@@ -81,14 +72,13 @@ public final class BloomModule implements RedisModule {
 
   @Override
   public String commandTable() {
-    return isReplaced() ? "" : table();
+    return isReplaced() ? "" : readCommandTable();
   }
 
   @Override
   public void bind(CommandBinder commands, Options options, Environment environment) {
-    for (String name : names(commandTable())) {
-      if (name.startsWith("bf.")) commands.bind(name, call -> new BloomCommands(call).run());
-      else commands.bind(name, call -> new CuckooCommands(call).run());
-    }
+    if (isReplaced()) return;
+    BloomCommands.bind(commands);
+    CuckooCommands.bind(commands);
   }
 }

@@ -21,11 +21,15 @@ final class CuckooFilter extends Filter {
   private static final String INVALID = "Couldn't create filter!";
   private static final int HEADER_BYTES = 38;
   private static final int EMPTY = 0;
+  /** The values of a byte other than {@link #EMPTY}. */
+  private static final int FINGERPRINTS = 255;
+  /** Redis's factor for hashing a fingerprint. */
+  private static final long FINGERPRINT_MULTIPLIER = 0x5bd1e995L;
 
   /** A fingerprint, and a number whose lowest bits are one of its buckets. */
   record Item(int fingerprint, long position) {
     Item alternative() {
-      return new Item(fingerprint, position ^ fingerprint * 0x5bd1e995L);
+      return new Item(fingerprint, position ^ (fingerprint * FINGERPRINT_MULTIPLIER));
     }
   }
 
@@ -36,32 +40,38 @@ final class CuckooFilter extends Filter {
   /** Since the last compaction. */
   long deletions;
 
-  private CuckooFilter(long items, long buckets, long deletions, long layers, long bucketSize, long iterations,
-      long expansion) {
+  /** Creates an empty filter. Checks every parameter, because clients can supply headers. */
+  private CuckooFilter(long layers, long buckets, long bucketSize, long iterations, long expansion) {
     require(buckets > 0 && Long.bitCount(buckets) == 1 && bucketSize > 0 && bucketSize <= MAX_BUCKET_SIZE, INVALID);
     require(iterations > 0 && iterations <= MAX_ITERATIONS && expansion >>> 16 == 0, INVALID);
     require(expansion == 0 ? layers == 1 : layers > 0 && Long.bitCount(expansion) == 1, INVALID);
-    this.items = items;
     this.buckets = buckets;
-    this.deletions = deletions;
     this.bucketSize = (int) bucketSize;
     this.iterations = (int) iterations;
     this.expansion = (int) expansion;
     extend((double) buckets * this.bucketSize);
-    while (layers() < layers) extend((double) bytes(layers() - 1) * this.expansion);
+    while (layers() < layers) grow();
   }
 
   static CuckooFilter create(long capacity, long bucketSize, long iterations, long expansion) {
-    return new CuckooFilter(0, Long.highestOneBit(capacity / bucketSize * 2 - 1), 0, 1, bucketSize, iterations,
-        expansion == 0 ? 0 : Long.highestOneBit(expansion * 2 - 1)); // both rounded up to a power of two
+    long buckets = roundUpToPowerOfTwo(capacity / bucketSize);
+    return new CuckooFilter(1, buckets, bucketSize, iterations, roundUpToPowerOfTwo(expansion));
+  }
+
+  private static long roundUpToPowerOfTwo(long number) {
+    return number == 0 ? 0 : Long.highestOneBit(number * 2 - 1);
+  }
+
+  private void grow() {
+    extend((double) bytes(layers() - 1) * expansion);
   }
 
   /** Hashes items, whose pages are then read together. */
   List<Item> prepare(Pages pages, List<byte[]> batch) {
     var prepared = new ArrayList<Item>();
     for (byte[] bytes : batch) {
-      long hash = hash(bytes, 0);
-      var item = new Item((int) Long.remainderUnsigned(hash, 255) + 1, hash);
+      long hash = MurmurHash.hash(bytes, 0);
+      var item = new Item((int) Long.remainderUnsigned(hash, FINGERPRINTS) + 1, hash);
       for (int layer = 0; layer < layers(); layer++) {
         pages.want(bucket(layer, item), bucketSize);
         pages.want(bucket(layer, item.alternative()), bucketSize);
@@ -71,8 +81,10 @@ final class CuckooFilter extends Filter {
     return prepared;
   }
 
+  /** Returns the offset of the item's bucket in a layer. */
   private int bucket(int layer, Item item) {
-    return start(layer) + (int) (item.position & bytes(layer) / bucketSize - 1) * bucketSize;
+    int mask = bytes(layer) / bucketSize - 1;
+    return start(layer) + (int) (item.position & mask) * bucketSize;
   }
 
   @Override
@@ -105,16 +117,17 @@ final class CuckooFilter extends Filter {
   }
 
   private boolean replace(Pages pages, Item item, int old, int content) {
-    int layer = layers() - 1;
-    while (layer >= 0 && !replaceInLayer(pages, layer, item, old, content)) layer--;
-    return layer >= 0;
+    for (int layer = layers() - 1; layer >= 0; layer--) {
+      if (replaceInLayer(pages, layer, item, old, content)) return true;
+    }
+    return false;
   }
 
   /** Returns false if the filter is full. */
   boolean add(Pages pages, Item item) {
     while (!replace(pages, item, EMPTY, item.fingerprint) && !displace(pages, item)) {
       if (expansion == 0) return false;
-      extend((double) bytes(layers() - 1) * this.expansion);
+      grow();
     }
     items++;
     return true;
@@ -125,8 +138,10 @@ final class CuckooFilter extends Filter {
     var path = new ArrayList<Integer>();
     Item moving = item;
     while (path.size() < iterations) {
-      path.add(bucket(layers() - 1, moving) + path.size() % bucketSize);
-      moving = new Item(pages.set(path.getLast(), moving.fingerprint), moving.position).alternative();
+      int slot = bucket(layers() - 1, moving) + path.size() % bucketSize;
+      path.add(slot);
+      int evicted = pages.set(slot, moving.fingerprint);
+      moving = new Item(evicted, moving.position).alternative();
       int target = bucket(layers() - 1, moving);
       pages.want(target, bucketSize); // counts the work, so that a long path leaves the event loop
       if (replaceInBucket(pages, target, EMPTY, moving.fingerprint)) return true;
@@ -147,36 +162,51 @@ final class CuckooFilter extends Filter {
   void compact(Pages pages, boolean thorough) {
     if (layers() > 1) pages.want(0, bytes());
     for (int layer = layers() - 1; layer > 0; layer--) {
-      if (drain(pages, layer) && layer == layers() - 1) starts.removeLast();
+      if (drain(pages, layer) && layer == layers() - 1) dropLastLayer();
       else if (!thorough) break;
     }
     deletions = 0;
   }
 
+  /** Moves as many fingerprints as possible out of a layer. Returns true if the layer is then empty. */
   private boolean drain(Pages pages, int layer) {
     boolean emptied = true;
     for (int slot = start(layer); slot < start(layer + 1); slot++) {
       var item = new Item(pages.get(slot), (slot - start(layer)) / bucketSize);
       if (item.fingerprint == EMPTY) continue;
-      int target = 0;
-      while (target < layer && !replaceInLayer(pages, target, item, EMPTY, item.fingerprint)) target++;
-      if (target < layer) pages.set(slot, EMPTY);
+      if (insertBefore(pages, layer, item)) pages.set(slot, EMPTY);
       else emptied = false;
     }
     return emptied;
   }
 
+  private boolean insertBefore(Pages pages, int layer, Item item) {
+    for (int target = 0; target < layer; target++) {
+      if (replaceInLayer(pages, target, item, EMPTY, item.fingerprint)) return true;
+    }
+    return false;
+  }
+
   @Override
   byte[] header() {
     return littleEndian(new byte[HEADER_BYTES]).putLong(items).putLong(buckets).putLong(deletions).putLong(layers())
-        .putChar((char) bucketSize).putChar((char) iterations).putChar((char) expansion).array();
+        .putShort((short) bucketSize).putShort((short) iterations).putShort((short) expansion).array();
   }
 
   static CuckooFilter parse(byte[] header) {
     require(header.length == HEADER_BYTES, "Invalid header");
     ByteBuffer in = littleEndian(header);
-    return new CuckooFilter(in.getLong(), in.getLong(), in.getLong(), in.getLong(), in.getChar(), in.getChar(),
-        in.getChar());
+    long items = in.getLong();
+    long buckets = in.getLong();
+    long deletions = in.getLong();
+    long layers = in.getLong();
+    int bucketSize = Short.toUnsignedInt(in.getShort());
+    int iterations = Short.toUnsignedInt(in.getShort());
+    int expansion = Short.toUnsignedInt(in.getShort());
+    var filter = new CuckooFilter(layers, buckets, bucketSize, iterations, expansion);
+    filter.items = items;
+    filter.deletions = deletions;
+    return filter;
   }
 
   @Override
@@ -189,14 +219,22 @@ final class CuckooFilter extends Filter {
     }
   }
 
+  /** Reads Redis's encoding, and adds the bytes of each layer to {@code contents}. */
   static CuckooFilter restore(DumpInput in, int version, List<byte[]> contents) {
-    require(version == 4, "ERR encoding version " + version + " is not supported; save it with a newer Redis");
+    require(version == DumpFormat.VERSION, "ERR encoding version " + version + " is not supported; save it with a newer Redis");
     long layers = in.readLong();
     long buckets = in.readLong();
-    var filter = new CuckooFilter(in.readLong(), buckets, in.readLong(), layers, in.readLong(), in.readLong(),
-        in.readLong());
+    long items = in.readLong();
+    long deletions = in.readLong();
+    long bucketSize = in.readLong();
+    long iterations = in.readLong();
+    long expansion = in.readLong();
+    var filter = new CuckooFilter(layers, buckets, bucketSize, iterations, expansion);
+    filter.items = items;
+    filter.deletions = deletions;
     for (int layer = 0; layer < layers; layer++) {
-      require(in.readLong() == filter.bytes(layer) / filter.bucketSize, "ERR a layer does not match the expansion");
+      long layerBuckets = in.readLong();
+      require(layerBuckets == filter.bytes(layer) / filter.bucketSize, "ERR a layer does not match the expansion");
       contents.add(in.readBytes());
       require(contents.getLast().length == filter.bytes(layer), "ERR a layer does not match its number of buckets");
     }

@@ -11,12 +11,14 @@ import nokv.redis.ValueType;
 
 /** Filters in DUMP and RDB files. */
 record DumpFormat(String name) implements RedisFormat {
+  /** The version of Redis's encoding that is written. */
+  static final int VERSION = 4;
   static final ValueType BLOOM = new ValueType("MBbloom--", 1, new DumpFormat("MBbloom--"));
   static final ValueType CUCKOO = new ValueType("MBbloomCF", 1, new DumpFormat("MBbloomCF"));
 
   @Override
   public int version() {
-    return 4;
+    return VERSION;
   }
 
   /** RESTORE can store any header, and an invalid one must not fail the export of all keys. */

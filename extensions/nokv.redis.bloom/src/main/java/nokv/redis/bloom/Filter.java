@@ -9,13 +9,12 @@ import nokv.redis.DumpOutput;
 
 /** The header of a filter. It describes layers, whose bytes follow each other in {@link Pages}. Not thread-safe. */
 abstract sealed class Filter permits BloomFilter, CuckooFilter {
-  static final long MURMUR = 0xc6a4a7935bd1e995L;
-  /** The limit of a string: DUMP and a replica take a filter as one. */
+  /** The size limit of a string, because DUMP and replication transfer a filter as one string. */
   private static final int MAX_BYTES = 512 << 20;
   private static final int MAX_LAYERS = 1024;
 
   /** Where each layer begins, and where the last one ends. */
-  final List<Integer> starts = new ArrayList<>(List.of(0));
+  private final List<Integer> starts = new ArrayList<>(List.of(0));
   long items;
 
   /** Returns the stored header, which is also the first chunk of SCANDUMP. */
@@ -24,7 +23,7 @@ abstract sealed class Filter permits BloomFilter, CuckooFilter {
   /** Returns for each item how often it may be present. */
   abstract int[] counts(Pages pages, List<byte[]> batch);
 
-  /** Writes encoding version 4 of Redis. */
+  /** Writes the filter in Redis's encoding {@value DumpFormat#VERSION}. */
   abstract void dump(Pages pages, DumpOutput out);
 
   final int layers() {
@@ -56,19 +55,11 @@ abstract sealed class Filter permits BloomFilter, CuckooFilter {
     starts.add(bytes() + (int) bytes);
   }
 
-  /** Austin Appleby's MurmurHash64A. */
-  static long hash(byte[] item, long seed) {
-    long hash = seed ^ item.length * MURMUR;
-    for (int from = 0; from < item.length; from += 8) {
-      long word = 0;
-      for (int at = Math.min(from + 8, item.length) - 1; at >= from; at--) word = word << 8 | item[at] & 0xff;
-      if (from + 8 <= item.length) word = (word * MURMUR ^ word * MURMUR >>> 47) * MURMUR;
-      hash = (hash ^ word) * MURMUR;
-    }
-    hash = (hash ^ hash >>> 47) * MURMUR;
-    return hash ^ hash >>> 47;
+  final void dropLastLayer() {
+    starts.removeLast();
   }
 
+  /** Fails the command with this error reply unless the condition holds. */
   static void require(boolean condition, String error) {
     if (!condition) throw new CommandException(error);
   }
