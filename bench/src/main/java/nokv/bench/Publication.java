@@ -40,32 +40,40 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
     return failed;
   }
 
-  /** Returns the lowest and the highest ratio, so that the choice of a row hides no loss; "" for a single one. */
+  /** Returns the lowest and the highest ratio, so that the choice of a row hides no loss. */
   private static String ratioRange(Table table) {
     List<String> ratios = table.rows().stream().map(row -> row.get(3)).filter(ratio -> ratio.matches("[0-9.]+"))
         .sorted(Comparator.comparingDouble(Double::parseDouble)).toList();
-    return ratios.size() < 2 ? "" : " " + ratios.getFirst() + "–" + ratios.getLast();
+    return ratios.size() < 2 ? String.join("", ratios) : ratios.getFirst() + " to " + ratios.getLast();
   }
 
-  private String summary() throws IOException {
-    var summary = new Table(List.of("per second", "compared", "NoKV", "other", "ratio", "table, its ratios"));
+  /** Returns a throughput without its spread, followed by the p99 latency if the table has one. */
+  private static String result(Table table, List<String> row, int engine) {
+    String rate = row.get(1 + engine).replaceFirst("±.*", "") + "/s";
+    int latencies = table.header().indexOf(Report.P99_COLUMN);
+    return latencies < 0 ? rate : rate + ", p99 " + row.get(latencies).split(" / ")[engine] + " ms";
+  }
+
+  /** Returns the README's block. */
+  String summary() throws IOException {
+    var summary = new Table(List.of("workload", "NoKV", "compared with", "NoKV's relative throughput",
+        "range over all workloads of this setup"));
     var namesByOrigin = new LinkedHashMap<String, List<String>>();
     for (PublishedTable published : tables) {
       String block = manual.read(published.name());
       Table table = Table.first(block).orElse(null);
-      if (table == null) continue;
-      String name = "`" + published.name() + "`";
-      String compared = table.header().get(1) + " / " + table.header().get(2);
+      if (table == null || published.headlines().isEmpty()) continue;
       for (List<String> row : table.rows()) {
         String words = published.headlines().get(row.getFirst());
         if (words == null) continue;
-        summary.rows().add(List.of(words, compared, row.get(1), row.get(2), row.get(3), name + ratioRange(table)));
+        String other = table.header().get(2) + ": " + result(table, row, 1);
+        summary.rows().add(List.of(words, result(table, row, 0), other, row.get(3) + "×", ratioRange(table)));
       }
-      namesByOrigin.computeIfAbsent(block.lines().toList().getLast(), _ -> new ArrayList<>()).add(name);
+      namesByOrigin.computeIfAbsent(block.lines().toList().getLast(), _ -> new ArrayList<>())
+          .add("`" + published.name() + "`");
     }
     var text = new StringBuilder(summary.markdown())
-        .append("\nMedians ± the largest deviation of a round. ")
-        .append("`./nokv-bench publish TABLE` measures and rewrites a row.\n");
+        .append("\nMedians of the rounds of `./nokv-bench publish`. Above 1×, NoKV is faster.\n");
     namesByOrigin.forEach((origin, names) -> text
         .append(namesByOrigin.size() == 1 ? "" : String.join(", ", names) + ": ").append(origin).append('\n'));
     return text.toString();

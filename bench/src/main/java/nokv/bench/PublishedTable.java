@@ -20,30 +20,31 @@ record PublishedTable(String name, int seconds, String benchmark, String size, S
 
   static final List<PublishedTable> ALL = List.of(
       new PublishedTable("replicas", 170, "cluster replicas" + CLUSTER_ROWS + ",delay", "--warm-up 8", CLUSTER_TRIAL,
-          Map.of("set", "SET, synced; three processes each")),
+          Map.of("set", "Durable SET, 50 clients: three stores against three Redis with WAITAOF")),
       new PublishedTable("primary", 140, "cluster redis --form primary --no-node" + CLUSTER_ROWS,
-          "--rounds 3 --warm-up 9", CLUSTER_TRIAL, Map.of("set", "SET, synced; three stores / one Redis")),
+          "--rounds 3 --warm-up 9", CLUSTER_TRIAL, Map.of()),
       new PublishedTable("regions", 210, "cluster redis --form regions --no-node" + CLUSTER_ROWS,
-          "--rounds 3 --warm-up 13", CLUSTER_TRIAL, Map.of("set", "SET, synced; three stores, gateway / one Redis")),
+          "--rounds 3 --warm-up 13", CLUSTER_TRIAL,
+          Map.of("set", "Durable SET, 50 clients: a sharded, replicated cluster against one unreplicated Redis")),
       new PublishedTable("redis", 125, "redis --sync none,always --rows set:1,set:16,get:1",
           "--rounds 3 --warm-up 1 --settle 25", NODE_TRIAL,
-          Map.of("set:1 none", "SET, not synced", "get:1 none", "GET", "set:1 always", "SET, synced")),
+          Map.of("set:1 always", "Durable SET, 50 clients: one server each")),
       new PublishedTable("large", 40, "redis --sync none --rows set:1,get:1 --value-bytes 102400",
           "--keys 1000 --rounds 3 --warm-up 1 --settle 15", NODE_TRIAL,
-          Map.of("set:1 none", "SET of 100 KiB, not synced")),
+          Map.of("set:1 none", "SET of 100 KiB without fsync: one server each; only NoKV writes to disk")),
       new PublishedTable("first-seconds", 40, "first-seconds --rows set", "--seconds 5", "--seconds 2 --rounds 1",
-          Map.of("set, seconds 0-2", "SET by one client, just started")),
+          Map.of()),
       new PublishedTable("rocksdb", 170, "--rows fillrandom,sync:1,readrandom:1,seek100", "--scale 0.5",
           ENGINE_TRIAL,
-          Map.of("fillrandom", "embedded writes, 50 MiB, not synced", "readrandom:1", "embedded reads, cached")),
+          Map.of("fillrandom", "Embedded random writes without fsync: one thread, 50 MiB, warm JVM")),
       new PublishedTable("cold", 60, "--rows fillrandom,sync:1,readrandom:1", "--scale 0.5 --cold", ENGINE_TRIAL,
-          Map.of("fillrandom", "embedded writes, just started")),
+          Map.of()),
       new PublishedTable("mvstore", 60, "--engines nokv,mvstore --rows seek10:written,readrandom:1", "--scale 0.5",
-          ENGINE_TRIAL, Map.of("seek10:written", "embedded scans of 10 entries")),
+          ENGINE_TRIAL, Map.of()),
       new PublishedTable("etcd", 160, "cluster --rows put:1,put:64,get:1,get:64", "--rounds 3 --warm-up 15 --settle 80",
-          "--rounds 2 --seconds 0.2 --warm-up 0.5 --settle 0", Map.of("put:64", "durable puts, 64 in flight")),
+          "--rounds 2 --seconds 0.2 --warm-up 0.5 --settle 0", Map.of("put:64", "Durable puts from Java, 64 in flight: three servers each")),
       new PublishedTable("kvrocks", 140, "beyond-memory --value-bytes 500", "--keys 2000000 --requests 100000",
-          "--keys 10000 --requests 3000", Map.of("get", "GET, data twice the caches")));
+          "--keys 10000 --requests 3000", Map.of()));
 
   String arguments(boolean trial) {
     return benchmark + " " + (trial ? trialSize : size);

@@ -15,6 +15,8 @@ import java.util.stream.Stream;
 /** Metrics of all rounds, as text, tables, JSON and an HTML page. Compares the first engine with each other one. */
 final class Report {
   static final String RATE = "opsPerSecond";
+  static final String P99_COLUMN = "p99 of each, ms";
+  private static final String P99 = "p99Micros";
 
   /**
    * Column of the page.
@@ -25,7 +27,7 @@ final class Report {
 
   private static final List<Column> COLUMNS = List.of(new Column("operations / s", RATE, 1),
       new Column("p50, µs", "p50Micros", 1),
-      new Column("p99, µs", "p99Micros", 1),
+      new Column("p99, µs", P99, 1),
       new Column("p99.9, µs", "p999Micros", 1), new Column("processor, µs", "cpuMicrosPerOp", 1),
       new Column("written per user byte", "writtenPerUserByte", 1),
       new Column("disk per live byte", "diskPerLiveByte", 1), new Column("memory, MB", "peakRssBytes", 1e6),
@@ -80,11 +82,14 @@ final class Report {
         .map(Table::markdown).collect(Collectors.joining("\n"));
   }
 
-  /** Returns the rates and their ratios, for the rows in which a peer has a rate. */
+  /** Returns the rates, their ratios and any p99 latencies, for the rows in which a peer has a rate. */
   Table rates() {
     var header = new ArrayList<>(List.of("row"));
     for (String engine : engines) header.add(titles.getOrDefault(engine, engine));
     for (String peer : peers()) header.add(peers().size() == 1 ? "ratio" : "ratio to " + peer);
+    boolean hasLatencies = metricsByRow.keySet().stream()
+        .anyMatch(row -> !values(row, engines.getFirst(), P99).isEmpty());
+    if (hasLatencies) header.add(P99_COLUMN);
     var table = new Table(header);
     for (String row : metricsByRow.keySet()) {
       if (peers().stream().allMatch(peer -> values(row, peer, RATE).isEmpty())) continue;
@@ -92,9 +97,15 @@ final class Report {
       var cells = new ArrayList<>(List.of(row));
       for (String engine : engines) cells.add(rateAndSpread(row, engine));
       for (String peer : peers()) cells.add(Table.ratio(own, median(row, peer, RATE)));
+      if (hasLatencies) cells.add(p99Millis(row));
       table.rows().add(cells);
     }
     return table;
+  }
+
+  private String p99Millis(String row) {
+    return engines.stream().map(engine -> Table.figure(median(row, engine, P99) / 1000))
+        .collect(Collectors.joining(" / "));
   }
 
   /** The spread is the largest deviation of a round from the median. A single round has none. */
@@ -121,7 +132,7 @@ final class Report {
       text.append(
           String.format(
               Locale.ROOT, "  %s %s/s (p50 %.1f p99 %.1f%s us%s%s%s%s)", engine, amount(median(row, engine, RATE)),
-              median(row, engine, "p50Micros"), median(row, engine, "p99Micros"),
+              median(row, engine, "p50Micros"), median(row, engine, P99),
               optional(" p99.9 %.0f", median(row, engine, "p999Micros")),
               optional(", cpu %.2f us", median(row, engine, "cpuMicrosPerOp")),
               optional(", rss %.0f MB", median(row, engine, "peakRssBytes") / 1e6),

@@ -76,13 +76,13 @@ final class PublicationTest {
         before
         <!--bench:summary-->
 
-        | per second | compared | NoKV | other | ratio | table, its ratios |
-        |---|---|---|---|---|---|
-        | writes | NoKV / peer | 3 | 2 | 1.50 | `a` |
-        | writes | NoKV / peer | 1 | 2 | 0.50 | `b` |
-        | writes | NoKV / peer | 3 | 2 | 1.50 | `c` |
+        | workload | NoKV | compared with | NoKV's relative throughput | range over all workloads of this setup |
+        |---|---|---|---|---|
+        | writes | 3/s | peer: 2/s | 1.50× | 1.50 |
+        | writes | 1/s | peer: 2/s | 0.50× | 0.50 |
+        | writes | 3/s | peer: 2/s | 1.50× | 1.50 |
 
-        Medians ± the largest deviation of a round. `./nokv-bench publish TABLE` measures and rewrites a row.
+        Medians of the rounds of `./nokv-bench publish`. Above 1×, NoKV is faster.
         `a`, `c`: Commit new.
         `b`: Commit old.
 
@@ -100,7 +100,25 @@ final class PublicationTest {
     });
     var pages = publication(block("summary"));
     pages.publish(TABLES, "new", _ -> report.markdown());
-    assertTrue(pages.readme().read("summary").contains("| 3.00 | `a` 0.06–12.00 |"));
+    assertTrue(pages.readme().read("summary").contains("| 3.00× | 0.06 to 12.00 |"));
+  }
+
+  @Test
+  void measuredLatenciesReachBothPages() throws Exception {
+    Report report = report(3, 1);
+    report.add("set", "nokv", Map.of("p99Micros", 2500.0));
+    report.add("set", "peer", Map.of("p99Micros", 12.0));
+    var pages = publication(block("summary"));
+    pages.publish(TABLES, "new", _ -> report.markdown());
+    assertTrue(pages.manual().read("a").contains("| 3.00 | 2.5 / 0.012 |"));
+    assertTrue(pages.readme().read("summary").contains("| 3/s, p99 2.5 ms | peer: 1/s, p99 0.012 ms |"));
+  }
+
+  @Test
+  void theReadmeAgreesWithTheManual() throws IOException {
+    var pages = new Publication(new Page(Path.of("../docs/internals/benchmarks.md")), new Page(Path.of("../README.md")),
+        PublishedTable.ALL);
+    assertEquals(pages.summary().strip(), pages.readme().read("summary"));
   }
 
   @Test
