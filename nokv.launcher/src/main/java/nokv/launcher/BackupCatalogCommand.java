@@ -31,7 +31,7 @@ final class BackupCatalogCommand extends AbstractNodeCommand {
   /** Returns the command {@code backup} with both subcommands. */
   static CommandLine addTo(BackupCommand backup, PluginRegistry plugins) {
     return new CommandLine(backup)
-        .addSubcommand("list", create(plugins, "Lists backups, and the moments that can be restored from them."))
+        .addSubcommand("list", create(plugins, "Lists backups, and the time ranges that can be restored from them."))
         .addSubcommand(VERIFY,
             create(plugins, "Reads every block of backups. Exits with 1 if one cannot be restored."));
   }

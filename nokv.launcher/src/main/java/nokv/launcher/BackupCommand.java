@@ -29,8 +29,8 @@ import picocli.CommandLine.Option;
  * it, so that the backup does not load the node. A cluster is read by a client at one timestamp.
  */
 @Command(name = "backup",
-    description = "Backs up an embedded node, running or stopped, or a running cluster to a directory or a bucket, "
-        + "from which restore can recreate it.")
+    description = "Takes a full, incremental or continuous backup, to a directory or an S3 bucket. Works on a single "
+          + "node, running or stopped, and on a running cluster.")
 final class BackupCommand extends AbstractNodeCommand {
   @Option(names = "--to", paramLabel = "DIR",
       description = "Target directory or s3://BUCKET/PREFIX; must be empty or not exist. Required.")
@@ -43,13 +43,12 @@ final class BackupCommand extends AbstractNodeCommand {
       description = "Maximum number of bytes written or uploaded per second, such as 20MiB. Default: no limit.")
   private @Nullable String rate;
   @Option(names = "--follow",
-      description = "Continues: adds a backup of the changes to the directory every minute, until it is stopped. "
-          + "restore --at then finds the state at any moment. Started again with the same directory, it continues "
-          + "there.")
+      description = "Continuous backup, for point-in-time recovery with restore --at: adds an incremental backup "
+          + "every minute until it is stopped. Resumes an existing series in the same directory.")
   private boolean follow;
   @Option(names = "--keep", paramLabel = "TIME",
-      description = "Deletes the backups of the series that no moment of this last time needs, such as 14d. Without "
-          + "--follow, adds one backup to the series and ends.")
+      description = "Retention period, such as 14d: keeps every point in this period restorable, and deletes older "
+          + "backups of the series. Without --follow, adds one backup to the series and exits.")
   private @Nullable String keep;
 
   @SuppressWarnings("NullAway.Init")

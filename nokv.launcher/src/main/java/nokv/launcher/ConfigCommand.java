@@ -28,7 +28,7 @@ final class ConfigCommand {
 
   static CommandSpec create(PluginRegistry plugins) {
     CommandSpec config = CommandSpec.create().name("config");
-    config.usageMessage().description("Checks or shows a topology file.");
+    config.usageMessage().description("Validates or shows a config file.");
     config.addSubcommand("validate",
         leaf(plugins, "Validates the file and lists all errors.", ConfigCommand::validate));
     config.addSubcommand("show", leaf(plugins, "Shows every value and its origin: file and line, option, environment "
@@ -72,7 +72,7 @@ final class ConfigCommand {
     spec.addMixin("node", CommandSpec.forAnnotatedObject(options));
     spec.addOption(OptionSpec.builder("--json").type(boolean.class).arity("0").description("Prints JSON.").build());
     spec.addPositional(PositionalParamSpec.builder().index("0").arity("0..1").type(Path.class).paramLabel("FILE")
-        .description("The topology file; the same as --config FILE.").build());
+        .description("The config file; the same as --config FILE.").build());
     return spec;
   }
 

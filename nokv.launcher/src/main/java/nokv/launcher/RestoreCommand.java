@@ -22,9 +22,9 @@ final class RestoreCommand extends AbstractNodeCommand {
       description = "Directories or s3://BUCKET/PREFIX: a series, or the full backup and then the incremental ones.")
   private List<String> backups;
   @Option(names = "--at", paramLabel = "TIME",
-      description = "Restores the state at this moment: a time such as 2026-05-31T14:05:00Z or as date prints it, by "
-          + "default in the time zone of this machine, or a version. It must be after the full backup and before the "
-          + "end of the last one. Default: the end.")
+      description = "Point-in-time recovery: restores the state at a version, or at a time such as "
+          + "2026-05-31T14:05:00Z or as date prints it, by default in this machine's time zone. The point must lie "
+          + "between the ends of the full backup and of the last backup. Default: the latest state.")
   private @Nullable String at;
 
   @SuppressWarnings("NullAway.Init")

@@ -13,15 +13,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 @Command(name = "serve",
-    description = "Runs a node until the process is stopped: an embedded node with its frontends or, with "
-        + "--store-id, one store of a cluster.")
+    description = "Runs a single server or, with --store-id, one store of a cluster, until the process is stopped.")
 final class ServeCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin
   private final NodeOptions options;
   @Option(names = "--trusted-network",
-      description = "With --members: listens beyond loopback although a port has no protection, so that every machine "
-          + "that reaches it can read and write all data.")
+      description = "With --members: allows network ports without a password or mutual TLS. Every machine that "
+          + "reaches such a port can read and write all data.")
   private boolean trustedNetwork;
 
   ServeCommand(PluginRegistry plugins, NodeOptions options) {

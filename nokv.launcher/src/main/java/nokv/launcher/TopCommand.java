@@ -18,8 +18,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 @Command(name = "top",
-    description = "Shows what a running node does at the moment: operations, latencies, disk, clients and hot keys. "
-        + "On a terminal it is repeated until Ctrl-C, otherwise printed once.")
+    description = "Shows a running node's throughput, latency, disk, clients and hot keys. On a terminal it "
+          + "refreshes until Ctrl-C; otherwise it prints once.")
 final class TopCommand extends AbstractNodeCommand {
   private static final String CLEAR_SCREEN = "\033[H\033[2J";
 
@@ -54,7 +54,7 @@ final class TopCommand extends AbstractNodeCommand {
       new Figure("clients", "sent bytes/s", Kind.RATE, "resp", "bytes_out"));
 
   @Option(names = "--interval", paramLabel = "DURATION", defaultValue = "1s",
-      description = "Time over which the rates are measured. Default: 1s.")
+      description = "Interval over which throughput is measured. Default: 1s.")
   private String interval = "1s";
   @Option(names = "--json", description = "Prints JSON, once.")
   private boolean json;

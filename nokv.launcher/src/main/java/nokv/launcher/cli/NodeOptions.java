@@ -20,7 +20,7 @@ public final class NodeOptions {
   private static final String PARENT_OPTION = "NOKV_PARENT_OPTION_";
 
   @Option(names = "--config", paramLabel = "FILE",
-      description = "Topology file, HOCON or JSON. Default: an embedded node with default options.")
+      description = "Config file, HOCON or JSON. Default: a single node with default options.")
   public @Nullable Path config;
 
   @Option(names = "--members", paramLabel = "HOST[:PORT],...",

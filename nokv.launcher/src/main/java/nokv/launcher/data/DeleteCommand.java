@@ -7,7 +7,7 @@ import nokv.api.WriteBatch;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "delete", description = "Deletes keys, all of them or, on failure, none. A missing key is no error.")
+@Command(name = "delete", description = "Deletes keys atomically. A missing key is not an error.")
 final class DeleteCommand extends AbstractDataCommand {
   @Parameters(arity = "1..*", paramLabel = "KEY", description = "The keys: text, hex:… or base64:….")
   private List<String> keys = new ArrayList<>();

@@ -10,7 +10,7 @@ final class RangeOptions {
   private String prefix = "";
   @Option(names = "--start", paramLabel = "KEY", defaultValue = "", description = "First key.")
   private String start = "";
-  @Option(names = "--end", paramLabel = "KEY", defaultValue = "", description = "Key before which the range ends.")
+  @Option(names = "--end", paramLabel = "KEY", defaultValue = "", description = "End of the range, exclusive.")
   private String end = "";
 
   /** The chosen keys of a family or map. */

@@ -17,7 +17,7 @@ final class ScanCommand extends AbstractDataCommand {
   @Mixin
   private final VersionOption at = new VersionOption();
   @Option(names = "--limit", paramLabel = "N", defaultValue = "0",
-      description = "Greatest number of entries. Default: all.")
+      description = "Maximum number of entries. Default: all.")
   private long limit;
   @Option(names = "--reverse", description = "Begins with the last key.")
   private boolean reverse;

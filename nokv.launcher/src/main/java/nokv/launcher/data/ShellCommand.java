@@ -12,8 +12,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 @Command(name = "shell",
-    description = "Reads commands on the data from a prompt or, line by line, from another program: get, put, delete, "
-        + "scan, count, watch, feed, and begin, commit and rollback for transactions.")
+    description = "Opens an interactive shell, or reads a script from standard input. Commands: get, put, delete, "
+          + "scan, count, watch, feed, and begin, commit and rollback for transactions.")
 final class ShellCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin

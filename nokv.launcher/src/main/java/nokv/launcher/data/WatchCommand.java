@@ -23,14 +23,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 @Command(name = "watch",
-    description = "Prints committed changes, one a line, until Ctrl-C. In a directory that no node serves nothing "
-        + "changes, so the command ends after the last change.")
+    description = "Change data capture: prints committed changes, one per line, until Ctrl-C. On a stopped node, "
+          + "exits after the last change.")
 final class WatchCommand extends AbstractDataCommand {
   @Mixin
   private final RangeOptions range = new RangeOptions();
   @Option(names = "--feed", paramLabel = "NAME",
-      description = "Continues where the last watch with this name ended. The store keeps the position and what "
-          + "follows it. A new feed begins with the stored entries.")
+      description = "Resumes the feed with this name. The store keeps the feed's position and all later changes. A "
+          + "new feed begins with the stored entries.")
   private @Nullable String feed;
   @Option(names = "--from", paramLabel = "VERSION",
       description = "Begins after this version, as --json shows it, or time; 0 = with the stored entries, now = "
@@ -39,7 +39,7 @@ final class WatchCommand extends AbstractDataCommand {
   @Option(names = "--previous", description = "Adds the value before each change, which costs a read.")
   private boolean previous;
   @Option(names = "--limit", paramLabel = "N", defaultValue = "0",
-      description = "Ends after this many changes. A feed ends after the whole batch that has the last of them.")
+      description = "Exits after this many changes. With --feed, finishes the current batch first.")
   private long limit;
 
   WatchCommand(SessionSource source) {

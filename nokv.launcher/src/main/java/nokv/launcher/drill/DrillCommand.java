@@ -34,14 +34,14 @@ public final class DrillCommand {
     CommandSpec spec = CommandSpec.wrapWithoutInspection(run).name("drill");
     holder[0] = spec;
     spec.usageMessage()
-        .description("Starts a scratch cluster, makes its parts fail while clients write, and shows what these "
-            + "noticed. Exit code 1 if an acknowledged write was lost. Takes a minute or two and 2 GiB of memory, and "
-            + "removes everything afterwards.");
+        .description("Tests failover: starts a temporary cluster, injects failures while clients write, and reports "
+          + "the downtime. Exits with 1 if an acknowledged write was lost. Takes a minute or two and 2 GiB of "
+          + "memory, and removes everything afterwards.");
     spec.addOption(OptionSpec.builder(WORKDIR).type(Path.class).paramLabel("DIR")
-        .description("Directory for the data; must not exist. Default: a new one for temporary files.").build());
+        .description("Data directory; must not exist. Default: a new temporary directory.").build());
     spec.addOption(OptionSpec.builder(UPGRADE_FROM).type(Path.class).paramLabel("DIR")
-        .description("Directory of another release. The cluster starts with it, and instead of failing, one process "
-            + "after the other is replaced by this release.")
+        .description("Tests a rolling upgrade from the release in this directory to this release, instead of "
+          + "injecting failures.")
         .build());
     spec.addOption(OptionSpec.builder(IN_STORES).type(boolean.class).arity("0")
         .description("Uses three equal stores that serve Redis, with their leaders together. An upgrade begins with a "
@@ -53,7 +53,7 @@ public final class DrillCommand {
         .build());
     spec.addOption(OptionSpec.builder(COUNT).type(Integer.class).paramLabel("N")
         .description(
-            "With " + JOBS + ": kills the primary N times, at most " + MAX_COUNT + ", and switches it as often "
+            "With " + JOBS + ": kills the primary N times, at most " + MAX_COUNT + ", and fails over as often "
                 + "by FAILOVER and by SIGTERM. Takes about 20 s times N.")
         .build());
     return spec;

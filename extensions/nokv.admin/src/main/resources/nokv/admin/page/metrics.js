@@ -8,7 +8,7 @@ import {bytes, bytesPerSecond, count, duration, micros, perSecond, ratio} from '
  */
 export const CHARTS = [
   [
-    'Commands',
+    'Throughput of commands',
     perSecond,
     [
       ['commands', 'resp.commands', true],
@@ -50,7 +50,7 @@ export const CHARTS = [
     ]
   ],
   [
-    'Duration of syncs',
+    'Fsync latency',
     micros,
     [
       ['p50', 'disk.sync_latency.p50'],

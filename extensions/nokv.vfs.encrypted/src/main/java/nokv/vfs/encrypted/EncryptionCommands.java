@@ -29,7 +29,8 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
         Command.readOnly("encryption status", "Counts the files of a directory by master key, and lists plain ones.",
             context -> run(context, EncryptionCommands::status)).onStoppedNode(),
         change("convert", "Encrypts the directory of a stopped node, or a backup.", Conversion::encrypt),
-        change("rekey", "Wraps the data keys of a stopped node, or of a backup, with the current master key.",
+        change("rekey", "Key rotation: re-encrypts the data keys of a stopped node or a backup with the current "
+          + "master key.",
             Conversion::rekey),
         change("remove", "Decrypts the directory of a stopped node, or a backup.", Conversion::decrypt));
   }
