@@ -42,7 +42,8 @@ record PublishedTable(String name, int seconds, String benchmark, String size, S
       new PublishedTable("mvstore", 60, "--engines nokv,mvstore --rows seek10:written,readrandom:1", "--scale 0.5",
           ENGINE_TRIAL, Map.of()),
       new PublishedTable("etcd", 160, "cluster --rows put:1,put:64,get:1,get:64", "--rounds 3 --warm-up 15 --settle 80",
-          "--rounds 2 --seconds 0.2 --warm-up 0.5 --settle 0", Map.of("put:64", "Durable puts from Java, 64 in flight: three servers each")),
+          "--rounds 2 --seconds 0.2 --warm-up 0.5 --settle 0",
+          Map.of("put:64", "Durable puts from Java, 64 in flight: three servers each")),
       new PublishedTable("kvrocks", 140, "beyond-memory --value-bytes 500", "--keys 2000000 --requests 100000",
           "--keys 10000 --requests 3000", Map.of()));
 

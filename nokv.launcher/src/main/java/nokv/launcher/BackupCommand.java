@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
  */
 @Command(name = "backup",
     description = "Takes a full, incremental or continuous backup, to a directory or an S3 bucket. Works on a single "
-          + "node, running or stopped, and on a running cluster.")
+        + "node, running or stopped, and on a running cluster.")
 final class BackupCommand extends AbstractNodeCommand {
   @Option(names = "--to", paramLabel = "DIR",
       description = "Target directory or s3://BUCKET/PREFIX; must be empty or not exist. Required.")

@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
 
 /** Runs the command of the service {@code standby}, whether the standby is running or stopped. */
 @Command(name = "promote", description = "Fails over to a standby: makes it writable, and stops its replication "
-          + "permanently. First fetches the last changes, if the source responds.")
+    + "permanently. First fetches the last changes, if the source responds.")
 final class PromoteCommand extends AbstractNodeCommand {
   private static final String NAME = "standby promote";
   private static final String IF_CURRENT = "if-current";

@@ -19,7 +19,7 @@ import picocli.CommandLine.Option;
 
 @Command(name = "top",
     description = "Shows a running node's throughput, latency, disk, clients and hot keys. On a terminal it "
-          + "refreshes until Ctrl-C; otherwise it prints once.")
+        + "refreshes until Ctrl-C; otherwise it prints once.")
 final class TopCommand extends AbstractNodeCommand {
   private static final String CLEAR_SCREEN = "\033[H\033[2J";
 

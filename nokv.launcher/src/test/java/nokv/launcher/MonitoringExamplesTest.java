@@ -58,6 +58,12 @@ final class MonitoringExamplesTest {
   }
 
   @Test
+  void thePageListsEveryAlert() throws IOException {
+    Pattern.compile("- alert: (\\w+)").matcher(Files.readString(EXAMPLES.resolve("nokv-alerts.yml"))).results()
+        .forEach(alert -> assertTrue(page.contains("`" + alert.group(1) + "`"), alert.group(1)));
+  }
+
+  @Test
   void theDashboardShowsKnownMetricsOfAnyDataSource() throws IOException {
     String json = Files.readString(EXAMPLES.resolve("nokv-dashboard.json"));
     checkSeries(json);

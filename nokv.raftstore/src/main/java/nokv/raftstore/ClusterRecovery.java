@@ -48,8 +48,8 @@ import org.jspecify.annotations.Nullable;
 /** Turns the last remaining store into a new cluster, after a majority of the stores was lost for good. */
 public final class ClusterRecovery {
   private static final String DOC = "Forces a new cluster from a stopped store, after the quorum was lost "
-          + "permanently. Keeps all data that the store has applied or logged; later writes are lost. Other stores "
-          + "join with empty directories.";
+      + "permanently. Keeps all data that the store has applied or logged; later writes are lost. Other stores "
+      + "join with empty directories.";
 
   static final List<Command> COMMANDS = List
       .of(new Command("recover", DOC, false, List.of(), ClusterRecovery::run).onStoppedNode());

@@ -13,7 +13,7 @@ import picocli.CommandLine.Spec;
 
 @Command(name = "shell",
     description = "Opens an interactive shell, or reads a script from standard input. Commands: get, put, delete, "
-          + "scan, count, watch, feed, and begin, commit and rollback for transactions.")
+        + "scan, count, watch, feed, and begin, commit and rollback for transactions.")
 final class ShellCommand implements Callable<Integer> {
   private final PluginRegistry plugins;
   @Mixin

@@ -24,7 +24,7 @@ import picocli.CommandLine.Option;
 
 @Command(name = "watch",
     description = "Change data capture: prints committed changes, one per line, until Ctrl-C. On a stopped node, "
-          + "exits after the last change.")
+        + "exits after the last change.")
 final class WatchCommand extends AbstractDataCommand {
   @Mixin
   private final RangeOptions range = new RangeOptions();

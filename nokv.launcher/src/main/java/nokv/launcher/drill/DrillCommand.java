@@ -35,13 +35,13 @@ public final class DrillCommand {
     holder[0] = spec;
     spec.usageMessage()
         .description("Tests failover: starts a temporary cluster, injects failures while clients write, and reports "
-          + "the downtime. Exits with 1 if an acknowledged write was lost. Takes a minute or two and 2 GiB of "
-          + "memory, and removes everything afterwards.");
+            + "the downtime. Exits with 1 if an acknowledged write was lost. Takes a minute or two and 2 GiB of "
+            + "memory, and removes everything afterwards.");
     spec.addOption(OptionSpec.builder(WORKDIR).type(Path.class).paramLabel("DIR")
         .description("Data directory; must not exist. Default: a new temporary directory.").build());
     spec.addOption(OptionSpec.builder(UPGRADE_FROM).type(Path.class).paramLabel("DIR")
         .description("Tests a rolling upgrade from the release in this directory to this release, instead of "
-          + "injecting failures.")
+            + "injecting failures.")
         .build());
     spec.addOption(OptionSpec.builder(IN_STORES).type(boolean.class).arity("0")
         .description("Uses three equal stores that serve Redis, with their leaders together. An upgrade begins with a "

@@ -221,7 +221,8 @@ final class CuckooFilter extends Filter {
 
   /** Reads Redis's encoding, and adds the bytes of each layer to {@code contents}. */
   static CuckooFilter restore(DumpInput in, int version, List<byte[]> contents) {
-    require(version == DumpFormat.VERSION, "ERR encoding version " + version + " is not supported; save it with a newer Redis");
+    require(version == DumpFormat.VERSION,
+        "ERR encoding version " + version + " is not supported; save it with a newer Redis");
     long layers = in.readLong();
     long buckets = in.readLong();
     long items = in.readLong();

@@ -30,7 +30,7 @@ record EncryptionCommands(EncryptedVfsProvider provider) {
             context -> run(context, EncryptionCommands::status)).onStoppedNode(),
         change("convert", "Encrypts the directory of a stopped node, or a backup.", Conversion::encrypt),
         change("rekey", "Key rotation: re-encrypts the data keys of a stopped node or a backup with the current "
-          + "master key.",
+            + "master key.",
             Conversion::rekey),
         change("remove", "Decrypts the directory of a stopped node, or a backup.", Conversion::decrypt));
   }
