@@ -36,7 +36,6 @@ public final class SimulatedCalls {
         new CallSite(server + "RespFrontend", "<init>", "listen", "listen"),
         new CallSite(server + "gateways.LinkManager", "open", "clientChannel", "clientChannel"),
         new CallSite(server + "gateways.GatewayAuthentication", "randomBytes", "nextBytes", "nextBytes"),
-        new CallSite(server + "gateways.KeyTurns$Turn", "awaitOlderClaims", "join", "join"),
         new CallSite("protocol.resp.commands.acl.Acl", "refresh", "execute", "skip"),
         new CallSite(data + "ElementReader", "await", "get", "get"),
         new CallSite("spi.txn.Stages", "await", "join", "join")));

@@ -1,15 +1,11 @@
 package nokv.spi.txn;
 
 import java.util.ArrayDeque;
-import java.util.concurrent.CompletableFuture;
-import nokv.api.Snapshot;
-import nokv.api.Transaction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Work that an event loop does with a store across a network. The blocking methods of the store return what this
- * process has at hand, and abandon the work instead of waiting. The messages that the work causes leave together at its
- * end. Confined to one thread.
+ * Work that an event loop does with a store across a network. The messages that the work causes leave together at
+ * its end, or before it waits. Confined to one thread.
  *
  * <p>Preview: this class may change in a later release.
  */
@@ -36,7 +32,9 @@ public final class LoopScope {
    * Sets what happens from now on when the work would wait.
    *
    * @param action throws; null = the work waits, after its messages have left
+   * @deprecated use the asynchronous methods of the store on an event loop
    */
+  @Deprecated
   public void insteadOfWaiting(@Nullable Runnable action) {
     abandon = action;
   }
@@ -61,20 +59,11 @@ public final class LoopScope {
   }
 
   /** Called before a thread waits for a result. */
-  static void beforeWait(CompletableFuture<?> result) {
+  static void beforeWait() {
     if (!CURRENT.isBound()) return;
     LoopScope scope = CURRENT.get();
-    if (scope.abandon != null) {
-      var _ = result.thenAccept(LoopScope::release);
-      scope.abandon.run();
-    }
+    if (scope.abandon != null) scope.abandon.run();
     scope.runDeferred();
-  }
-
-  /** An abandoned snapshot or transaction would hold old versions for good. */
-  private static void release(@Nullable Object result) {
-    if (result instanceof Snapshot snapshot) snapshot.close();
-    else if (result instanceof Transaction transaction) transaction.close();
   }
 
   private void runDeferred() {

@@ -7,6 +7,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
+import nokv.api.Snapshot;
+import nokv.api.Transaction;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +45,7 @@ public final class Stages {
   }
 
   /**
-   * Waits for a stage, unless a {@link LoopScope} abandons the work. Only for blocking methods.
+   * Waits for a stage, unless the thread must not wait. Only for blocking methods.
    *
    * @param stage the stage
    * @param <T> type of the result
@@ -50,7 +54,7 @@ public final class Stages {
    */
   public static <T> T await(CompletionStage<T> stage) {
     CompletableFuture<T> result = stage.toCompletableFuture();
-    if (!result.isDone()) LoopScope.beforeWait(result);
+    if (!result.isDone()) beforeWait(result);
     try {
       return result.join();
     } catch (CompletionException e) {
@@ -60,6 +64,22 @@ public final class Stages {
         case Throwable other -> throw e;
       }
     }
+  }
+
+  private static void beforeWait(CompletableFuture<?> result) {
+    try {
+      if (MemoryOnly.isActive()) throw new MissException(result);
+      LoopScope.beforeWait();
+    } catch (RuntimeException abandoned) {
+      var _ = result.thenAccept(Stages::release);
+      throw abandoned;
+    }
+  }
+
+  /** An abandoned snapshot or transaction would hold old versions for good. */
+  private static void release(@Nullable Object result) {
+    if (result instanceof Snapshot snapshot) snapshot.close();
+    else if (result instanceof Transaction transaction) transaction.close();
   }
 
   /**

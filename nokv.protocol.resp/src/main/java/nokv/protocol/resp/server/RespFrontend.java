@@ -57,12 +57,11 @@ import nokv.protocol.resp.server.execution.ClientPause;
 import nokv.protocol.resp.server.execution.CommandBatch;
 import nokv.protocol.resp.server.execution.CommandPreprocessor;
 import nokv.protocol.resp.server.execution.CommandRunner;
-import nokv.protocol.resp.server.execution.GatewayScheduler;
-import nokv.protocol.resp.server.execution.NodeScheduler;
 import nokv.protocol.resp.server.execution.OperatorQueries;
 import nokv.protocol.resp.server.execution.PipelineExecutor;
 import nokv.protocol.resp.server.execution.ReadExecutor;
 import nokv.protocol.resp.server.execution.ScriptCommandRunner;
+import nokv.protocol.resp.server.execution.StoreLocation;
 import nokv.protocol.resp.server.execution.WriteExecutor;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
 import nokv.protocol.resp.server.gateways.GatewayModules;
@@ -84,9 +83,6 @@ import nokv.spi.PeriodicTask;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.Timer;
 import nokv.spi.standby.StandbyStore;
-import nokv.spi.txn.BatchReader;
-import nokv.spi.txn.Primary;
-import nokv.spi.txn.RegionLookup;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -232,18 +228,15 @@ public final class RespFrontend implements ProtocolFrontend {
         });
     final CommitListener expiredFields = changes -> metrics.expiredFields.inc(changes.expiredFields());
     final @Nullable ElementCache elements = sharedStore ? new ElementCache() : null;
-    final WriteExecutor writes = sharedStore
-        ? new GatewayScheduler(environment, blocked, links.turns(),
-            unguarded().unwrap(RegionLookup.class).orElse(key -> 0), store instanceof BatchReader, this::newBatch,
-            evictor::lags)
-        : new NodeScheduler(environment, blocked, newBatch(), evictor::lags);
-    final PipelineExecutor executor = new PipelineExecutor(context, store, direct, RespFrontend.this::newKeyspace,
-        pause, new ReadExecutor(runner, clients.memory), writes, unguarded().unwrap(Primary.class).orElse(null));
+    final StoreLocation location = new StoreLocation(store, unguarded(), sharedStore);
+    final WriteExecutor writes = new WriteExecutor(location, runner, blocked, links.turns(), this::newBatch,
+        evictor::lags);
+    final PipelineExecutor executor = new PipelineExecutor(context, location, direct, RespFrontend.this::newKeyspace,
+        pause, new ReadExecutor(runner, clients.memory), writes);
 
     private CommandBatch newBatch() {
-      return new CommandBatch(context, store,
-          newKeyspace(List.of(replication.newFeed(), expiredFields, evictor, reclaim)), elements, blocked, runner,
-          clients.memory, metrics);
+      return new CommandBatch(location, newKeyspace(List.of(replication.newFeed(), expiredFields, evictor, reclaim)),
+          elements, blocked, runner, clients.memory);
     }
 
     private Keyspace newImportKeyspace() {

@@ -16,6 +16,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
@@ -35,8 +36,9 @@ import nokv.history.HotKeyWorkload;
 import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.commit.BatchWriter;
 import nokv.spi.txn.BatchReader;
-import nokv.spi.txn.RequestDeadline;
+import nokv.spi.txn.RegionLookup;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
@@ -56,15 +58,9 @@ final class GatewayBatchTest {
   private final CountDownLatch released = new CountDownLatch(1);
   private final Set<Object> writers = ConcurrentHashMap.newKeySet();
   private final List<RawClient> clients = new ArrayList<>();
-  private final AtomicInteger tentativeCommits = new AtomicInteger();
-  private volatile boolean refusesTentative;
-  private final TestServer gateway = TestServer.gatewayOn(InterceptedStore.withRegions(store, this::holdWriters));
+  private TestServer gateway = TestServer.gatewayOn(InterceptedStore.withRegions(store, this::holdWriters));
 
   private void holdWriters(Reader target, String method, ColumnFamily family, byte[] key) throws InterruptedException {
-    if (method.equals("writeAsync") && RequestDeadline.current() instanceof RequestDeadline own && own.isTentative()) {
-      tentativeCommits.incrementAndGet();
-      if (refusesTentative) throw new UnavailableException("a region has no leader");
-    }
     if (!method.equals("put") || !family.equals(ColumnFamily.REDIS)) return;
     if (key[0] == 's' && key[1] == '!') throw new UnavailableException("no answer for this key");
     writers.add(target);
@@ -109,19 +105,45 @@ final class GatewayBatchTest {
     assertEquals(2, writers.size());
   }
 
-  /** A FLUSHALL holds the writes until all of them wait. */
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void writesOverDifferentRegionsShareATentativeCommitOrRunAlone(boolean succeeds) throws Exception {
-    refusesTentative = !succeeds;
-    send("INCR s");
+  /** A FLUSHALL holds the writes until all of them wait. The store refuses the one with three keys. */
+  @Test
+  void blindWritesOverDifferentRegionsShareOneCallAndHaveTheirOwnOutcomes() throws Exception {
+    var sizes = new ConcurrentLinkedQueue<Integer>();
+    final class Cluster extends InterceptedStore implements BatchReader, BatchWriter, RegionLookup {
+      Cluster() {
+        super(store, GatewayBatchTest.this::holdWriters);
+      }
+
+      @Override
+      public long regionOf(byte[] key) {
+        return key[0];
+      }
+
+      @Override
+      public List<CompletionStage<byte[]>> getEach(ColumnFamily family, List<byte[]> keys) {
+        return keys.stream().map(key -> getAsync(family, key)).toList();
+      }
+
+      @Override
+      public List<CompletionStage<Long>> writeEach(List<BatchWriter.Commit> commits) {
+        sizes.add(commits.size());
+        return commits.stream().map(each -> each.writes().size() == 3
+            ? CompletableFuture.<Long>failedStage(new UnavailableException("a region has no leader"))
+            : writeAsync(each.writes())).toList();
+      }
+    }
+    gateway.close();
+    gateway = TestServer.gatewayOn(new Cluster());
+    send("EVAL \"redis.call('incr', KEYS[1])\" 1 s");
     held.await();
     send("FLUSHALL");
-    var writes = List.of(send("MSET a 1 b 1"), send("MSET c 1 d 1"), send("MSET e 1 f 1"));
+    var writes = List.of(send("MSET a 1 b 1"), send("MSET c 1 d 1"));
+    RawClient refused = send("MSET e 1 f 1 g 1");
     released.countDown();
     for (RawClient write : writes) assertEquals("+OK\r\n", write.reply());
-    assertEquals(":6\r\n", call("EXISTS a b c d e f"));
-    assertEquals(1, tentativeCommits.get());
+    assertTrue(refused.reply().startsWith("-CLUSTERDOWN"));
+    assertEquals(":4\r\n", call("EXISTS a b c d e f g"));
+    assertEquals(List.of(3), List.copyOf(sizes));
   }
 
   @Test

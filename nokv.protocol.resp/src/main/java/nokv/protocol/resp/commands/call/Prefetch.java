@@ -63,8 +63,7 @@ public final class Prefetch {
   }
 
   private static void addElements(Request request, Reader reader, List<byte[]> encoded) {
-    if (request.transaction() != null)
-      for (Request each : request.transaction().requests) addElements(each, reader, encoded);
+    for (Request each : request.queued()) addElements(each, reader, encoded);
     Elements named = request.command() == null ? null : request.command().elements();
     if (named == null || request.args().length <= named.first) return;
     byte[][] args = request.args();

@@ -108,6 +108,11 @@ public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec
     return List.of("RO", "access");
   }
 
+  /** Returns true if the command may be abandoned at any read. Those that administer the server wait instead. */
+  public boolean mayStepAside() {
+    return !keySpecs.isEmpty() || has(Flag.PROMPT) || has(Flag.SHORT);
+  }
+
   // Key positions as COMMAND shows them for clients without support for key specifications
 
   private boolean hasSingleRange() {

@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.call;
 
+import java.util.List;
 import java.util.function.ObjIntConsumer;
 import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
@@ -57,17 +58,36 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
   public void forEachKey(ObjIntConsumer<byte[]> action) {
     if (command == null) return;
     for (int position : command.keys(args)) action.accept(args[position], db);
-    if (transaction != null) for (Request each : transaction.requests) each.forEachKey(action);
+    if (transaction != null) for (Request each : queued()) each.forEachKey(action);
+  }
+
+  /** Returns the requests of EXEC. WATCH has none: the event loop may still be adding to its transaction. */
+  List<Request> queued() {
+    return transaction != null && command != null && command.has(Flag.EXECUTES_QUEUE)
+        ? transaction.requests
+        : List.of();
+  }
+
+  /** Returns true if the request changes nothing but the keys that it declares, so that it can run beside others. */
+  public boolean isConfined() {
+    if (command == null || prepared != null) return true;
+    if (command.has(Flag.EXECUTES_QUEUE)) return queued().stream().allMatch(Request::isConfined);
+    return !command.has(Flag.SCRIPTING) && (command.mayStepAside() || access == Access.READ);
+  }
+
+  /** Returns true for a read that declares no keys and may take long, such as KEYS. */
+  public boolean readsAnyKeys() {
+    return access == Access.READ && command != null && !command.mayStepAside();
   }
 
   /** Returns true if the request writes whole databases. */
   public boolean sweeps() {
-    return access == Access.SWEEP || transaction != null && transaction.requests.stream().anyMatch(Request::sweeps);
+    return access == Access.SWEEP || transaction != null && queued().stream().anyMatch(Request::sweeps);
   }
 
   /** Returns true if the request executes a script or a function, also within a transaction. */
   public boolean runsScript() {
-    if (transaction != null && transaction.requests.stream().anyMatch(Request::runsScript)) return true;
+    if (transaction != null && queued().stream().anyMatch(Request::runsScript)) return true;
     return command != null && command.has(Flag.SCRIPTING) && !command.keySpecs().isEmpty();
   }
 

@@ -6,6 +6,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.WriteBatch;
+import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +53,9 @@ public final class ChangeSet {
   private final List<KeyRange> trimmed = new ArrayList<>();
   private @Nullable WrittenRecords records;
   private boolean recordsKeys;
+  private boolean recordsAllCommands;
+  /** Raised first by every method that records something, see {@link Keyspace#effects}. */
+  long effects;
   private long growthBytes;
   private long sampling = 1;
   private int expiredFields;
@@ -71,6 +75,7 @@ public final class ChangeSet {
 
   void begin() {
     open = true;
+    recordsAllCommands = false;
     actions.clear();
     changes.clear();
     commands.clear();
@@ -94,6 +99,7 @@ public final class ChangeSet {
 
   /** Runs an action after the commit, unless that fails, or immediately if no write is in progress. */
   public void afterCommit(Runnable action) {
+    effects++;
     if (open) actions.add(action);
     else action.run();
   }
@@ -126,6 +132,15 @@ public final class ChangeSet {
   /** Records all changed keys or, if this is off, only those of recorded commands. */
   public void recordKeys(boolean on) {
     recordsKeys = on;
+  }
+
+  /** Records the commands of this commit even without a listener: they take so long that one may come meanwhile. */
+  public void recordAllCommands() {
+    recordsAllCommands = true;
+  }
+
+  public boolean recordsAllCommands() {
+    return recordsAllCommands;
   }
 
   public boolean recordsKeys() {
@@ -173,6 +188,7 @@ public final class ChangeSet {
 
   /** @param value null = deleted */
   void add(StoreView view, byte[] encoded, byte @Nullable [] value, long expiryMillis) {
+    effects++;
     if (records != null) records.add(view.transaction, encoded, value, expiryMillis);
     if (dataSize.isMeasured()) measure(view, encoded, value);
   }
@@ -185,12 +201,19 @@ public final class ChangeSet {
     if (value != null) growthBytes += encoded.length + value.length;
     sampling = sampling * SAMPLING_MULTIPLIER + 1;
     if (sampling >>> 32 >= (1L << 32) / SAMPLED_WRITES) return;
-    byte[] old = view.reader.get(Keyspace.REDIS, encoded);
+    byte[] old;
+    try {
+      old = view.reader.get(Keyspace.REDIS, encoded);
+    } catch (MissException e) {
+      // Filters exclude most absent keys without a read. A sample is not worth a wait, so its size is guessed.
+      old = value == null ? new byte[0] : value;
+    }
     if (old != null) growthBytes -= SAMPLED_WRITES * ((long) encoded.length + old.length);
   }
 
   /** @param record null = the key is deleted */
   void addKey(StoreView view, int database, byte[] key, byte @Nullable [] record, long expiryMillis) {
+    effects++;
     if (!recording && !recordsKeys) return;
     changes.add(record != null && Metadata.hasExpiringFields(record)
         ? new Change(database, key, Metadata.expiryMillis(new Entry(key, record, 0, expiryMillis)),
@@ -202,22 +225,26 @@ public final class ChangeSet {
 
   /** @param command makes the last change of a module's value at a replica; null = none is known */
   void addReplicaCommand(Keyspace keys, byte[] key, @Nullable List<byte[]> command) {
+    effects++;
     if (records != null) records.addCommand(keys.metadataKey(key), command);
   }
 
   /** Records the write of a record outside the keyspace; null = deleted. */
   void addSystemRecord(StoreView view, byte[] key, byte @Nullable [] record) {
+    effects++;
     if (records != null) records.addSystemRecord(key, view.reader.get(ColumnFamily.REDIS_SYSTEM, key) != null, record);
   }
 
   /** Records that all keys of a database are deleted; -1 = of all databases. */
   void addFlush(int database) {
+    effects++;
     flushedDatabase = database;
     if (records != null) records.addFlush(database);
   }
 
   /** Counts the bytes of records that a flush deletes; {@link Long#MAX_VALUE} = all. */
   void addDeletedBytes(long bytes) {
+    effects++;
     if (dataSize.isMeasured()) growthBytes -= Math.min(bytes, dataSize.bytes());
   }
 
@@ -232,27 +259,32 @@ public final class ChangeSet {
    * @param copy null = replicas get the new value as its dump
    */
   void addCopy(WrittenRecords.@Nullable Copy copy, long addedBytes) {
+    effects++;
     if (records != null && copy != null) records.addCopy(copy);
     if (dataSize.isMeasured()) growthBytes += addedBytes;
   }
 
   /** Records that a key becomes a {@link StagedValue}. Replicas need a new copy then. */
   void addUnrecordedValue(long addedBytes) {
+    effects++;
     records = null;
     afterCommit(this::outcomeUnknown);
     if (dataSize.isMeasured()) growthBytes += addedBytes;
   }
 
   public void addExpiredFields(int count) {
+    effects++;
     expiredFields += count;
   }
 
   /** @param elements of one collection, to which no key refers after the commit */
   void addOrphans(List<KeyRange> elements) {
+    effects++;
     orphans.add(elements);
   }
 
   void addTrimmed(KeyRange records) {
+    effects++;
     trimmed.add(records);
   }
 
@@ -282,6 +314,7 @@ public final class ChangeSet {
 
   /** Adds what the command has changed to {@link #commands}. */
   public Command addCommand(@Nullable Object source, long readMillis) {
+    effects++;
     var command = new Command(this, commands.size(), source, List.copyOf(changes.subList(firstChange, changes.size())),
         flushedDatabase, readMillis);
     if (!command.changes.isEmpty()) commands.add(command);

@@ -1,47 +1,91 @@
 package nokv.protocol.resp.commands.data;
 
-/** Limits the elements that a command reads on an event loop: more would delay its other connections. */
+/**
+ * Limits the elements that a request works on while other clients wait for its thread: an event loop, or the task of a
+ * shared batch. A request that exceeds the limit has no effect and throws {@link RerunException}.
+ */
 public final class ElementLimit {
-  private static final int MAX_ELEMENTS = 128;
-  private static final RerunException EXCEEDED = new RerunException(null);
+  /** For each command on an event loop. */
+  private static final int LOOP_ELEMENTS = 128;
+  /** For each request of a shared batch on a task; some milliseconds. */
+  private static final int SHARED_ELEMENTS = 4096;
+  private static final int BATCH_ELEMENTS = 4 * SHARED_ELEMENTS;
+  private static final int ELEMENTS_BETWEEN_YIELDS = 1024;
 
-  private boolean on;
+  private boolean onLoop;
+  private boolean shared;
+  private boolean limited;
   private int left;
+  private long batchElements;
+  private long sinceYield;
+  private long startNanos;
 
-  /** Sets or removes the limit. A command that exceeds it has no effect and throws {@link RerunException}. */
-  public void set(boolean limited) {
-    on = limited;
+  /** Sets the limit of an event loop, or removes any limit. */
+  public void set(boolean loop) {
+    onLoop = loop;
+    limited = loop;
+    shared = false;
+    batchElements = 0;
+  }
+
+  /**
+   * Begins a request of a shared batch on a task.
+   *
+   * @param limits false for a request that would gain nothing by running alone
+   */
+  public void beginShared(boolean limits, long nowNanos) {
+    shared = true;
+    limited = limits;
+    left = SHARED_ELEMENTS;
+    startNanos = nowNanos;
+  }
+
+  /** Returns the time since {@link #beginShared}; 0 = the request is in no shared batch on a task. */
+  public long sharedNanos(long nowNanos) {
+    return shared ? nowNanos - startNanos : 0;
   }
 
   /** Returns true if an event loop executes the current command. */
   public boolean isOn() {
-    return on;
+    return onLoop;
+  }
+
+  /** Returns true if the requests of a batch together have done enough for one commit. */
+  public boolean isBatchFull() {
+    return batchElements > BATCH_ELEMENTS;
   }
 
   void beginCommand() {
-    left = MAX_ELEMENTS;
+    if (onLoop) left = LOOP_ELEMENTS;
+    else if (shared) count(1);
   }
 
-  /** Ends a command that takes too long for an event loop. */
+  /** Ends a command that takes too long for its thread. */
   public void exceed() {
     left = -1;
-    throw EXCEEDED;
+    throw RerunException.NOW;
   }
 
   /** Returns true if the last command has exceeded the limit. */
   public boolean isExceeded() {
-    return on && left < 0;
+    return limited && left < 0;
   }
 
-  /** Call before reading elements whose number is known, so that none is read in vain. */
+  /** Call before working on elements whose number is known, so that none is read in vain. */
   public void expect(long elements) {
-    if (elements > left) count(elements);
+    if (limited && elements > left) exceed();
   }
 
-  /** Counts elements that the current command reads. */
+  /** Counts elements that the current command works on. */
   public void count(long elements) {
-    if (!on) return;
-    left = (int) Math.max(-1, left - elements);
-    if (left < 0) throw EXCEEDED;
+    if (limited) {
+      expect(elements);
+      left -= (int) elements;
+      batchElements += elements;
+    } else if ((sinceYield += elements) >= ELEMENTS_BETWEEN_YIELDS) {
+      sinceYield = 0;
+      // Virtual threads are not preempted, so a few long commands could occupy all carriers.
+      if (Thread.currentThread().isVirtual()) Thread.yield();
+    }
   }
 }

@@ -358,6 +358,11 @@ public final class Keyspace {
     writtenBytes += encoded.length + (value == null ? 0 : value.length);
   }
 
+  /** Returns a number that grows with all that a commit would write or do. If it has not, there is nothing to undo. */
+  public long effects() {
+    return view.writeCount + changes.effects;
+  }
+
   /** Returns the bytes of all records that were written through this object. */
   public long writtenBytes() {
     return writtenBytes;

@@ -5,16 +5,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Abandons a command, and the batch that it may have written to, because it would hold up others. They are executed
- * again on a task. It has one of two causes:
+ * again on a task. It has one of three causes:
  *
  * <ul>
- * <li>On an event loop, a command reads too many elements or a script takes too long: see {@link ElementLimit}.
+ * <li>A command works on too many elements, or a script takes too long for an event loop: see {@link ElementLimit}.
  * <li>On a gateway, the cluster does not answer a read of a script. Scripts run one at a time, so all others would wait
  *     too. The script is executed again when the answer has come.
+ * <li>A script that has written is killed. Its next execution only replies the error.
  * </ul>
  */
 public final class RerunException extends RuntimeException {
   private static final long serialVersionUID = 1L;
+
+  /** Has no read to wait for. */
+  public static final RerunException NOW = new RerunException(null);
 
   /** The read to wait for; null = none. */
   public final transient @Nullable CompletionStage<?> read;

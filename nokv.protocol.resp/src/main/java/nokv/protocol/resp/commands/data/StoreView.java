@@ -31,6 +31,7 @@ public final class StoreView {
   WriteBatch batch;
   /** True if other threads write to the store while a batch is collected or a command's transaction runs. */
   boolean sharedStore;
+  long writeCount;
   private @Nullable Snapshot snapshot;
   private boolean snapshotHeld;
   /** Current time in the transaction, in milliseconds; 0 = not read yet. */
@@ -56,6 +57,7 @@ public final class StoreView {
    * @param value null = delete the record
    */
   public void write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
+    writeCount++;
     if (reader instanceof ElementReader elements) {
       elements.write(family, key, value, expiryMillis);
     } else if (transaction == null) {

@@ -36,6 +36,7 @@ import nokv.redis.Reply;
 import nokv.redis.Scan;
 import nokv.redis.SortedSetValue;
 import nokv.redis.ValueType;
+import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,7 +106,7 @@ public final class ServerCall extends Call {
       if (!isBlocked()) reply().checkComplete(start);
       else if (acted) throw new IllegalStateException("it blocks after a change or a reply");
       complete();
-    } catch (RedisError | NoKVException | RerunException | ReplyWriter.OutputLimitException e) {
+    } catch (RedisError | NoKVException | RerunException | MissException | ReplyWriter.OutputLimitException e) {
       takeWait();
       throw e;
     } catch (RuntimeException | LinkageError | AssertionError | StackOverflowError e) {

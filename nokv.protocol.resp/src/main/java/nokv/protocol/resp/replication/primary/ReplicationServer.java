@@ -380,7 +380,7 @@ public class ReplicationServer implements Replication {
   /** Starts to serve a replica whose connection is ready. */
   void onAttached(Replica replica) {
     if (continueStream(replica)) return;
-    if (changes == null) runBetweenCommands(() -> start(replica));
+    if (changes == null) context.server().writes().runAlone(() -> start(replica));
     else if (replica.options.fileOnly) environment.io().execute(() -> start(replica));
     else changes.add(replica);
   }
@@ -594,7 +594,7 @@ public class ReplicationServer implements Replication {
     boolean resumable = isActive() && !fieldExpiries.isPending();
     if (resumable) {
       context.server().expiries().reportDue(); // the next run does not find the keys that expire before the position
-      runBetweenCommands(this::writePosition);
+      context.server().writes().runAlone(this::writePosition);
     }
     while (environment.clock().nanos() < deadlineNanos
         && (resumable && !positionWritten || replicas.stream().anyMatch(this::isBehind))) {

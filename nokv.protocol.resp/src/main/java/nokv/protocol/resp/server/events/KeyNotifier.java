@@ -21,7 +21,7 @@ public record KeyNotifier(ServerSettings settings, PubSub pubSub, ChangeListener
    */
   public int beforeCommand(Call call, RedisCommand command) {
     int events = settings.keyspaceEvents();
-    boolean recorded = events != 0;
+    boolean recorded = events != 0 || call.changes.recordsAllCommands();
     for (ChangeListener each : listeners) recorded |= each.isActive();
     call.changes.recordCommand(recorded, events == 0 ? null : command.event(),
         (events & KeyspaceEventFlags.NEW) != 0);

@@ -203,7 +203,7 @@ public final class BlockedClients {
   // Methods for the executing thread
 
   /** Adds request {@code index} of a slice to the lists. The caller holds the new waiter. */
-  Waiter park(CommandBatch.PipelineSlice slice, int index, Request request, Call.Wait wish) {
+  Waiter park(PipelineSlice slice, int index, Request request, Call.Wait wish) {
     // The deadline may be that of an older request of the batch.
     long elapsedMillis = Math.min(RequestDeadline.elapsedMillis(),
         Math.max(0, environment.clock().nanos() - slice.sinceNanos) / 1_000_000);

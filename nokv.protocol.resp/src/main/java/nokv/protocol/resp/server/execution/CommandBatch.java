@@ -1,45 +1,34 @@
 package nokv.protocol.resp.server.execution;
 
-import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
-import nokv.api.BusyException;
-import nokv.api.ConflictException;
+import java.util.function.Function;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.Prefetch;
 import nokv.protocol.resp.commands.call.Request;
-import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.ElementCache;
 import nokv.protocol.resp.commands.data.ElementReader;
 import nokv.protocol.resp.commands.data.Keyspace;
-import nokv.protocol.resp.commands.data.Preparation;
-import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.commands.module.ServerCall;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.wire.ByteString;
-import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import nokv.spi.txn.BatchReader;
-import nokv.spi.txn.Primary;
-import nokv.spi.txn.RequestDeadline;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -48,36 +37,24 @@ import org.jspecify.annotations.Nullable;
  * Blind writes (SET, MSET) form one write batch. If any command reads, the requests form one transaction, in which each
  * command sees the writes of those before it: sixteen INCRs of one key are one write.
  *
- * After a conflict nothing has been written. Commands depend only on their request and the store, so the replies are
- * rewound and the whole batch is executed again. After any other failure (disk full, too large) the slices go back to
- * the executor, and the requests of a single slice are executed one by one, so that each gets its own reply. If the
- * outcome is unknown, all requests get that error and nothing is retried. A script whose read hangs ends its batch
- * without an effect, and runs again alone when the answer has come (`RerunException`).
- *
  * The transaction is serializable if a command writes depending on values it read from other keys. On a shared store it
  * is also serializable if one connection reads and touches several keys: otherwise two connections that each write one
  * key and read the other's could both see the old state, which no serial order explains. Requests of different
  * connections have no order, so snapshot isolation is enough for any number of slices with one key each: a request on a
  * key that the batch writes takes effect at the commit, any other at the start.
  *
- * A batch has two phases, `beginOnLoop` and `settle`, with the commit in between. Meanwhile the thread
- * may do other work, but must not begin another batch. `execute` combines the phases with a blocking wait and
- * all retries; an event loop calls `beginOnLoop` and leaves failed batches to `recover` on another
- * thread. Commands that take too long for an event loop are such a failure.
+ * A request that misses the memory, or exceeds its `ElementLimit`, leaves the batch (`Deferral`), and the others go on.
+ * A write cannot be taken back, so if the request has already written, the batch begins again without it. A whole batch
+ * moves from an event loop to a task if a request takes too long for the loop, or needs more from another process.
  *
- * On a cluster, an event loop first fetches what the batch will read, without waiting for it (`open`, `fetchRecords`,
- * `fetchElements`), and calls `runOnLoop`. A command that needs more from another process takes too long.
- *
- * Requests that wait for a key are served directly after the command that wrote it, in the same transaction: see
- * `BlockedClients`.
- *
- * A defect, including an `Error`, becomes the reply of the command that caused it; a dead thread would block its
- * connections.
+ * Requests that wait for a key are served directly after the command that wrote it, in the same transaction.
+ */
+/**
+ * One attempt at a batch: {@link #begin}, fetch, {@link #execute}, {@link #commit} and {@link #settle}, or
+ * {@link #rewind} after any of them. A {@link BatchRun} calls these, from one thread at a time.
  */
 public final class CommandBatch {
-  private static final CompletionStage<Long> NOTHING_WRITTEN = CompletableFuture.completedStage(0L);
-  /** Number of conflicts after which a batch fails. */
-  private static final int MAX_CONFLICTS = 100;
+  private static final CompletionStage<Long> DONE = CompletableFuture.completedStage(0L);
   /**
    * A batch with scripts or transactions starts no further request after this time, so that the first replies are not
    * delayed by all others.
@@ -85,219 +62,83 @@ public final class CommandBatch {
   private static final long MAX_NANOS = 10_000_000;
   /** On a cluster, that time includes round trips for reads, and each further batch costs three more. */
   private static final long MAX_CLUSTER_NANOS = 50_000_000;
-  /**
-   * When the served requests have written this much, those on streams wait for the next transaction: each group may
-   * write megabytes, and together they must not exceed the limit of a transaction.
-   */
-  private static final long MAX_SERVED_BYTES = 1 << 20;
-  private static final long MIN_BACKOFF_MICROS = 200;
-  private static final long MAX_BACKOFF_MICROS = 20_000;
+  /** After so many new beginnings, the requests that were not tried yet wait for the next batch. */
+  private static final int MAX_RESTARTS = 3;
 
-  /**
-   * The requests {@code from} to {@code end} of a pipeline. After the execution {@code to} is the end of those
-   * executed.
-   */
-  static final class PipelineSlice {
-    final Pipeline pipeline;
-    final int from;
-    final int end;
-    /** When its requests began to wait for their execution. */
-    final long sinceNanos;
-    /** Start of its replies. */
-    private final long mark;
-    int to;
-    /** Set if request {@code to} is blocked. */
-    BlockedClients.@Nullable Waiter waiter;
-    /** Set if request {@code to} waits for this work. */
-    @Nullable
-    Preparation preparation;
-
-    PipelineSlice(Pipeline pipeline, int from, int end, long sinceNanos) {
-      this.sinceNanos = sinceNanos;
-      this.pipeline = pipeline;
-      this.from = from;
-      this.end = end;
-      this.mark = pipeline.reply.mark();
-      this.to = end;
-    }
-
-    List<Request> requests() {
-      return pipeline.requests.subList(from, end);
-    }
+  /** Where an attempt runs, which decides what its requests may do. */
+  enum Lane {
+    /** An event loop: no waiting, few elements. */
+    LOOP,
+    /** A task that other clients wait for: no waiting for this process's disk, more elements. */
+    TASK,
+    /** A task for one client, without limits. */
+    ALONE
   }
 
+  final BatchWaiters waiters;
   private final CommandContext context;
   private final CommandRunner runner;
   private final ClientMemoryLimiter memory;
-  private final ServerMetrics metrics;
+  private final StoreLocation location;
   private final KvStore store;
   private final Keyspace keys;
   private final BlockedClients blocked;
   private final @Nullable ElementCache elements;
-  private final boolean sharedStore;
   private final Call call;
-  private final List<BlockedClients.Waiter> parkedWaiters = new ArrayList<>();
-  private final List<BlockedClients.Waiter> servedWaiters = new ArrayList<>();
-  /** Number of changed keys whose waiters were executed again. */
-  private int servedChanges;
-  /** Bytes that the served waiters have written. */
-  private long servedBytes;
-  /** True if the current batch writes whole databases, and so does not serve blocked requests. */
+
+  private List<PipelineSlice> slices = List.of();
+  private Lane lane = Lane.ALONE;
+  /** {@link StoreLocation#isHere} at the beginning of the attempt. */
+  private boolean readsHere;
+  /** True if the batch writes whole databases, and so does not serve blocked requests. */
   private boolean sweeps;
   private boolean limitsTime;
-  /** True if the current batch serves blocked requests. */
   private boolean serves;
-  /** Of the current batch, until its commit begins. */
+  /** One of these has the writes, until the commit begins. */
   private @Nullable Transaction transaction;
+  private @Nullable WriteBatch blindWrites;
+  /** The reader of the last transaction on a cluster. */
+  private @Nullable ElementReader reader;
   private long startNanos;
+  private int restarts;
   /** How long a script may wait for a read. Doubles when that has ended it, so that it succeeds on a slow cluster. */
   private long patienceMillis = 500;
-  /** The reader of the last transaction on a shared store. */
-  private @Nullable ElementReader reader;
 
   /** @param elements for a store to which other gateways write too; null = it belongs to this frontend alone */
-  public CommandBatch(CommandContext context, KvStore store, Keyspace keys, @Nullable ElementCache elements,
-      BlockedClients blocked, CommandRunner runner, ClientMemoryLimiter memory, ServerMetrics metrics) {
-    this.context = context;
+  public CommandBatch(StoreLocation location, Keyspace keys, @Nullable ElementCache elements, BlockedClients blocked,
+      CommandRunner runner, ClientMemoryLimiter memory) {
+    this.context = runner.context();
     this.runner = runner;
     this.memory = memory;
-    this.metrics = metrics;
-    this.store = store;
+    this.location = location;
+    this.store = location.store;
     this.keys = keys;
     this.blocked = blocked;
     this.elements = elements;
-    this.sharedStore = context.settings().sharedStore;
     this.call = new ServerCall(context, keys);
+    this.waiters = new BatchWaiters(blocked, runner, call);
   }
 
-  /**
-   * Executes the slices and commits their writes. Updates the progress of each slice. Blocks.
-   *
-   * @param beforeRetry runs after each conflict, with the keys that were read; it may block
-   * @return false if several slices have failed together, without an effect or a reply
-   */
-  boolean execute(List<PipelineSlice> slices, Consumer<List<ByteString>> beforeRetry) {
-    Throwable failure = tryExecute(slices, null);
-    return failure == null || recover(slices, failure, beforeRetry);
-  }
-
-  private @Nullable Throwable tryExecute(List<PipelineSlice> slices, @Nullable CompletionStage<?> awaited) {
-    try {
-      if (awaited != null) Stages.await(awaited);
-      Stages.await(begin(slices, false));
-    } catch (RuntimeException | Error e) {
-      return e;
+  /** Begins an attempt, with a transaction if the requests need one. */
+  CompletionStage<?> begin(List<PipelineSlice> slices, Lane lane) {
+    this.slices = slices;
+    this.lane = lane;
+    readsHere = location.isHere();
+    waiters.clear();
+    TransactionOptions options = plan();
+    if (options == null) {
+      blindWrites = new WriteBatch();
+      keys.useBatch(blindWrites, location.isCluster);
+    } else if (location.isCluster && lane == Lane.LOOP) {
+      return store.beginAsync(options).thenAccept(this::use);
+    } else {
+      use(lane == Lane.LOOP ? store.begin(options) : keys.staging(store.begin(options), context::random));
     }
-    return settle();
-  }
-
-  /**
-   * Handles a failed batch: retries as long as that may help, otherwise replies the error. Blocks.
-   *
-   * @param beforeRetry as for {@link #execute}
-   * @return as {@link #execute}
-   */
-  boolean recover(List<PipelineSlice> slices, Throwable first, Consumer<List<ByteString>> beforeRetry) {
-    Throwable failure = first;
-    for (int conflicts = 1; failure != null; conflicts++) {
-      if (failure instanceof OutcomeUnknownException unknown) failServed(unknown);
-      rewind(slices);
-      call.clear();
-      if (failure instanceof RerunException rerun) {
-        if (rerun.read != null && slices.size() > 1) return false;
-        if (rerun.read != null) patienceMillis *= 2;
-        failure = tryExecute(slices, rerun.read);
-        continue;
-      }
-      RequestDeadline.onFailure(failure);
-      boolean conflict = failure instanceof ConflictException || failure instanceof BusyException;
-      if (conflict) metrics.conflicts.inc();
-      if (!conflict || conflicts >= MAX_CONFLICTS) {
-        if (slices.size() > 1 && !(failure instanceof OutcomeUnknownException)) return false;
-        replyFailure(slices, runner.toFailure(failure), beforeRetry);
-        return true;
-      }
-      beforeRetry.accept(usedKeys());
-      if (sharedStore || failure instanceof BusyException) backOff(conflicts);
-      failure = tryExecute(slices, null);
-    }
-    return true;
-  }
-
-  private List<ByteString> usedKeys() {
-    return reader == null ? List.of() : reader.usedKeys();
-  }
-
-  /** Ends the waits that this batch may have served: their items may be gone, so they must not go on waiting. */
-  private void failServed(OutcomeUnknownException failure) {
-    servedWaiters.removeAll(parkedWaiters);
-    blocked.failServed(servedWaiters, failure);
-    servedWaiters.clear();
-  }
-
-  private void replyFailure(List<PipelineSlice> slices, NoKVException failure, Consumer<List<ByteString>> beforeRetry) {
-    // A flush may consist of several writes, of which some have succeeded.
-    if (failure instanceof OutcomeUnknownException || sweeps) keys.changes.outcomeUnknown();
-    if (!(failure instanceof OutcomeUnknownException) && slices.getFirst().requests().size() > 1) {
-      executeSingly(slices.getFirst(), beforeRetry);
-      return;
-    }
-    for (PipelineSlice slice : slices) {
-      for (int i = slice.from; i < slice.end; i++) runner.replyFailure(slice.pipeline.reply, failure);
-    }
-  }
-
-  private void executeSingly(PipelineSlice slice, Consumer<List<ByteString>> beforeRetry) {
-    for (int i = slice.from; i < slice.end && !slice.pipeline.isStopped(); i++) {
-      var each = new PipelineSlice(slice.pipeline, i, i + 1, slice.sinceNanos);
-      execute(List.of(each), beforeRetry);
-      slice.to = each.to;
-      slice.waiter = each.waiter;
-      slice.preparation = each.preparation;
-      if (each.waiter != null || each.preparation != null) return;
-    }
-  }
-
-  private void rewind(List<PipelineSlice> slices) {
-    blocked.rollBack(servedWaiters, parkedWaiters);
-    for (PipelineSlice slice : slices) {
-      slice.pipeline.reply.rewind(slice.mark);
-      slice.pipeline.outputOverflowed = false;
-      slice.pipeline.missingReplyBytes = 0;
-      slice.to = slice.end;
-      slice.preparation = null;
-      slice.waiter = null;
-    }
-  }
-
-  /** Backs off before a retry: a random time, up to a limit that doubles with each conflict. */
-  private void backOff(int conflicts) {
-    long limit = Math.min(MIN_BACKOFF_MICROS << Math.min(conflicts, 10), MAX_BACKOFF_MICROS);
-    Stages.await(context.environment().timer()
-        .completeAfter(Duration.ofNanos(Math.floorMod(context.random(), limit * 1000)))
-        .exceptionally(closed -> null)); // then the next attempt fails, which has a reply
-  }
-
-  /**
-   * Executes the slices on an event loop and starts the commit of their writes. Call {@link #settle} after it
-   * completes, or {@link #recover} if it or this method fails.
-   */
-  CompletionStage<Long> beginOnLoop(List<PipelineSlice> slices) {
-    return begin(slices, true);
-  }
-
-  private CompletionStage<Long> begin(List<PipelineSlice> slices, boolean onLoop) {
-    TransactionOptions options = plan(slices);
-    if (options == null) return writeBlind(slices);
-    use(onLoop ? store.begin(options) : keys.staging(store.begin(options), context::random));
-    keys.limit.set(onLoop);
-    return runAndCommit(slices, sharedStore);
+    return DONE;
   }
 
   /** Returns the options of the transaction that the slices need; null = they only write, and need none. */
-  private @Nullable TransactionOptions plan(List<PipelineSlice> slices) {
-    parkedWaiters.clear();
-    servedWaiters.clear();
+  private @Nullable TransactionOptions plan() {
     Access access = Access.NONE;
     boolean reads = false;
     for (PipelineSlice slice : slices) {
@@ -309,23 +150,12 @@ public final class CommandBatch {
     }
     sweeps = access == Access.SWEEP;
     limitsTime = access.compareTo(Access.SERIAL) >= 0;
-    serves = !blocked.isEmpty() && (!sharedStore || limitsTime || slices.stream().anyMatch(this::hasAwaitedKey));
+    serves = !blocked.isEmpty()
+        && (!location.isCluster || limitsTime || slices.stream().anyMatch(waiters::hasAwaitedKey));
     if (access.compareTo(Access.BLIND) <= 0 && !reads && !serves || sweeps) return null;
     boolean serializable = access.compareTo(Access.SERIAL) >= 0
-        || sharedStore && (serves || !slices.stream().allMatch(CommandBatch::hasOneKey));
+        || location.isCluster && (serves || !slices.stream().allMatch(PipelineSlice::hasOneKey));
     return serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE;
-  }
-
-  private CompletionStage<Long> writeBlind(List<PipelineSlice> slices) {
-    var batch = new WriteBatch();
-    keys.useBatch(batch, sharedStore);
-    try {
-      runSlices(slices, false);
-      keys.changes.complete(keys);
-    } finally {
-      keys.useStore();
-    }
-    return batch.isEmpty() ? NOTHING_WRITTEN : store.writeAsync(batch);
   }
 
   private void use(Transaction begun) {
@@ -333,274 +163,206 @@ public final class CommandBatch {
     reader = keys.useTransaction(begun, elements);
   }
 
-  private CompletionStage<Long> runAndCommit(List<PipelineSlice> slices, boolean prefetches) {
-    Transaction running = Objects.requireNonNull(transaction);
-    try {
-      if (prefetches) prefetch(requestsOf(slices), Objects.requireNonNull(reader));
-      runSlices(slices, serves);
-      keys.limit.set(false);
-      keys.changes.complete(keys);
-      transaction = null;
-    } finally {
-      abandon();
-    }
-    return reader == null ? running.commitAsync() : reader.commit();
+  // Fetch. Most data of this process are in memory, so a shared batch fetches them only after a miss.
+
+  /** Fetches the metadata records of all keys, without waiting. */
+  CompletionStage<?> fetchRecords() {
+    if (!readsHere) return fetch(Prefetch::announceRecords);
+    if (reader != null && transaction != null) Prefetch.announceRecords(requests(), transaction);
+    return DONE;
   }
 
-  private void prefetch(List<Request> requests, ElementReader from) {
-    Prefetch.announceRecords(requests, from);
-    Prefetch.announceElements(requests, from);
+  /** Fetches the elements that the requests name, without waiting. Follows {@link #fetchRecords}. */
+  CompletionStage<?> fetchElements() {
+    return readsHere ? DONE : fetch(Prefetch::announceElements);
+  }
+
+  private CompletionStage<?> fetch(BiConsumer<List<Request>, ElementReader> announce) {
+    if (transaction == null) return DONE;
+    ElementReader from = Objects.requireNonNull(reader);
+    // A read that has failed is repeated by the command that needs it.
+    return MemoryOnly.call(() -> from.arrivalOf(() -> announce.accept(requests(), from)))
+        .handle((read, failure) -> read);
+  }
+
+  /** Fetches records and elements on a task. Blocks. */
+  void fetch() {
+    if (transaction == null || isMemoryOnly()) return;
+    List<Request> requests = requests();
+    Prefetch.announceRecords(requests, keys.view.reader);
+    Prefetch.announceElements(requests, keys.view.reader);
     boolean remote = store.unwrap(BatchReader.class).isPresent();
-    if (remote && requests.stream().anyMatch(Request::runsScript)) from.setPatience(patienceMillis);
+    if (reader != null && remote && requests.stream().anyMatch(Request::runsScript)) reader.setPatience(patienceMillis);
   }
 
-  private static List<Request> requestsOf(List<PipelineSlice> slices) {
+  void doublePatience() {
+    patienceMillis *= 2;
+  }
+
+  private List<Request> requests() {
     var requests = new ArrayList<Request>();
     for (PipelineSlice slice : slices) requests.addAll(slice.requests());
     return requests;
   }
 
-  /** Rolls the transaction back, unless its commit has begun. */
-  void abandon() {
-    keys.useStore();
-    if (transaction != null) transaction.rollback();
-    transaction = null;
+  private boolean isMemoryOnly() {
+    return lane == Lane.LOOP || lane == Lane.TASK && readsHere;
   }
 
-  // The steps on the event loop of a gateway. Each follows when the stage of the one before has completed.
+  // Execute
 
-  /** Begins the transaction, if the slices need one. */
-  CompletionStage<?> open(List<PipelineSlice> slices) {
-    TransactionOptions options = plan(slices);
-    return options == null ? NOTHING_WRITTEN : store.beginAsync(options).thenAccept(this::use);
-  }
-
-  CompletionStage<?> fetchRecords(List<PipelineSlice> slices) {
-    if (!readsHere()) return fetch(slices, Prefetch::announceRecords);
-    if (transaction != null) Prefetch.announceRecords(requestsOf(slices), transaction);
-    return NOTHING_WRITTEN;
-  }
-
-  CompletionStage<?> fetchElements(List<PipelineSlice> slices) {
-    return readsHere() ? NOTHING_WRITTEN : fetch(slices, Prefetch::announceElements);
-  }
-
-  /** The primary has its records at hand, so fetching would only read them twice. */
-  private boolean readsHere() {
-    return store.unwrap(Primary.class).filter(Primary::isHere).isPresent();
-  }
-
-  private CompletionStage<?> fetch(List<PipelineSlice> slices, BiConsumer<List<Request>, ElementReader> announce) {
-    if (transaction == null) return NOTHING_WRITTEN;
-    ElementReader from = Objects.requireNonNull(reader);
-    // A read that has failed is repeated by the command that needs it.
-    return from.arrivalOf(() -> announce.accept(requestsOf(slices), from)).handle((read, failure) -> read);
-  }
-
-  /** As {@link #beginOnLoop}. */
-  CompletionStage<Long> runOnLoop(List<PipelineSlice> slices) {
-    keys.limit.set(true);
-    return transaction == null ? writeBlind(slices) : runAndCommit(slices, false);
-  }
-
-  /** Ends the current step, because it would have to wait. */
-  void exceed() {
-    keys.limit.exceed();
-  }
-
-  /** The batch owns these keys, so no request begins to wait for one of them meanwhile. */
-  private boolean hasAwaitedKey(PipelineSlice slice) {
-    var encoded = new ArrayList<ByteString>();
-    for (Request request : slice.requests()) {
-      request.forEachKey((key, database) -> encoded.add(new ByteString(RedisKey.metadata(key, database))));
+  /**
+   * Executes the requests, and updates the progress of each slice.
+   *
+   * @return false if the attempt must be rewound and repeated, because a request has left it after a write
+   * @throws RerunException or {@link MissException} if it must be rewound and repeated on a task
+   */
+  boolean execute() {
+    keys.changes.recordKeys(serves && transaction != null);
+    if (lane == Lane.ALONE && !location.isCluster) keys.changes.recordAllCommands();
+    keys.limit.set(lane == Lane.LOOP);
+    keys.heap.begin(memory.headroomBytes());
+    ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
+    values.begin();
+    try {
+      if (!(isMemoryOnly() ? MemoryOnly.call(() -> executeSlices(values)) : executeSlices(values))) return false;
+    } finally {
+      values.end();
     }
-    return encoded.stream().anyMatch(blocked::isAwaited);
-  }
-
-  /** Returns true if the requests access one key of one database, and nothing else. */
-  private static boolean hasOneKey(PipelineSlice slice) {
-    var encoded = new ArrayList<byte[]>(1);
-    for (Request request : slice.requests()) {
-      if (request.access().compareTo(Access.READ) < 0) continue;
-      int before = encoded.size();
-      request.forEachKey((key, database) -> encoded.add(RedisKey.metadata(key, database)));
-      if (request.transaction() != null || encoded.size() != before + 1
-          || !Arrays.equals(encoded.getFirst(), encoded.getLast()))
-        return false;
-    }
+    keys.limit.set(false);
+    if (lane == Lane.LOOP) MemoryOnly.run(() -> keys.changes.complete(keys));
+    else keys.changes.complete(keys);
     return true;
   }
 
-  /**
-   * Completes the batch that {@link #beginOnLoop} has started, after its commit.
-   *
-   * @return a failure for {@link #recover}; null = none
-   */
-  @Nullable
-  Throwable settle() {
+  private boolean executeSlices(ClientMemoryLimiter.ReadReservation values) {
+    if (limitsTime) startNanos = context.clock().nanos();
+    boolean begun = false;
+    for (int at = 0; at < slices.size(); at++) {
+      PipelineSlice slice = slices.get(at);
+      for (int i = slice.from; i < slice.to && !slice.pipeline.outputOverflowed; i++) {
+        if (slice.pipeline.isReplyFull() && i > slice.from || begun && isFull()) {
+          slice.to = i;
+        } else if (!executeOrDefer(slice, i, values)) {
+          if (++restarts > MAX_RESTARTS) slices.subList(at + 1, slices.size()).forEach(each -> each.end = each.from);
+          return false;
+        }
+        begun = true;
+      }
+    }
+    for (PipelineSlice slice : slices) waiters.unparkIfServed(slice);
+    return true;
+  }
+
+  /** Returns true if the batch has done so much that its first replies should not wait for further requests. */
+  private boolean isFull() {
+    return keys.limit.isBatchFull()
+        || limitsTime && context.clock().nanos() - startNanos > (location.isCluster ? MAX_CLUSTER_NANOS : MAX_NANOS);
+  }
+
+  /** Returns false if the request has left the batch after a write. */
+  private boolean executeOrDefer(PipelineSlice slice, int index, ClientMemoryLimiter.ReadReservation values) {
+    Pipeline pipeline = slice.pipeline;
+    long mark = pipeline.reply.mark();
+    long effects = keys.effects();
+    try {
+      if (lane == Lane.TASK) keys.limit.beginShared(pipeline.requests.get(index).isConfined(), context.clock().nanos());
+      execute(slice, index, values);
+      return true;
+    } catch (MissException miss) {
+      if (!readsHere) throw miss;
+      slice.defer(Deferral.afterMiss(slice, index, miss, keys.limit.sharedNanos(context.clock().nanos())));
+      int ahead = Math.min(pipeline.requests.size(), index + Pipeline.MAX_PREFETCH);
+      Prefetch.announceRecords(pipeline.requests.subList(index, ahead), store);
+    } catch (RerunException e) {
+      if (lane == Lane.LOOP || !keys.limit.isExceeded()) throw e;
+      slice.defer(Deferral.alone(index));
+    }
+    values.endRequest();
+    call.takeWait();
+    pipeline.reply.rewind(mark);
+    return keys.effects() == effects;
+  }
+
+  private void execute(PipelineSlice slice, int index, ClientMemoryLimiter.ReadReservation values) {
+    call.setPrepared(slice.pipeline.prepared);
+    runner.execute(call, slice.pipeline, index);
+    values.endRequest();
+    Call.Wait wish = call.takeWait();
+    slice.preparation = wish == null ? null : wish.preparation();
+    if (slice.pipeline.missingReplyBytes > 0 || slice.preparation != null) {
+      slice.to = index;
+    } else if (wish != null) {
+      waiters.park(slice, index, wish);
+      slice.to = index;
+    } else if (keys.changes.recordsKeys()) {
+      waiters.serve();
+    }
+  }
+
+  /** Begins and executes an attempt that only serves the requests blocked on a key, encoded. Blocks. */
+  void executeWaitersOf(ByteString key) {
+    slices = List.of();
+    lane = Lane.TASK;
+    sweeps = false;
+    waiters.clear();
+    use(keys.staging(store.begin(TransactionOptions.SERIALIZABLE), context::random));
+    keys.changes.recordKeys(true);
+    waiters.serve(key);
+    waiters.serve();
+    keys.changes.complete(keys);
+  }
+
+  // Commit
+
+  /** @param write commits blind writes */
+  CompletionStage<Long> commit(Function<WriteBatch, CompletionStage<Long>> write) {
+    Transaction executed = transaction;
+    WriteBatch blind = blindWrites;
+    transaction = null;
+    blindWrites = null;
+    keys.useStore();
+    if (executed != null) return reader == null ? executed.commitAsync() : reader.commit();
+    return blind == null || blind.isEmpty() ? DONE : write.apply(blind);
+  }
+
+  /** Sends the events and messages of a committed attempt, and resumes the requests that it has served. */
+  void settle() {
     try {
       keys.changes.committed();
     } catch (RuntimeException | Error e) {
       // The batch must not run again, nor reply as if all had taken effect: a changed user may not be loaded yet.
       NoKVException cause = runner.toFailure(e);
-      return new OutcomeUnknownException("a step after the commit has failed: " + cause.getMessage(), cause);
+      throw new OutcomeUnknownException("a step after the commit has failed: " + cause.getMessage(), cause);
     }
-    blocked.resumeServed(servedWaiters);
+    waiters.onCommitted();
+    if (lane == Lane.ALONE) waiters.lookAgain();
+    slices = List.of();
+    restarts = 0;
     call.clear();
-    RequestDeadline.nextRequest();
     if (sweeps && !blocked.isEmpty()) blocked.retryAll();
-    return null;
   }
 
-  /** @param serves true = the requests that wait for the written keys are executed too */
-  private void runSlices(List<PipelineSlice> slices, boolean serves) {
-    keys.changes.recordKeys(serves);
-    ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
-    values.begin();
-    keys.heap.begin(memory.headroomBytes());
-    try {
-      runRequests(slices, values);
-    } finally {
-      values.end();
-    }
+  /** Undoes a failed attempt: its transaction, replies and waiters. */
+  void rewind() {
+    keys.useStore();
+    if (transaction != null) transaction.rollback();
+    transaction = null;
+    blindWrites = null;
+    waiters.rollBack();
+    slices.forEach(PipelineSlice::rewind);
+    slices = List.of();
+    call.clear();
   }
 
-  private void runRequests(List<PipelineSlice> slices, ClientMemoryLimiter.ReadReservation values) {
-    servedChanges = 0;
-    servedBytes = 0;
-    for (PipelineSlice slice : slices) {
-      for (int i = slice.from; i < slice.end && !slice.pipeline.outputOverflowed; i++) {
-        if (slice.pipeline.isReplyFull() && i > slice.from || isTimeUp(slice == slices.getFirst() && i == slice.from)) {
-          slice.to = i;
-          break;
-        }
-        call.setPrepared(slice.pipeline.prepared);
-        runner.execute(call, slice.pipeline, i);
-        values.endRequest();
-        Call.Wait wish = call.takeWait();
-        slice.preparation = wish == null ? null : wish.preparation();
-        if (slice.pipeline.missingReplyBytes > 0 || slice.preparation != null) {
-          slice.to = i;
-          break;
-        }
-        if (wish == null) {
-          if (keys.changes.recordsKeys()) serveBlocked();
-          continue;
-        }
-        keys.changes.recordKeys(true);
-        servedChanges = keys.changes.changedKeys().size();
-        slice.waiter = blocked.park(slice, i, call.request(), wish);
-        slice.to = i;
-        parkedWaiters.add(slice.waiter);
-        break;
-      }
-    }
-    for (PipelineSlice slice : slices) {
-      if (slice.waiter == null || !servedWaiters.contains(slice.waiter)) continue;
-      slice.waiter = null;
-      slice.to++;
-    }
+  /** Called when no further attempt follows a failed one. */
+  void onGivenUp(NoKVException failure) {
+    // A flush may consist of several writes, of which some have succeeded.
+    if (failure instanceof OutcomeUnknownException || sweeps) keys.changes.outcomeUnknown();
   }
 
-  /**
-   * Returns true if a batch with scripts or transactions has run long enough.
-   *
-   * @param first true before the first request of the batch
-   */
-  private boolean isTimeUp(boolean first) {
-    if (!limitsTime) return false;
-    long now = context.clock().nanos();
-    if (first) startNanos = now;
-    return now - startNanos > (sharedStore ? MAX_CLUSTER_NANOS : MAX_NANOS);
-  }
-
-  /** Executes the requests blocked on the written keys, and those that are unblocked by them in turn. */
-  private void serveBlocked() {
-    List<ChangeSet.Change> changes = keys.changes.changedKeys();
-    while (servedChanges < changes.size()) {
-      ChangeSet.Change change = changes.get(servedChanges++);
-      serveBlocked(new ByteString(RedisKey.metadata(change.key(), change.database())));
-    }
-  }
-
-  private void serveBlocked(ByteString key) {
-    for (BlockedClients.Waiter waiter : blocked.waitersOf(key)) {
-      if (servedBytes > MAX_SERVED_BYTES && waiter.readsStreams()) {
-        keys.changes.afterCommit(() -> blocked.retryOnce(key));
-        continue;
-      }
-      if (servedWaiters.contains(waiter) || !parkedWaiters.contains(waiter) && !waiter.claim()) continue;
-      // Added before the execution: if that fails, the waiter must be released with the others.
-      servedWaiters.add(waiter);
-      if (retryBlocked(waiter, key)) {
-        waiter.served = true;
-        continue;
-      }
-      servedWaiters.removeLast();
-      if (!parkedWaiters.contains(waiter)) blocked.release(waiter);
-    }
-  }
-
-  private boolean retryBlocked(BlockedClients.Waiter waiter, ByteString written) {
-    ReplyWriter reply = waiter.pipeline.reply;
-    waiter.mark = reply.mark();
-    long before = keys.writtenBytes();
-    call.setPrepared(waiter.prepared(written));
-    boolean answered = runner.retryBlocked(call, waiter.request, waiter.pipeline, written);
-    Call.Wait wish = call.takeWait();
-    if (wish != null && wish.retryMillis() > 0) {
-      keys.changes.afterCommit(() -> blocked.scheduleRetry(waiter, wish.retryMillis()));
-    }
-    if (wish != null && wish.preparation() instanceof Preparation next) {
-      keys.changes.afterCommit(() -> blocked.prepare(waiter, written, next));
-    }
-    if (answered) servedBytes += keys.writtenBytes() - before;
-    else reply.rewind(waiter.mark);
-    return answered;
-  }
-
-  /**
-   * Serves the requests blocked on a key that was written outside of a batch. While the store is unavailable they keep
-   * waiting, and another attempt follows: there may be no further write to trigger it.
-   *
-   * @param beforeRetry as for {@link #execute}
-   */
-  void serveWaitersOf(ByteString key, Consumer<List<ByteString>> beforeRetry) {
-    for (int conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
-      parkedWaiters.clear();
-      servedWaiters.clear();
-      if (!blocked.beginRetry(key)) return;
-      try (Transaction serving = keys.staging(store.begin(TransactionOptions.SERIALIZABLE), context::random)) {
-        reader = keys.useTransaction(serving, elements);
-        keys.changes.recordKeys(true);
-        servedChanges = 0;
-        servedBytes = 0;
-        serveBlocked(key);
-        serveBlocked();
-        keys.changes.complete(keys);
-        Stages.await(reader == null ? serving.commitAsync() : reader.commit());
-        keys.changes.committed();
-        blocked.resumeServed(servedWaiters);
-        return;
-      } catch (ConflictException | BusyException e) {
-        RequestDeadline.onFailure(e);
-        blocked.rollBack(servedWaiters, parkedWaiters);
-        metrics.conflicts.inc();
-      } catch (UnavailableException e) {
-        blocked.rollBack(servedWaiters, parkedWaiters);
-        break;
-      } catch (RuntimeException | Error e) {
-        NoKVException failure = runner.toFailure(e);
-        blocked.failServed(servedWaiters, failure);
-        if (servedWaiters.isEmpty()) return;
-        break; // the waiters behind them were not executed
-      } finally {
-        keys.useStore();
-        call.clear();
-      }
-      beforeRetry.accept(usedKeys());
-      backOff(conflicts);
-    }
-    blocked.retryLater(key);
+  /** Returns the keys that the last transaction on a cluster has read. */
+  List<ByteString> usedKeys() {
+    return reader == null ? List.of() : reader.usedKeys();
   }
 }

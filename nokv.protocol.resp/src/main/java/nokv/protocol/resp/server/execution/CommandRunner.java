@@ -11,6 +11,7 @@ import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.events.ClientSubscriptions;
@@ -28,6 +29,8 @@ import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.protocol.resp.wire.RequestParser;
 import nokv.spi.Clock;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +43,8 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     ClientSubscriptions subscriptions, Monitors monitors) {
   private static final Logger LOG = LoggerFactory.getLogger(CommandRunner.class);
 
+  /** A script that has run for so long costs other clients less by waiting for a read than by running again. */
+  private static final long MAX_REPEATED_NANOS = 100_000_000;
   private static final String NO_MEMORY = "OOM the reply exceeds the memory left for clients. Request less at a "
       + "time, or raise the heap (-Xmx)";
 
@@ -169,6 +174,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     long start = context.clock().nanos();
     long mark = call.reply().mark();
     boolean failed = true;
+    boolean repeated = false;
     int events = notifier.beforeCommand(call, command);
     if (call.request().isTracked() && command.has(Flag.READONLY) && !command.has(Flag.SCRIPTING)) {
       subscriptions.rememberKeys(call, call.request());
@@ -176,18 +182,35 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     if (context.sketch().isOpen()) noteAccesses(call, command);
     try {
       try {
-        command.handler().run(call);
+        if (mustWait(call, command, start)) runWaiting(call, command);
+        else command.handler().run(call);
       } catch (RedisError e) {
         notifier.afterCommand(call, events); // the error does not undo what was written before it
         throw e;
       }
       notifier.afterCommand(call, events);
       failed = false;
+    } catch (MissException | RerunException e) {
+      repeated = true;
+      throw e;
     } finally {
-      if (!call.isBlocked() && !call.keys.limit.isExceeded()) {
+      if (!call.isBlocked() && !repeated) {
         record(call, command, context.clock().nanos() - start, call.reply().mark() - mark, failed);
       }
     }
+  }
+
+  /** Returns true if the command waits for its reads even in a shared batch, because it should not run twice. */
+  private static boolean mustWait(Call call, RedisCommand command, long nowNanos) {
+    return !call.keys.limit.isOn()
+        && (!command.mayStepAside() || call.keys.limit.sharedNanos(nowNanos) > MAX_REPEATED_NANOS);
+  }
+
+  private static void runWaiting(Call call, RedisCommand command) {
+    MemoryOnly.callOutside(() -> {
+      command.handler().run(call);
+      return true;
+    });
   }
 
   /** Notes the keys of a command for the eviction. Commands that only describe a key do not count. */

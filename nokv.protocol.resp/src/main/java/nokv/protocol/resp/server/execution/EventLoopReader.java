@@ -8,14 +8,12 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.spi.txn.LoopScope;
-import org.jspecify.annotations.Nullable;
+import nokv.spi.fetch.MemoryOnly;
 
 /**
  * Executes reads for the connections of one event loop, on that loop: for a few reads this is cheaper than handing them
  * to another thread. Longer pipelines wait until the loop has read from all its sockets; if several wait, a task on
- * another thread helps. On a cluster, a read that the store of this process cannot answer moves to a task. Confined
- * to the event loop.
+ * another thread helps. A read that misses the memory, or takes long, moves to a task. Confined to the loop.
  */
 final class EventLoopReader {
   /** Number of requests from which on a pipeline is queued for help from another thread. */
@@ -25,8 +23,8 @@ final class EventLoopReader {
   private final Supplier<Call> calls;
   private final Executor io;
   private final Call call;
-  /** Null = the store is embedded. */
-  private final @Nullable LoopScope scope;
+  /** False on a cluster, where a task that waits needs a time limit. */
+  private final boolean hasHelper;
   private final Consumer<Pipeline> elsewhere;
   private final Queue<Pipeline> waiting = new ConcurrentLinkedQueue<>();
   /** True if the loop will execute the waiting pipelines. */
@@ -37,21 +35,20 @@ final class EventLoopReader {
    * @param calls create calls that see the newest state
    * @param elsewhere executes the rest of a pipeline whose next request takes too long for an event loop
    */
-  EventLoopReader(ReadExecutor reads, Supplier<Call> calls, Executor io, Consumer<Pipeline> elsewhere) {
+  EventLoopReader(ReadExecutor reads, Supplier<Call> calls, Executor io, boolean hasHelper,
+      Consumer<Pipeline> elsewhere) {
     this.reads = reads;
     this.calls = calls;
     this.io = io;
     this.call = calls.get();
-    this.scope = call.context.settings().sharedStore ? new LoopScope() : null;
-    if (scope != null) scope.insteadOfWaiting(call.keys.limit::exceed);
+    this.hasHelper = hasHelper;
     this.elsewhere = elsewhere;
     call.keys.limit.set(true);
   }
 
   void execute(Pipeline pipeline) {
     if (pipeline.requests.size() < MIN_SHARED_REQUESTS) {
-      if (scope == null) executeShort(pipeline);
-      else scope.run(() -> executeShort(pipeline));
+      MemoryOnly.run(() -> executeShort(pipeline));
       return;
     }
     waiting.add(pipeline);
@@ -59,10 +56,9 @@ final class EventLoopReader {
       scheduled = true;
       pipeline.connection.eventLoop().execute(() -> {
         scheduled = false;
-        if (scope == null) executeWaiting(call);
-        else scope.run(() -> executeWaiting(call));
+        MemoryOnly.run(() -> executeWaiting(call));
       });
-    } else if (scope == null && helperRunning.compareAndSet(false, true)) {
+    } else if (hasHelper && helperRunning.compareAndSet(false, true)) {
       io.execute(() -> {
         executeWaiting(calls.get());
         helperRunning.set(false);

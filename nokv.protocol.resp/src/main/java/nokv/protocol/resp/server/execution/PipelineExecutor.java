@@ -7,20 +7,16 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import nokv.api.KvStore;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.module.ServerCall;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.spi.txn.BatchReader;
-import nokv.spi.txn.Primary;
 import nokv.spi.txn.RequestDeadline;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the thread that executes a pipeline. Units without access to the store run on the calling thread, and so do
+ * Chooses the thread that executes a pipeline. Those without access to the store run on the calling thread, and so do
  * short reads of a store in this process: an embedded one, or a cluster's primary. Other reads run on a task of their
  * own, writes in a {@link WriteExecutor}. Thread-safe.
  */
@@ -31,16 +27,12 @@ public final class PipelineExecutor {
   private final ClientPause pause;
   private final ReadExecutor reads;
   private final WriteExecutor writes;
-  /** An event loop may read an embedded store, but must not wait for a network. */
-  private final boolean sharedStore;
-  /** True for a cluster's client without the wrapper of a service, which might block an event loop. */
-  private final boolean unwrapped;
-  private final @Nullable Primary primary;
+  private final StoreLocation location;
   private final Executor io;
   private final FastThreadLocal<EventLoopReader> eventLoopReaders = new FastThreadLocal<>() {
     @Override
     protected EventLoopReader initialValue() {
-      return new EventLoopReader(reads, calls, io, PipelineExecutor.this::executeOnTask);
+      return new EventLoopReader(reads, calls, io, !location.isCluster, PipelineExecutor.this::executeOnTask);
     }
   };
   private final FastThreadLocal<GetBatcher> getBatchers = new FastThreadLocal<>() {
@@ -56,21 +48,19 @@ public final class PipelineExecutor {
   /**
    * @param direct shared by all pipelines that have no access to the store
    * @param keyspaces give views of the newest state
-   * @param primary null = this process is no store of a cluster that has one
    */
-  public PipelineExecutor(CommandContext context, KvStore store, Keyspace direct, Supplier<Keyspace> keyspaces,
-      ClientPause pause, ReadExecutor reads, WriteExecutor writes, @Nullable Primary primary) {
-    this.unwrapped = store instanceof BatchReader;
-    this.primary = unwrapped ? primary : null;
+  public PipelineExecutor(CommandContext context, StoreLocation location, Keyspace direct,
+      Supplier<Keyspace> keyspaces, ClientPause pause, ReadExecutor reads, WriteExecutor writes) {
+    this.location = location;
     this.context = context;
     this.sessionKeyspace = direct;
     this.calls = () -> new ServerCall(context, keyspaces.get());
     this.pause = pause;
     this.reads = reads;
     this.writes = writes;
-    this.sharedStore = context.settings().sharedStore;
     this.io = context.environment().io();
-    this.newSnapshotBatcher = loop -> new SnapshotBatcher(reads, store, calls.get(), loop, this::executeOnTask);
+    this.newSnapshotBatcher = loop -> new SnapshotBatcher(reads, location.store, calls.get(), loop,
+        this::executeOnTask);
   }
 
   /**
@@ -84,23 +74,27 @@ public final class PipelineExecutor {
       reads.execute(pipeline, new ServerCall(context, sessionKeyspace));
     } else if (access.compareTo(Access.READ) > 0) {
       writes.submit(pipeline);
-    } else if (!loop.inEventLoop()) {
-      executeOnTask(pipeline);
-    } else if (sharedStore ? isPrimary() && pipeline.isPromptOnCluster() : pipeline.isPrompt()) {
-      eventLoopReaders.get().execute(pipeline);
-    } else if (sharedStore && GetBatcher.accepts(pipeline)) {
-      getBatchers.get().add(pipeline);
-    } else if (!unwrapped || !snapshotBatchers.computeIfAbsent(loop, newSnapshotBatcher).offer(pipeline)) {
+    } else if (!loop.inEventLoop() || !readOnLoop(pipeline, loop)) {
       executeOnTask(pipeline);
     }
   }
 
-  private boolean isPrimary() {
-    return primary != null && primary.isHere();
+  /** Returns false if the reads need a task. */
+  private boolean readOnLoop(Pipeline pipeline, EventLoop loop) {
+    if (location.isHere()) {
+      if (!location.isPrompt(pipeline)) return false;
+      eventLoopReaders.get().execute(pipeline);
+      return true;
+    }
+    if (GetBatcher.accepts(pipeline)) {
+      getBatchers.get().add(pipeline);
+      return true;
+    }
+    return location.allowsLoops && snapshotBatchers.computeIfAbsent(loop, newSnapshotBatcher).offer(pipeline);
   }
 
   private void executeOnTask(Pipeline pipeline) {
-    if (!sharedStore) io.execute(() -> reads.execute(pipeline, calls.get()));
+    if (!location.isCluster) io.execute(() -> reads.execute(pipeline, calls.get(), true));
     else io.execute(() -> RequestDeadline.run(context.clock(), () -> reads.executeRemotely(pipeline, calls.get())));
   }
 }

@@ -8,6 +8,7 @@ import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.server.connection.ClientMemoryException;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.spi.fetch.MissException;
 import nokv.spi.txn.RequestDeadline;
 
 /**
@@ -18,7 +19,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
   /**
    * Executes a pipeline and hands it back.
    *
-   * @return false if the next request reads too many elements for an event loop; the pipeline is not handed back then
+   * @return false if the next request misses the memory or is too long for an event loop; the caller continues then
    */
   boolean execute(Pipeline pipeline, Call call) {
     return execute(pipeline, call, false);
@@ -72,7 +73,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     long mark = pipeline.reply.mark();
     try {
       runner.execute(call, pipeline, pipeline.next);
-    } catch (RerunException e) {
+    } catch (RerunException | MissException e) {
       pipeline.reply.rewind(mark);
       return false;
     } catch (NoKVException e) {

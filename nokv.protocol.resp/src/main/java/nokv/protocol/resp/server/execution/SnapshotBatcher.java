@@ -17,6 +17,7 @@ import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.ElementReader;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.LoopScope;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +54,6 @@ final class SnapshotBatcher {
     this.call = call;
     this.loop = loop;
     this.fallback = fallback;
-    scope.insteadOfWaiting(call.keys.limit::exceed);
   }
 
   /** Takes a pipeline that reads a few metadata records and nothing else; returns false for any other. */
@@ -121,7 +121,7 @@ final class SnapshotBatcher {
     } else {
       call.view.useSnapshot(snapshot);
       call.keys.limit.set(true);
-      scope.run(() -> {
+      MemoryOnly.run(() -> {
         for (Pipeline pipeline : pipelines) if (!reads.execute(pipeline, call)) fallback.accept(pipeline);
       });
       call.view.releaseSnapshot();

@@ -3,17 +3,23 @@ package nokv.protocol.resp.server.execution;
 import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
-import nokv.protocol.resp.server.execution.CommandBatch.PipelineSlice;
 import nokv.protocol.resp.server.execution.WriteQueue.Batch;
+import nokv.protocol.resp.server.gateways.KeyTurns;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.spi.txn.RequestDeadline;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,10 +28,18 @@ import org.slf4j.LoggerFactory;
  * How commands that write are executed
  *
  * While a commit is on its way, the requests of all connections gather in the `WriteQueue`. The executor takes them as
- * one batch, executes it (`CommandBatch`), commits once, hands back the replies and repeats. So under load one sync or
- * one round of raft serves all connections, also on one key, and a single connection waits only for its own.
+ * one batch, which fetches, executes and commits once (`BatchRun`), hands back the replies and repeats. So under load one
+ * sync or one round of raft serves all connections, also on one key, and a single connection waits only for its own.
  *
- * `NodeScheduler` and `GatewayScheduler` decide which batches run at the same time, and on which thread.
+ * A request that misses the memory leaves its batch, and joins the queue again when its data have come. A request that
+ * takes long runs alone, and owns only the keys that it declares. docs/internals/pipeline.md names the threads.
+ *
+ * On a cluster, batches on different keys run at the same time, each for its own regions, so that a region without a
+ * leader stalls no other. The store's transactions make them atomic. Owning the declared keys only avoids conflicts
+ * within this gateway, and `KeyTurns` those with others: a command that uses further keys may be repeated.
+ *
+ * A node has one batch at a time, the writer, so that replicas and subscribers get all changes in one order, as from
+ * Redis. A long request executes beside the writer, and takes its place only to commit.
  *
  * Scripts and EXEC may take long, so they are batched only with each other or with commands on their keys, unless a
  * script was short so far or a transaction has few commands. WATCH and FLUSHALL run alone. Pipelines that only read
@@ -37,36 +51,39 @@ import org.slf4j.LoggerFactory;
  * - No reply is sent before the commit that covers it.
  */
 /** Executes commands that write: atomically, and those of one connection in order. Thread-safe. */
-public abstract sealed class WriteExecutor permits NodeScheduler, GatewayScheduler {
+public final class WriteExecutor {
   private static final Logger LOG = LoggerFactory.getLogger(WriteExecutor.class);
 
-  final Executor io;
-  final Clock clock;
+  final StoreLocation location;
+  final CommandRunner runner;
+  final BlockedClients blocked;
+  final KeyTurns turns;
   final WriteQueue queue;
-  private final BlockedClients blocked;
+  private final Executor io;
+  private final Clock clock;
+  private final Supplier<CommandBatch> batches;
+  /** Reused by the batches that are the writer of a node. */
+  private final CommandBatch writer;
+  /** Lets one long request at a time queue for the writer, so that a shared batch comes between two large commits. */
+  private final ReentrantLock longCommits = new ReentrantLock(true);
+  private final Map<EventLoop, LoopSteps> loops = new ConcurrentHashMap<>();
+  private final Function<EventLoop, LoopSteps> newLoop;
 
   /** @param mustWait returns true while tasks between the commands must make room before more data are written */
-  WriteExecutor(Environment environment, BlockedClients blocked, BooleanSupplier mustWait, long maxBatchBytes) {
+  public WriteExecutor(StoreLocation location, CommandRunner runner, BlockedClients blocked, KeyTurns turns,
+      Supplier<CommandBatch> batches, BooleanSupplier mustWait) {
+    Environment environment = runner.context().environment();
+    this.location = location;
+    this.runner = runner;
+    this.blocked = blocked;
+    this.turns = turns;
     this.io = environment.io();
     this.clock = environment.clock();
-    this.blocked = blocked;
-    this.queue = new WriteQueue(environment, mustWait, maxBatchBytes, started -> start(started, null));
+    this.batches = batches;
+    this.writer = batches.get();
+    this.newLoop = loop -> new LoopSteps(loop, location.store);
+    this.queue = new WriteQueue(environment, mustWait, WriteJob.batchBytes(location), started -> start(started, null));
   }
-
-  abstract WriteJob nextJob(Pipeline pipeline);
-
-  /**
-   * Starts batches from any thread: on an event loop if they are prompt, otherwise on tasks.
-   *
-   * @param origin the event loop of the request or the turn that lets them start; null = none
-   */
-  abstract void start(List<Batch> started, @Nullable EventLoop origin);
-
-  /** Returns true if a task that could go on with this batch leaves it to an event loop. */
-  abstract boolean prefersLoop(Batch batch);
-
-  /** Executes a batch of pipelines, and returns the batches that start then. Blocks. */
-  abstract List<Batch> executePipelines(Batch batch);
 
   /**
    * Executes a pipeline from {@link Pipeline#next} on and hands it back to its connection, unless a command in it
@@ -74,24 +91,52 @@ public abstract sealed class WriteExecutor permits NodeScheduler, GatewaySchedul
    */
   public void submit(Pipeline pipeline) {
     if (pipeline.isStopped()) pipeline.connection.onExecuted(pipeline);
-    else start(queue.add(nextJob(pipeline)), pipeline.connection.eventLoop());
+    else add(new WriteJob(pipeline, location, null, clock.nanos()));
   }
 
   /** Executes the commands that wait for a key again, because the key may have been written. */
-  public abstract void retryBlocked(ByteString key);
+  public void retryBlocked(ByteString key) {
+    // WAIT blocks on the empty string, which is no encoded key.
+    List<ByteString> keys = key.bytes().length == 0
+        ? List.of()
+        : List.of(new ByteString(RedisKey.userKey(key.bytes())));
+    WriteJob job = WriteJob.between(null, keys, location);
+    job.awaitedKey = key;
+    job.sinceNanos = clock.nanos();
+    add(job);
+  }
 
   /**
-   * Runs a short task while no command on these keys is being executed or waits for its commit.
+   * Runs a short task while no command on these keys is being executed or waits for its commit. On a node, no other
+   * command commits meanwhile either.
    *
    * @param keys as clients name them
    */
-  public abstract void runBetweenCommands(List<ByteString> keys, Runnable task);
+  public void runBetweenCommands(List<ByteString> keys, Runnable task) {
+    add(WriteJob.between(task, keys, location));
+  }
+
+  /** Runs a short task while no command at all is being executed or waits for its commit. */
+  public void runAlone(Runnable task) {
+    add(new WriteJob(task, null));
+  }
 
   /** Waits until the commands that are being executed now have been committed. Not for threads that execute some. */
   public void awaitCommits() {
-    var done = new CompletableFuture<Boolean>();
-    queue.add(new WriteJob(() -> done.complete(true), null)).forEach(this::startTask);
-    done.join();
+    Stages.await(Stages.on(this::runAlone, () -> true));
+  }
+
+  /** Runs a part of a long request as the writer of a node. Blocks. */
+  void runAsWriter(Runnable part) {
+    longCommits.lock();
+    try {
+      Stages.await(Stages.on(task -> runBetweenCommands(List.of(), task), () -> {
+        part.run();
+        return true;
+      }));
+    } finally {
+      longCommits.unlock();
+    }
   }
 
   /** Returns the number of pipelines and tasks that wait for their turn. */
@@ -99,43 +144,58 @@ public abstract sealed class WriteExecutor permits NodeScheduler, GatewaySchedul
     return queue.size();
   }
 
-  static List<PipelineSlice> slices(Batch batch) {
-    var slices = new ArrayList<PipelineSlice>(batch.jobs.size());
-    for (WriteJob job : batch.jobs) {
-      Pipeline pipeline = Objects.requireNonNull(job.pipeline);
-      slices.add(new PipelineSlice(pipeline, pipeline.next, job.end, job.sinceNanos));
-    }
-    return slices;
+  private void add(WriteJob job) {
+    start(queue.add(job), null);
   }
 
-  // Batches on a task
-
-  void startTask(Batch batch) {
-    io.execute(() -> run(execute(batch)));
-  }
-
-  /** Executes the first batch on this thread unless an event loop can, and so the batches that its end starts. */
-  void run(List<Batch> started) {
-    List<Batch> next = started;
-    while (!next.isEmpty() && !prefersLoop(next.getFirst())) {
-      start(next.subList(1, next.size()), null);
-      next = execute(next.getFirst());
-    }
-    start(next, null);
-  }
-
-  private List<Batch> execute(Batch batch) {
-    Runnable task = batch.first().task;
-    if (task != null) {
-      try {
-        task.run();
-      } catch (RuntimeException | Error e) {
-        LOG.error("a task between commands failed", e);
+  /**
+   * Starts batches from any thread. The prompt ones share an event loop, and with it their messages. They run after the
+   * loop has read from all its ready connections, so that they cover these without waking another thread.
+   *
+   * @param current the loop of this thread; null = that of the first batch's connection
+   */
+  void start(List<Batch> started, @Nullable LoopSteps current) {
+    if (started.isEmpty()) return;
+    LoopSteps shared = current;
+    var prompt = new ArrayList<Batch>(started.size());
+    for (Batch batch : started) {
+      if (batch.first().prompt && batch.first().pipeline instanceof Pipeline pipeline) {
+        if (shared == null) shared = loops.computeIfAbsent(pipeline.connection.eventLoop(), newLoop);
+        prompt.add(batch);
+      } else {
+        continueOnTask(() -> runOnTask(batch));
       }
-      return queue.finish(batch, List.of(), List.of());
     }
-    queue.fill(batch, job -> true);
-    return executePipelines(batch);
+    if (shared instanceof LoopSteps loop && !prompt.isEmpty()) {
+      loop.add(() -> prompt.forEach(batch -> newRun(batch).runOn(loop)));
+    }
+  }
+
+  /** Ends a batch on a task, which then goes on with the batches that start, unless an event loop can. */
+  void continueOnTask(Supplier<List<Batch>> rest) {
+    io.execute(() -> {
+      List<Batch> next = rest.get();
+      while (!next.isEmpty() && !next.getFirst().first().prompt) {
+        start(next.subList(1, next.size()), null);
+        next = runOnTask(next.getFirst());
+      }
+      start(next, null);
+    });
+  }
+
+  private BatchRun newRun(Batch batch) {
+    return new BatchRun(this, batch, batch.first().isWriter ? writer : batches.get());
+  }
+
+  private List<Batch> runOnTask(Batch batch) {
+    Runnable task = batch.first().task;
+    if (task == null) return newRun(batch).runOnTask();
+    try {
+      task.run();
+    } catch (RuntimeException | Error e) {
+      LOG.error("a task between commands failed", e);
+    }
+    return queue.finish(batch, List.of(), List.of());
   }
 
   /**
@@ -147,11 +207,12 @@ public abstract sealed class WriteExecutor permits NodeScheduler, GatewaySchedul
   List<Batch> finish(Batch batch, List<PipelineSlice> slices, boolean executed, @Nullable RequestDeadline shortened) {
     var unexecuted = new ArrayList<WriteJob>(0);
     var following = new ArrayList<WriteJob>(0);
+    var fetching = new ArrayList<WriteJob>(0);
     var answered = new ArrayList<Pipeline>(slices.size());
     for (int i = 0; i < slices.size(); i++) {
       PipelineSlice slice = slices.get(i);
       if (!executed) {
-        batch.jobs.get(i).group = null;
+        batch.jobs.get(i).isolate();
         unexecuted.add(batch.jobs.get(i));
         continue;
       }
@@ -165,14 +226,16 @@ public abstract sealed class WriteExecutor permits NodeScheduler, GatewaySchedul
       } else if (slice.preparation != null) {
         blocked.prepare(slice.pipeline, slice.preparation);
       } else {
-        WriteJob rest = nextJob(slice.pipeline);
+        boolean begun = slice.to > slice.from;
+        var rest = new WriteJob(slice.pipeline, location, slice.deferral, begun ? clock.nanos() : slice.sinceNanos);
         rest.shortenedDeadline = shortened;
-        if (shortened != null) rest.group = null;
-        (slice.to == slice.from ? unexecuted : following).add(rest);
+        if (shortened != null) rest.isolate();
+        (rest.fetch != null ? fetching : begun ? following : unexecuted).add(rest);
       }
     }
     List<Batch> started = queue.finish(batch, unexecuted, following);
     for (Pipeline pipeline : answered) pipeline.connection.onExecuted(pipeline);
+    for (WriteJob job : fetching) Objects.requireNonNull(job.fetch).whenComplete((data, failure) -> add(job));
     return started;
   }
 }

@@ -28,7 +28,11 @@ import org.jspecify.annotations.Nullable;
  * A running batch owns the keys of its jobs. A job starts a batch when its keys are free and no batch of its group is
  * on its way. So the jobs of a group gather during a commit, and the next batch takes them together (`fill`). A batch
  * that takes long, because of a lock or a slow script, holds its group for GATHER only; from then on just the jobs on
- * its keys wait. A job that takes all keys runs alone, and later jobs wait behind it: on a node every job does.
+ * its keys wait. A job that takes all keys runs alone, and later jobs wait behind it.
+ *
+ * On a node, only long requests own single keys. All other jobs run as the writer, one batch at a time, which passes
+ * over the jobs on those keys. The writer also passes a job that waits for long requests to end, since they need it
+ * for their commits.
  *
  * Jobs that share a key wait for each other anyway, so they share a batch even if their groups differ. Such a batch
  * takes no jobs on other keys, which would then depend on further regions or on a script.
@@ -105,7 +109,7 @@ final class WriteQueue {
   /** Adds a job, and returns the batches that start now. */
   synchronized List<Batch> add(WriteJob job) {
     waiting.add(job);
-    if (job.keys != null && job.pipeline != null) loop = job.pipeline.connection.eventLoop();
+    if (job.keys != null && job.prompt && job.pipeline != null) loop = job.pipeline.connection.eventLoop();
     if (job.group != null && wave != null && wave.onJob()) return start();
     boolean waits = allOwned || job.keys != null && !isFree(job.keys, Set.of()) || isGathering(job);
     return waits ? List.of() : start();
@@ -168,7 +172,7 @@ final class WriteQueue {
   private List<Batch> start() {
     if (allOwned || waiting.isEmpty()) return List.of();
     boolean paused = mustWait.getAsBoolean();
-    if (!paused && waiting.getFirst().keys == null) return running > 0 ? List.of() : List.of(begin(waiting.remove()));
+    if (!paused && running == 0 && waiting.getFirst().keys == null) return List.of(begin(waiting.remove()));
     if (paused) startLater(ROOM_CHECK.toNanos());
     var started = new ArrayList<Batch>();
     boolean behindSweep = false;
@@ -179,15 +183,22 @@ final class WriteQueue {
         waiting.add(job);
         continue;
       }
-      if (!behindSweep && (job.keys == null ? running == 0 : isFree(job.keys, Set.of()) && !isGathering(job))) {
-        started.add(begin(job));
-      } else {
-        keep(job);
-      }
-      behindSweep |= job.keys == null;
+      if (canStart(job, behindSweep)) started.add(begin(job));
+      else keep(job);
+      behindSweep |= job.keys == null && !job.isWriter;
     }
     reserved.clear();
     return started;
+  }
+
+  private boolean canStart(WriteJob job, boolean behindSweep) {
+    if (allOwned) return false;
+    if (job.isWriter) return avoidsLongRequests(job);
+    return !behindSweep && (job.keys == null ? running == 0 : isFree(job.keys, Set.of()) && !isGathering(job));
+  }
+
+  private boolean avoidsLongRequests(WriteJob job) {
+    return owned.isEmpty() || Collections.disjoint(owned, job.declaredKeys());
   }
 
   private Batch begin(WriteJob job) {
@@ -223,7 +234,8 @@ final class WriteQueue {
     for (int left = waiting.size(); left > 0; left--) {
       WriteJob job = waiting.remove();
       if (bytes < maxBatchBytes && job.group != null && job.sinceNanos - batch.first().sinceNanos < MAX_SPREAD_NANOS
-          && fits.test(job) && (batch.keys == null || job.keys != null && isFree(job.keys, batch.keys))) {
+          && fits.test(job)
+          && (batch.keys == null ? avoidsLongRequests(job) : job.keys != null && isFree(job.keys, batch.keys))) {
         join(batch, job);
         bytes += job.bytes;
       } else {

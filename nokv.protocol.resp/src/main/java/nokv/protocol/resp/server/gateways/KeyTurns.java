@@ -37,6 +37,9 @@ import org.jspecify.annotations.Nullable;
  * A script may use keys that it does not declare. The batch claims those of its failed attempts too, also at its own
  * gateway, where it does not own them.
  *
+ * A long request, such as LREM on a million items, claims its keys before its first attempt and for as long as it
+ * runs. Batches wait for such a claim beyond their time limit, because the cluster works.
+ *
  * Claims only change the order of the gateways. Transactions make the commands atomic, also when a message is lost.
  */
 
@@ -51,6 +54,9 @@ public final class KeyTurns {
   private static final long CONTENDED_NANOS = 1_000_000_000;
   private static final long MIN_PAUSE_NANOS = 1_000_000;
   private static final long MAX_PAUSE_NANOS = 50_000_000;
+  private static final long MAX_LONG_MILLIS = 600_000;
+  /** Marks the claim of a long request. It stands among the hashes, where earlier releases take it for a key. */
+  private static final int LONG = 0x8000_0001;
   private static final int MAX_CLAIMS = 1000;
   private static final int MAX_CLAIMED_KEYS = 1000;
   private static final int MAX_CONTENDED_KEYS = 10_000;
@@ -73,15 +79,24 @@ public final class KeyTurns {
     this.send = send;
   }
 
-  /** Waits while another gateway claims one of these keys. Close the result after the last attempt of the batch. */
-  public Turn await(Collection<ByteString> keys) {
-    var turn = new Turn(keys);
-    if (!contended.isEmpty() && keys.stream().anyMatch(this::isContended)) turn.claim();
-    turn.awaitOlderClaims();
+  /**
+   * Begins the attempts of a batch. Close the result after the last one.
+   *
+   * @param isLong true for a long request, which claims its keys now
+   */
+  public Turn begin(Collection<ByteString> keys, boolean isLong) {
+    var turn = new Turn(keys, isLong);
+    if (isLong || !contended.isEmpty() && keys.stream().anyMatch(this::isContended)) turn.claim();
     return turn;
   }
 
-  /** Returns true if {@link #await} would neither wait for these keys nor claim them. */
+  /** Returns true if a long request claims one of these keys. */
+  public boolean isClaimedForLong(Collection<ByteString> keys) {
+    return claims.values().stream().filter(claim -> claim.hashes.contains(LONG))
+        .anyMatch(claim -> keys.stream().anyMatch(key -> claim.hashes.contains(key.hashCode())));
+  }
+
+  /** Returns true if a batch would neither wait for these keys nor claim them. */
   public boolean isQuiet(Collection<ByteString> keys) {
     for (ByteString key : keys) {
       if (!contended.isEmpty() && isContended(key)) return false;
@@ -107,17 +122,15 @@ public final class KeyTurns {
     private long id;
     /** The greatest value = there is no claim. */
     private long since = Long.MAX_VALUE;
-    private boolean hasWaited;
+    private final boolean isLong;
     /** The claim as last announced, and the timer that repeats it; null = there is none. Guarded by this object. */
     private @Nullable LinkMessage announced;
     private Timer.@Nullable Cancellable renewal;
 
-    private Turn(Collection<ByteString> keys) {
+    private Turn(Collection<ByteString> keys, boolean isLong) {
       this.keys = keys;
-    }
-
-    public boolean hasWaited() {
-      return hasWaited;
+      this.isLong = isLong;
+      this.attemptStartNanos = environment.clock().nanos();
     }
 
     /**
@@ -137,7 +150,7 @@ public final class KeyTurns {
       if (nanos >= MIN_PAUSE_NANOS) {
         Stages.await(environment.timer().completeAfter(Duration.ofNanos(nanos)).exceptionally(closed -> null));
       }
-      awaitOlderClaims();
+      await();
     }
 
     /** Begins or renews the claim. */
@@ -149,7 +162,9 @@ public final class KeyTurns {
       }
       var words = new ArrayList<Object>(List.of(id, since));
       keys.stream().limit(MAX_CLAIMED_KEYS).forEach(key -> words.add(key.hashCode()));
-      announce(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()), MAX_WAIT_MILLIS / RENEWAL.toMillis());
+      if (isLong) words.add(LONG);
+      announce(LinkMessage.of(LinkMessage.Type.CLAIM, words.toArray()),
+          (isLong ? MAX_LONG_MILLIS : MAX_WAIT_MILLIS) / RENEWAL.toMillis());
     }
 
     private synchronized void announce(LinkMessage claim, long renewals) {
@@ -165,33 +180,41 @@ public final class KeyTurns {
       if (claim == announced) announce(claim, renewals);
     }
 
-    private void awaitOlderClaims() {
+    /** Waits while another gateway has an older claim on one of the keys. */
+    public void await() {
       Claim older = claims.isEmpty() ? null : olderClaim();
+      for (; older != null && older.hashes.contains(LONG); older = olderClaim()) {
+        if (since == Long.MAX_VALUE) claim();
+        Stages.await(older.ended);
+        RequestDeadline.nextRequest();
+      }
       long millis = Math.min(MAX_WAIT_MILLIS, MAX_AGE_MILLIS - RequestDeadline.elapsedMillis());
       if (older != null && millis > 0) {
-        hasWaited = true;
         if (since == Long.MAX_VALUE) claim();
         var timeUp = new CompletableFuture<@Nullable Void>();
         Timer.Cancellable limit = environment.timer().schedule(Duration.ofMillis(millis), () -> timeUp.complete(null));
         for (; older != null && !timeUp.isDone(); older = olderClaim()) {
-          CompletableFuture.anyOf(older.ended, timeUp).join();
+          Stages.await(CompletableFuture.anyOf(older.ended, timeUp));
         }
         limit.cancel();
       }
       attemptStartNanos = environment.clock().nanos();
     }
 
+    /** Returns a long one if there is any. */
     private @Nullable Claim olderClaim() {
+      Claim found = null;
       for (Claim claim : claims.values()) {
         if (claim.since > since || claim.since == since && claim.id >= id) continue;
         for (ByteString key : keys) {
           if (!claim.hashes.contains(key.hashCode())) continue;
           if (contended.size() >= MAX_CONTENDED_KEYS) contended.clear();
           contended.put(key.hashCode(), environment.clock().nanos());
-          return claim;
+          if (claim.hashes.contains(LONG)) return claim;
+          found = claim;
         }
       }
-      return null;
+      return found;
     }
 
     @Override

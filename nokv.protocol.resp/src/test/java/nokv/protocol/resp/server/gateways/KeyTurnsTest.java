@@ -28,6 +28,12 @@ final class KeyTurnsTest {
     turns.onClaim(LinkMessage.of(LinkMessage.Type.CLAIM, 7, sinceMillis, KEY.hashCode()));
   }
 
+  private static KeyTurns.Turn await(KeyTurns at, List<ByteString> keys) {
+    KeyTurns.Turn turn = at.begin(keys, false);
+    turn.await();
+    return turn;
+  }
+
   private static Thread startWaiting(Runnable command) {
     Thread thread = Thread.ofPlatform().daemon().start(command);
     Await.until("the command waits", () -> thread.getState() == Thread.State.WAITING || !thread.isAlive());
@@ -37,15 +43,15 @@ final class KeyTurnsTest {
 
   @Test
   void aBatchClaimsItsKeysFromItsFirstConflictToItsEnd() {
-    try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
+    try (KeyTurns.Turn turn = await(turns, List.of(KEY))) {
       assertEquals(List.of(), sent);
       turn.onConflict(List.of());
     }
     assertEquals(2, sent.size());
     var other = new KeyTurns(clock.environment(), message -> {});
     other.onClaim(sent.getFirst());
-    Thread waiting = startWaiting(() -> other.await(List.of(KEY)).close());
-    other.await(List.of(new ByteString("other".getBytes(US_ASCII)))).close();
+    Thread waiting = startWaiting(() -> await(other, List.of(KEY)).close());
+    await(other, List.of(new ByteString("other".getBytes(US_ASCII)))).close();
     other.onClaim(sent.getLast());
     Await.until("the command runs", () -> !waiting.isAlive());
   }
@@ -53,21 +59,21 @@ final class KeyTurnsTest {
   @Test
   void aKeyThatWasWaitedForIsClaimedInAdvanceForASecond() {
     claimElsewhere(clock.millis());
-    Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+    Thread waiting = startWaiting(() -> await(turns, List.of(KEY)).close());
     turns.onClaim(LinkMessage.of(LinkMessage.Type.CLAIM, 7, clock.millis()));
     Await.until("the command runs", () -> !waiting.isAlive());
     sent.clear();
-    turns.await(List.of(KEY)).close();
+    await(turns, List.of(KEY)).close();
     assertEquals(2, sent.size());
     clock.advance(Duration.ofSeconds(1));
-    turns.await(List.of(KEY)).close();
+    await(turns, List.of(KEY)).close();
     assertEquals(2, sent.size());
   }
 
   @Test
   void theClaimOfACrashedGatewayEndsAfterASecond() {
     claimElsewhere(clock.millis());
-    Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+    Thread waiting = startWaiting(() -> await(turns, List.of(KEY)).close());
     clock.advance(Duration.ofSeconds(1));
     Await.until("the command runs", () -> !waiting.isAlive());
   }
@@ -79,10 +85,10 @@ final class KeyTurnsTest {
   @Test
   void aLongBatchKeepsItsClaimForSomeSeconds() {
     var other = new KeyTurns(clock.environment(), turns::onClaim);
-    try (KeyTurns.Turn slow = other.await(List.of(KEY))) {
+    try (KeyTurns.Turn slow = await(other, List.of(KEY))) {
       slow.onConflict(List.of());
       advanceInSteps(2_000);
-      Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+      Thread waiting = startWaiting(() -> await(turns, List.of(KEY)).close());
       advanceInSteps(5_000);
       Await.until("the command runs", () -> !waiting.isAlive());
     }
@@ -92,7 +98,7 @@ final class KeyTurnsTest {
   void aRenewedClaimDoesNotProlongTheWait() {
     long since = clock.millis();
     claimElsewhere(since);
-    Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+    Thread waiting = startWaiting(() -> await(turns, List.of(KEY)).close());
     for (int i = 0; i < 10; i++) {
       claimElsewhere(since);
       clock.advance(Duration.ofMillis(500));
@@ -102,7 +108,7 @@ final class KeyTurnsTest {
 
   @Test
   void aClosedTurnRenewsNothing() {
-    try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
+    try (KeyTurns.Turn turn = await(turns, List.of(KEY))) {
       turn.onConflict(List.of());
     }
     advanceInSteps(1_000);
@@ -114,17 +120,28 @@ final class KeyTurnsTest {
     RequestDeadline deadline = RequestDeadline.since(clock, clock.nanos());
     clock.advance(Duration.ofMillis(9_750));
     claimElsewhere(clock.millis());
-    Thread waiting = startWaiting(() -> deadline.call(() -> turns.await(List.of(KEY))).close());
+    Thread waiting = startWaiting(() -> deadline.call(() -> await(turns, List.of(KEY))).close());
     clock.advance(Duration.ofMillis(250));
     Await.until("the command runs", () -> !waiting.isAlive());
-    try (KeyTurns.Turn late = deadline.call(() -> turns.await(List.of(KEY)))) {
-      assertFalse(late.hasWaited());
+    deadline.call(() -> await(turns, List.of(KEY))).close(); // would hang, because the clock stands still
+  }
+
+  @Test
+  void aLongRequestKeepsItsKeysUntilItEnds() throws InterruptedException {
+    var other = new KeyTurns(clock.environment(), turns::onClaim);
+    Thread waiting;
+    try (var _ = other.begin(List.of(KEY), true)) {
+      waiting = startWaiting(() -> await(turns, List.of(KEY)).close());
+      advanceInSteps(30_000);
+      assertFalse(waiting.join(Duration.ofMillis(50)));
+      assertTrue(turns.isClaimedForLong(List.of(KEY)));
     }
+    waiting.join();
   }
 
   @Test
   void ofTwoClaimsTheOlderGoesFirst() {
-    try (KeyTurns.Turn turn = turns.await(List.of(KEY))) {
+    try (KeyTurns.Turn turn = await(turns, List.of(KEY))) {
       turn.onConflict(List.of());
       claimElsewhere(clock.millis() + 100);
       turn.onConflict(List.of());
@@ -138,7 +155,7 @@ final class KeyTurnsTest {
   @Test
   void aNewClaimDoesNotOvertakeThatOfAGatewayWhoseClockIsAhead() {
     claimElsewhere(clock.millis() + 60_000);
-    Thread waiting = startWaiting(() -> turns.await(List.of(KEY)).close());
+    Thread waiting = startWaiting(() -> await(turns, List.of(KEY)).close());
     turns.close();
     Await.until("the command runs", () -> !waiting.isAlive());
   }

@@ -1,0 +1,40 @@
+package nokv.protocol.resp.server.execution;
+
+import nokv.api.KvStore;
+import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.Primary;
+import nokv.spi.txn.RegionLookup;
+import org.jspecify.annotations.Nullable;
+
+/** Tells the stages where the data are: all that differs between a node, the primary and a gateway. Thread-safe. */
+public final class StoreLocation {
+  final KvStore store;
+  final boolean isCluster;
+  /** False for a cluster behind the wrapper of a service, which might block an event loop on the network. */
+  final boolean allowsLoops;
+  final RegionLookup regions;
+  private final @Nullable Primary primary;
+
+  /** @param unguarded the same store, without the guard of a standby */
+  public StoreLocation(KvStore store, KvStore unguarded, boolean isCluster) {
+    this.store = store;
+    this.isCluster = isCluster;
+    this.allowsLoops = !isCluster || store instanceof BatchReader;
+    this.regions = unguarded.unwrap(RegionLookup.class).orElse(key -> 0);
+    this.primary = allowsLoops ? unguarded.unwrap(Primary.class).orElse(null) : null;
+  }
+
+  /**
+   * Returns true if reads are served by this process. A fetch then fills a cache, from which any later transaction can
+   * read. What a gateway fetches is valid for one transaction only.
+   */
+  boolean isHere() {
+    return !isCluster || primary != null && primary.isHere();
+  }
+
+  /** Returns true if an event loop may try to execute a pipeline. */
+  boolean isPrompt(Pipeline pipeline) {
+    return isCluster ? allowsLoops && pipeline.isPromptOnCluster() : pipeline.isPrompt();
+  }
+}

@@ -1,0 +1,206 @@
+package nokv.protocol.resp.server;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import nokv.api.ColumnFamily;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.protocol.resp.TestServer;
+import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
+import nokv.spi.txn.Stages;
+import nokv.testkit.Await;
+import nokv.testkit.RawClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Goal: a command that waits for a read, or takes long, holds no command on other keys, and takes effect once. Method:
+ * a store in which the test decides which reads miss the memory, and when their data come.
+ */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+final class StepAsideTest {
+  private static final String ITEM = "x".repeat(70);
+
+  private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+  private final CompletableFuture<Boolean> reached = new CompletableFuture<>();
+  private final CompletableFuture<Boolean> released = new CompletableFuture<>();
+  /** Gets the name of each key that is read; empty for a scan. */
+  private volatile Consumer<String> onRead = key -> {};
+  private final TestServer server = TestServer.on(new InterceptedStore(store, (target, method, family, key) -> {
+    if (ColumnFamily.REDIS.equals(family) && List.of("get", "getEntry", "multiGet", "scan").contains(method)) {
+      onRead.accept(key.length == 0 ? "" : new String(RedisKey.userKey(key), StandardCharsets.UTF_8));
+    }
+  }), "io_threads", "1");
+
+  @AfterEach
+  void close() {
+    released.complete(true);
+    server.close();
+  }
+
+  private void holdReads(Predicate<String> keys) {
+    onRead = key -> {
+      if (!keys.test(key)) return;
+      reached.complete(true);
+      Stages.await(released); // misses where the thread must not wait
+    };
+  }
+
+  private static String lastReply(RawClient client, String commands) throws IOException {
+    String last = "";
+    for (int i = 0; i < commands.split(";", -1).length; i++) last = client.reply();
+    return last.replace("\r\n", " ").strip();
+  }
+
+  private static void send(RawClient client, String commands) throws IOException {
+    client.send(commands.replace(";", "\r\n") + "\r\n");
+  }
+
+  private static void assertWorks(RawClient other) throws IOException {
+    assertEquals(":1\r\n", other.call("INCR hot"));
+    assertEquals("$1\r\n1\r\n", other.call("GET hot"));
+    assertEquals(":2\r\n", other.call("EVAL \"return redis.call('incr', 'hot')\" 0"));
+  }
+
+  @ParameterizedTest
+  @CsvSource(delimiter = '|', quoteCharacter = '~', textBlock = """
+      GET cold                                                                | $-1
+      TTL cold                                                                | :-2
+      INCR cold                                                               | :1
+      SINTERSTORE to cold                                                     | :0
+      INCR own;INCR cold;INCR own                                             | :2
+      MULTI;INCR own;INCR cold;EXEC                                           | *2 :1 :1
+      WATCH cold;MULTI;INCR own;EXEC                                          | *1 :1
+      RPUSH own a;LMOVE own cold LEFT LEFT                                    | $1 a
+      EVAL "return {redis.call('incr', 'own'), redis.pcall('incr', 'cold')}" 0 | *2 :1 :1
+      """)
+  void aCommandThatWaitsForTheDiskHoldsNoOther(String commands, String reply) throws IOException {
+    try (RawClient waiting = server.client(); RawClient other = server.client()) {
+      waiting.call("EVAL \"redis.call('incr', 'warm') redis.pcall('incr', 'warm')\" 0");
+      holdReads("cold"::equals);
+      send(waiting, commands);
+      reached.join();
+      assertWorks(other);
+      released.complete(true);
+      assertEquals(reply, lastReply(waiting, commands));
+    }
+  }
+
+  /** Starts a command on a list of 5,000 items, and stops it where it runs alone. */
+  private void startLong(RawClient client, String commands) throws IOException {
+    for (int i = 0; i < 10; i++) client.call("RPUSH big" + (" " + ITEM).repeat(500));
+    holdReads(key -> key.equals("big") && !MemoryOnly.isActive());
+    send(client, commands);
+    reached.join();
+    onRead = key -> {};
+  }
+
+  @Test
+  void aLongCommandHoldsOnlyTheWritersOfItsKey() throws IOException {
+    try (RawClient slow = server.client(); RawClient same = server.client(); RawClient other = server.client()) {
+      startLong(slow, "LREM big 0 " + ITEM);
+      send(same, "RPUSH big last");
+      assertWorks(other);
+      assertEquals(":5000\r\n", other.call("LLEN big"));
+      released.complete(true);
+      assertEquals(":5000\r\n", slow.reply());
+      assertEquals(":1\r\n", same.reply());
+    }
+  }
+
+  @Test
+  void aLongCommandRunsAgainIfAScriptWritesItsKeyWithoutDeclaringIt() throws IOException {
+    try (RawClient slow = server.client(); RawClient other = server.client()) {
+      startLong(slow, "LREM big 0 " + ITEM);
+      assertEquals(":5001\r\n", other.call("EVAL \"return redis.call('rpush', 'big', ARGV[1])\" 0 " + ITEM));
+      released.complete(true);
+      assertEquals(":5001\r\n", slow.reply());
+    }
+  }
+
+  @Test
+  void aFlushWaitsForALongCommandButHoldsNoOther() throws IOException {
+    try (RawClient slow = server.client(); RawClient flush = server.client(); RawClient other = server.client()) {
+      startLong(slow, "SORT big ALPHA STORE sorted");
+      send(flush, "FLUSHALL");
+      Await.until("the flush waits", () -> ((RespFrontend) server.frontend()).waitingWrites() == 1);
+      assertWorks(other);
+      released.complete(true);
+      assertEquals(":5000\r\n", slow.reply());
+      assertEquals("+OK\r\n", flush.reply());
+      assertEquals(":0\r\n", other.call("EXISTS big sorted hot"));
+    }
+  }
+
+  @Test
+  void aClientThatBeginsToTrackDuringALongCommandGetsItsInvalidation() throws IOException {
+    try (RawClient slow = server.client(); RawClient tracking = server.client()) {
+      startLong(slow, "LREM big 0 " + ITEM);
+      tracking.call("HELLO 3");
+      tracking.call("CLIENT TRACKING ON");
+      assertEquals(":5000\r\n", tracking.call("LLEN big"));
+      released.complete(true);
+      assertTrue(tracking.reply().contains("invalidate"));
+    }
+  }
+
+  /** At 100 %, no fetch ever helps, as with a cache that is too small for one block. */
+  @ParameterizedTest
+  @ValueSource(ints = {5, 40, 100})
+  void commandsTakeEffectOnceAndInOrderHoweverOftenTheyMiss(int percent) throws Exception {
+    int clients = 8;
+    int rounds = 10;
+    var random = new Random(percent);
+    Set<String> popped = ConcurrentHashMap.newKeySet();
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor(); RawClient subscriber = server.client()) {
+      subscriber.call("SUBSCRIBE news");
+      onRead = key -> {
+        if (MemoryOnly.isActive() && random.nextInt(100) < percent) {
+          throw new MissException(CompletableFuture.runAsync(() -> LockSupport.parkNanos(50_000), threads));
+        }
+      };
+      var running = new ArrayList<Future<?>>();
+      for (int i = 0; i < clients; i++) {
+        String own = "own" + i;
+        String queues = i % 2 == 0 ? "RPUSH a %s;BLMOVE b done LEFT LEFT 0" : "RPUSH b %s;BLMOVE a done LEFT LEFT 0";
+        running.add(threads.submit(() -> {
+          try (RawClient client = server.client()) {
+            for (int round = 1; round <= rounds; round++) {
+              String counts = "INCR %1$s;MULTI;PUBLISH news m;INCR %1$s;INCR sum;EXEC;".formatted(own)
+                  + "EVAL \"redis.call('incr', 'sum') return redis.call('incr', KEYS[1])\" 1 " + own;
+              send(client, counts + ";" + queues.formatted(own + ITEM + round));
+              assertEquals(":" + 3 * round, lastReply(client, counts));
+              assertTrue(popped.add(lastReply(client, queues)));
+            }
+          }
+          return null;
+        }));
+      }
+      for (Future<?> client : running) client.get();
+      for (int i = 0; i < clients * rounds; i++) subscriber.reply();
+      assertTrue(subscriber.call("UNSUBSCRIBE").contains("unsubscribe"));
+      assertEquals(":" + 2 * clients * rounds + "\r\n", subscriber.call("INCRBY sum 0"));
+      assertEquals(":" + clients * rounds + "\r\n", subscriber.call("LLEN done"));
+    }
+  }
+}
