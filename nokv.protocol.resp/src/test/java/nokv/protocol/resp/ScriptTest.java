@@ -1,14 +1,22 @@
 package nokv.protocol.resp;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
+import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.txn.Primary;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
@@ -210,6 +218,58 @@ final class ScriptTest {
       try (var served = TestServer.on(store, false); var client = served.client()) {
         assertEquals("$-1\r\n", client.call("GET k"));
       }
+    }
+  }
+
+  @Test
+  void anOverdueScriptStartsAFailoverAndCanBeKilledWithoutAnEffect() throws Exception {
+    var handedOver = new AtomicBoolean();
+    final class AtPrimary extends ForwardingKvStore implements Primary {
+      AtPrimary(KvStore store) {
+        super(store);
+      }
+
+      @Override
+      public boolean isHere() {
+        return !handedOver.get();
+      }
+
+      @Override
+      public void listen(Runnable listener) {}
+
+      @Override
+      public long replicaOf(String register) {
+        return 0;
+      }
+
+      @Override
+      public CompletionStage<Void> handOver() {
+        handedOver.set(true);
+        return CompletableFuture.completedStage(null);
+      }
+    }
+    try (var time = new ManualTime();
+        var served = time.serve(new AtPrimary(time.store()));
+        var running = served.client();
+        var other = served.client()) {
+      other.call("CONFIG SET busy-reply-threshold 1");
+      running.send("EVAL \"return redis.call('incr', 'n')\" 0\r\n"
+          + "EVAL \"redis.call('incr', 'n') while true do end\" 0\r\nINCR n\r\n");
+      Await.until("the script makes others busy", () -> {
+        time.pass(Duration.ofMillis(1));
+        return other.call("PING").startsWith("-BUSY");
+      });
+      assertTrue(other.call("SCRIPT KILL").startsWith("-UNKILLABLE"));
+      assertFalse(handedOver.get());
+
+      time.pass(Duration.ofSeconds(30));
+      assertTrue(served.frontend().stats().toString().contains("warning=a Lua script"));
+      Await.until("the failover", handedOver::get);
+      assertEquals("+OK\r\n", other.call("SCRIPT KILL"));
+      assertEquals(":1\r\n", running.reply());
+      assertTrue(running.reply().contains("Script killed by user"));
+      assertEquals(":2\r\n", running.reply());
+      assertFalse(served.frontend().stats().toString().contains("warning"));
     }
   }
 

@@ -34,6 +34,7 @@ import nokv.protocol.resp.commands.data.OrphanCollector;
 import nokv.protocol.resp.commands.data.PrimaryExpiry;
 import nokv.protocol.resp.commands.data.RankIndexCache;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
+import nokv.protocol.resp.commands.script.ScriptWatchdog;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Connection;
 import nokv.protocol.resp.server.connection.ConnectionContext;
@@ -120,6 +121,7 @@ public final class RespFrontend implements ProtocolFrontend {
   private final @Nullable Channel listening;
   private final Timer.Cancellable certificateRenewal;
   private final PeriodicTask idleClients;
+  private final ScriptWatchdog scriptWatchdog;
 
   /**
    * Opens the server on its configured address.
@@ -173,6 +175,7 @@ public final class RespFrontend implements ProtocolFrontend {
     startBackgroundWork(config);
     acceptClients();
     this.certificateRenewal = options.tlsOptions().watch(environment);
+    this.scriptWatchdog = new ScriptWatchdog(execution.scripts, gateways.ownStore(), environment);
     this.idleClients = IdleClientReaper.start(clients.connections, clients.memory, clients.descriptors,
         clients.settings, environment);
   }
@@ -401,7 +404,8 @@ public final class RespFrontend implements ProtocolFrontend {
   @Override
   public Map<String, Object> stats() {
     Map<String, Object> figures = metrics.toTree();
-    String problem = replication.problem();
+    String problem = scriptWatchdog.problem();
+    if (problem == null) problem = replication.problem();
     if (problem == null) problem = gatewayModules.problem();
     if (problem != null) figures.put("warning", problem);
     return Map.of("resp", figures);
@@ -421,6 +425,7 @@ public final class RespFrontend implements ProtocolFrontend {
     execution.evictor.close();
     components.load().close();
     idleClients.close();
+    scriptWatchdog.close();
     Connections connections = clients.connections;
     long deadline = environment.clock().nanos() + options.closeTimeout().toNanos();
     for (Connection connection : connections.all()) if (!connection.isReplicating()) connection.close();

@@ -7,6 +7,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.WeakHashMap;
 import nokv.api.ClosedException;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.KeyCommands;
@@ -21,11 +22,13 @@ import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.HeapGuard;
+import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Clock;
+import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +37,8 @@ import org.slf4j.LoggerFactory;
  * Runs scripts and functions. Holds the script cache and the state of the running script, and can stop it.
  *
  * <p>A script runs inside the transaction of its command, so all its writes are atomic. As in Redis, writes before an
- * error are kept. Once a script has run longer than {@code busy-reply-threshold}, other commands fail with BUSY.
+ * error are kept. Once a script has run longer than {@code busy-reply-threshold}, other commands fail with BUSY. After
+ * 30 s it is overdue: a {@link ScriptWatchdog} acts, and SCRIPT KILL ends it even after a write, without an effect.
  *
  * <p>Scripts run one at a time, under this object's lock, for which only the batches of a gateway wait. The running
  * script can be queried and killed from any thread without it.
@@ -55,6 +59,8 @@ public final class ScriptExecutor {
   /** Time limit for a script on an event loop. */
   private static final long MAX_LOOP_NANOS = 1_000_000;
 
+  /** As long as a Sentinel waits by default until it takes a busy Redis for down. */
+  private static final long OVERDUE_MILLIS = 30_000;
   static final RedisError BUSY_SCRIPT = new RedisError(
       "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.");
   static final RedisError BUSY_FUNCTION = new RedisError(
@@ -72,7 +78,7 @@ public final class ScriptExecutor {
     void onRejected(@Nullable RedisCommand command, String error);
 
     /** Called before a command is executed. */
-    void onCommand(int db, RedisCommand command, byte[][] args);
+    void onCommand(Call call, int db, RedisCommand command, byte[][] args);
 
     /** Called for the first read command of a script whose client tracks the keys it reads. */
     void onTrackedRead(Call call, Request request);
@@ -111,6 +117,7 @@ public final class ScriptExecutor {
     boolean resp3;
     boolean hasRead;
     boolean endedByStop;
+    boolean missed;
     /** True if memory was short at the start and the script has no flags: it may not begin to write then. */
     boolean rejectsDenyOom;
     volatile boolean hasWritten;
@@ -142,6 +149,8 @@ public final class ScriptExecutor {
   private ByteBuf replies = Unpooled.buffer(256);
   private volatile @Nullable RunningScript running;
   private volatile boolean stopping;
+  /** The errors of killed requests whose batch runs again, by the identity of their arguments. */
+  private final Map<Object, RedisError> killed = new WeakHashMap<>();
   /** Allows scripts to call commands marked as not for scripts; set by DEBUG. */
   private volatile boolean allowNoScriptCommands;
 
@@ -320,6 +329,7 @@ public final class ScriptExecutor {
   private void execute(Call call, LuaSandbox on, int number, ShortRuns runs, String name, boolean function,
       boolean readOnly, boolean refusesData, int firstArgument) {
     Request request = call.request();
+    if (!killed.isEmpty() && killed.get(request.args()) instanceof RedisError error) throw error;
     ReplyWriter reply = call.reply();
     var run = new RunningScript(call, request, name, function, readOnly, context.clock());
     run.rejectsDenyOom = refusesData;
@@ -332,11 +342,16 @@ public final class ScriptExecutor {
     } catch (RedisError e) {
       // As a failure of the store, this undoes what the script has written, so that clients can repeat it.
       if (run.endedByStop) throw new ClosedException("the script was ended");
+      if (run.stopReason == null) throw e;
+      killed.put(request.args(), e);
+      throw run.hasWritten ? RerunException.NOW : e;
+    } catch (MissException e) {
+      run.missed = true;
       throw e;
     } finally {
       running = null;
       boolean givenUp = call.keys.limit.isExceeded();
-      runs.add(context.clock().nanos() - run.startNanos, givenUp);
+      if (!run.missed) runs.add(context.clock().nanos() - run.startNanos, givenUp);
       if (!givenUp) call.begin(request, reply);
     }
   }
@@ -389,7 +404,7 @@ public final class ScriptExecutor {
     if (run.request.isTracked() && command.has(Flag.READONLY) && !run.hasRead)
       server.onTrackedRead(run.call, run.request);
     run.hasRead |= command.has(Flag.READONLY);
-    server.onCommand(run.db, command, args);
+    server.onCommand(run.call, run.db, command, args);
     if (command.has(Flag.SELECTS)) return select(run, command, args[1]);
     var request = new Request(command, args, Access.ALONE, run.db, run.resp3, null, null);
     if (run.call.keys.limit.isOn() && !request.isPrompt()) run.call.keys.limit.exceed();
@@ -495,6 +510,19 @@ public final class ScriptExecutor {
     return run == null || !run.busy ? null : run.function ? BUSY_FUNCTION : BUSY_SCRIPT;
   }
 
+  /** Returns true if a script has run for so long that it may never end. */
+  public boolean isOverdue() {
+    return running instanceof RunningScript run && isOverdue(run);
+  }
+
+  private boolean isOverdue(RunningScript run) {
+    return (context.clock().nanos() - run.startNanos) / 1_000_000 >= overdueMillis();
+  }
+
+  private long overdueMillis() {
+    return Math.max(OVERDUE_MILLIS, context.settings().busyReplyThresholdMillis());
+  }
+
   /**
    * Ends the running script.
    *
@@ -503,10 +531,11 @@ public final class ScriptExecutor {
   void kill(boolean function) {
     RunningScript run = running;
     if (run == null || run.request == null) throw new RedisError("NOTBUSY No scripts in execution right now.");
-    if (run.hasWritten) {
+    if (run.hasWritten && !isOverdue(run)) {
       throw new RedisError(
           "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the "
-              + "script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.");
+              + "script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command. Once the "
+              + "script has run for " + overdueMillis() / 1000 + " s, this command ends it and undoes its writes.");
     }
     if (run.function != function) throw run.function ? BUSY_FUNCTION : BUSY_SCRIPT;
     run.stopReason = function ? "Script killed by user with FUNCTION KILL." : "Script killed by user with SCRIPT KILL.";

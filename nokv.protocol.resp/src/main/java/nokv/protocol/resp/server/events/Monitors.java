@@ -20,6 +20,10 @@ public final class Monitors {
     connections.add(connection);
   }
 
+  public boolean isActive() {
+    return !connections.isEmpty();
+  }
+
   public void remove(Connection connection) {
     connections.remove(connection);
   }

@@ -289,7 +289,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
   /**
    * Counts a command and sends it to monitoring clients.
    *
-   * @param origin the client's address, or {@code lua}
+   * @param origin the client's address
    */
   void countCall(int db, String origin, RedisCommand command, byte[][] args) {
     metrics.commands.inc();

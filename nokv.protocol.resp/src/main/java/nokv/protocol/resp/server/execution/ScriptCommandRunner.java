@@ -7,6 +7,7 @@ import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.server.events.ClientSubscriptions;
+import nokv.protocol.resp.server.events.Monitors;
 import nokv.protocol.resp.server.statistics.CommandStats;
 import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
@@ -27,8 +28,11 @@ public record ScriptCommandRunner(Supplier<CommandTable> table, CommandRunner ru
   }
 
   @Override
-  public void onCommand(int db, RedisCommand command, byte[][] args) {
-    runner.countCall(db, "lua", command, args);
+  public void onCommand(Call call, int db, RedisCommand command, byte[][] args) {
+    runner.metrics().commands.inc();
+    // Only the attempt that is committed is shown.
+    Monitors monitors = runner.monitors();
+    if (monitors.isActive()) call.changes.afterCommit(() -> monitors.publish(db, "lua", command, args));
   }
 
   @Override
