@@ -52,9 +52,9 @@ public interface Reader {
   Entry getEntry(ColumnFamily family, byte[] key);
 
   /**
-   * Announces keys that the caller will read one by one soon. An embedded store loads its index entries into the
-   * processor cache; a snapshot or transaction of a cluster fetches all keys in one request. Only a hint: it changes no
-   * result and does not block.
+   * Announces keys that the caller will read one by one soon. An embedded store starts the disk reads of up to 1024
+   * keys in parallel; a snapshot or transaction of a cluster fetches all keys in one request. Only a hint: it changes
+   * no result and does not block.
    *
    * @param family the column family
    * @param keys the keys

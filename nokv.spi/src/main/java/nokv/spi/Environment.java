@@ -26,8 +26,8 @@ import java.util.function.LongSupplier;
  * @param random source of seeds; each part draws one at startup and creates its own generator from it
  * @param memory the node's memory budget
  * @param metrics registry for all metrics, named {@code group.name} in lower snake case
- * @param syncs executor for device syncs. A sync blocks its thread until the device confirms, so these threads must not
- *     carry virtual threads; the submitters bound the number of tasks
+ * @param syncs executor for syncs, and for reads that miss the page cache. These block their thread until the device
+ *     answers, so the threads must not carry virtual threads; the submitters bound the number of tasks
  * @param events receives what an operator should know of
  */
 public record Environment(Clock clock, Executor io, Executor background, Timer timer, LongSupplier random,
@@ -37,7 +37,7 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
   /** Time after which a thread without work ends, so that an idle store has none. */
   static final long IDLE_SECONDS = 10;
   private static final Executor IO = Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("nokv-io").factory());
-  /** A thread for each sync in progress, of any environment. */
+  /** A thread for each sync or disk read in progress, of any environment. */
   private static final Executor SYNCS = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
       new SynchronousQueue<>(), daemons("nokv-sync-"));
 

@@ -116,9 +116,10 @@ final class EngineRecovery {
     owned.add(closeOnFailure(memtables));
 
     Manifest manifest = closeOnFailure(readManifest());
+    var fetcher = new Fetcher(environment.syncs(), environment.clock());
     var engine = new LsmEngine[1];
     // No table becomes obsolete before the engine exists.
-    var files = new TableFileManager(directory, manifest, memory.cache(), new Fetcher(environment.syncs()),
+    var files = new TableFileManager(directory, manifest, memory.cache(), fetcher,
         segmentRefCounts, options.verifyTables(), manager -> engine[0].deleteObsoleteTables());
     List<TableAtLevel> tables = openTables(manifest, files);
     lastSequence = manifest.flushedSequence();

@@ -29,6 +29,7 @@ import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.ValueCache;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.table.BlockCache;
+import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.CumulativeGauge;
@@ -90,6 +91,12 @@ final class EngineStats implements AutoCloseable {
     gauges.gauge("cache.row_hits", (CumulativeGauge<Long>) rowCache::hits);
     gauges.gauge("cache.value_bytes", valueCache::bytes);
     gauges.gauge("cache.value_hits", (CumulativeGauge<Long>) valueCache::hits);
+  }
+
+  void addFetches(Fetcher fetcher) {
+    gauges.gauge("cache.fetches", (CumulativeGauge<Long>) fetcher::started);
+    gauges.gauge("cache.fetch_millis", (CumulativeGauge<Long>) fetcher::millis);
+    gauges.gauge("cache.pending_fetches", fetcher::pending);
   }
 
   void addValues(ValueStore values, ShadowedValues shadowedValues) {

@@ -189,6 +189,7 @@ final class LsmEngine implements StorageEngine {
     stats.addValues(values, shadowedValues);
     stats.addTree(versions, compactions, state);
     stats.addCaches(tableFiles.cache(), rowCache, valueCache);
+    stats.addFetches(tableFiles.fetcher());
     if (wal != null && commitQueue != null && logRecycler != null)
       stats.addLog(wal, logRecycler.replicatorLog(), commitQueue);
   }

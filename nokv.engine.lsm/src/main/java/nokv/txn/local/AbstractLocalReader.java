@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * can detect if a read needs a file.
  */
 abstract class AbstractLocalReader implements Reader {
+  /** Keys of {@link #multiGet} that load together. The blocks of more might leave a small cache unread. */
+  private static final int PREFETCHED_KEYS = 128;
+
   final StorageEngine engine;
   final Executor io;
 
@@ -38,8 +41,13 @@ abstract class AbstractLocalReader implements Reader {
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    prefetch(family, keys);
-    return Reader.super.multiGet(family, keys);
+    var values = new ArrayList<byte @Nullable []>(keys.size());
+    for (int from = 0; from < keys.size(); from += PREFETCHED_KEYS) {
+      List<byte[]> part = keys.subList(from, Math.min(keys.size(), from + PREFETCHED_KEYS));
+      prefetch(family, part);
+      for (byte[] key : part) values.add(get(family, key));
+    }
+    return values;
   }
 
   @Override

@@ -1,9 +1,12 @@
 package nokv.txn.local;
 
 import java.util.Arrays;
+import java.util.Set;
+import java.util.TreeSet;
 import nokv.api.KeyRange;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
+import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 
@@ -12,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * version.
  */
 final class CommitBatch extends EngineBatch {
+  /** Searches of the entries that cost about as much as to build {@link #keys}. */
+  private static final int MAX_LINEAR_SEARCHES = 16;
+
   private final CommitSequencer sequencer;
   /** The start of the transaction; null for a plain write, which never conflicts. */
   final SnapshotList.@Nullable ReadPoint start;
@@ -19,6 +25,10 @@ final class CommitBatch extends EngineBatch {
   final @Nullable ReadSet reads;
   /** The caller's version; 0 = the oracle assigns one. */
   final long givenVersion;
+  CommitSequencer.Checked checked = CommitSequencer.Checked.NEVER;
+  /** Without this index, two large transactions in one group would compare each key with each. Null = not built. */
+  private @Nullable Set<FamilyKey> keys;
+  private int searches;
   private @Nullable Throwable failure;
   /** The last timestamp below this commit's version, once the oracle has assigned that; 0 = unknown. */
   private volatile long precedingTimestamp;
@@ -41,6 +51,7 @@ final class CommitBatch extends EngineBatch {
   CommitBatch copyForRetry() {
     var copy = new CommitBatch(sequencer, entries().size(), start, reads, givenVersion);
     for (Entry entry : entries()) copy.add(entry);
+    copy.checked = checked;
     return copy;
   }
 
@@ -64,6 +75,8 @@ final class CommitBatch extends EngineBatch {
   }
 
   boolean touches(int family, byte[] key) {
+    if (++searches == MAX_LINEAR_SEARCHES && entries().size() > MAX_LINEAR_SEARCHES) keys = index();
+    if (keys != null) return keys.contains(new FamilyKey(family, key));
     for (Entry entry : entries()) {
       if (entry.family() != family) continue;
       if (entry.kind() == Kind.DELETE_RANGE ? rangeOf(entry).contains(key) : Arrays.equals(entry.key(), key)) {
@@ -79,6 +92,16 @@ final class CommitBatch extends EngineBatch {
       if (entry.kind() == Kind.DELETE_RANGE ? overlap(rangeOf(entry), range) : range.contains(entry.key())) return true;
     }
     return false;
+  }
+
+  /** Returns null if the batch deletes a range. */
+  private @Nullable Set<FamilyKey> index() {
+    var index = new TreeSet<FamilyKey>();
+    for (Entry entry : entries()) {
+      if (entry.kind() == Kind.DELETE_RANGE) return null;
+      index.add(new FamilyKey(entry.family(), entry.key()));
+    }
+    return index;
   }
 
   private static KeyRange rangeOf(Entry entry) {

@@ -2,6 +2,7 @@ package nokv.txn.local;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicReference;
@@ -15,6 +16,7 @@ import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Oracle;
 import nokv.spi.StorageEngine;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +43,11 @@ import org.jspecify.annotations.Nullable;
  * commits meet no open transaction and would miss the processor's cache in them. So a commit that finds no read point
  * open only raises `lastUnlisted`, as does a range delete. A transaction that began before that version checks exactly.
  *
- * Invariants: `prepare` owns all fields except `started`, `visible` and `inFlight`; only `prepare` changes `started`. A
+ * The exact check skips tables that are older than the transaction, so it needs the disk only after a flush. All
+ * commits would wait for that read. Instead the commit leaves the queue, `checkAside` checks it up to `visible`, and it
+ * enters the queue again, where only later versions are left to check.
+ *
+ * Invariants: other threads read only the volatile fields and `inFlight`; only `prepare` changes `started`. A
  * caller's version (a managed commit) never lowers a field. The oracle does not learn managed versions: a new version
  * is above the last one assigned even if the oracle's timestamp is not.
  */
@@ -53,6 +59,8 @@ final class CommitSequencer {
   private static final long ADVANCE_BYTES = 2 << 20;
   /** Spins while a commit in flight has no version yet. */
   private static final int SPINS = 1_000;
+  /** A transaction that meets another flush each time must end, too: it then reads in the queue. */
+  private static final int MAX_CHECKS_ASIDE = 4;
 
   /** The oracle currently has no timestamp. */
   static final long NO_TIMESTAMP = -1;
@@ -67,6 +75,7 @@ final class CommitSequencer {
   private final ConcurrentLinkedQueue<CommitBatch> inFlight = new ConcurrentLinkedQueue<>();
   private volatile long started;
   private volatile long visible;
+  private volatile long managedCommits;
   private long lastGiven;
   private long written;
   final SnapshotList snapshots;
@@ -83,6 +92,17 @@ final class CommitSequencer {
     private NoTimestamp() {
       super("the oracle currently has no timestamp", null, false, false);
     }
+  }
+
+  /**
+   * The result of {@link #checkAside}.
+   *
+   * @param upTo the commit conflicts with no version up to this one
+   * @param managedCommits their number at that time; a further one may have added such a version
+   * @param times how often the commit was checked in this way
+   */
+  record Checked(long upTo, long managedCommits, int times) {
+    static final Checked NEVER = new Checked(0, 0, 0);
   }
 
   CommitSequencer(StorageEngine engine, Oracle oracle, Clock clock, LocalStore.Settings settings,
@@ -175,6 +195,7 @@ final class CommitSequencer {
   @SuppressWarnings("NonAtomicOperationOnVolatileField") // one at a time
   void visible(CommitBatch commit) {
     if (commit.version() > visible) visible = commit.version();
+    if (commit.givenVersion != 0) managedCommits++;
     inFlight.remove(commit);
     if (awaited.get() != null) wakeWaiters();
     feeds.onCommit(commit.entries());
@@ -210,39 +231,83 @@ final class CommitSequencer {
   /** Refuses a transaction if what it wrote or, if serializable, read was changed after its start. */
   private void checkConflicts(CommitBatch commit, SnapshotList.ReadPoint start) {
     if (lastGiven > start.timestamp) {
-      for (EngineBatch.Entry entry : commit.entries()) checkUnchanged(entry.family(), entry.key(), start.timestamp);
-      if (commit.reads != null) checkUnchanged(commit.reads, start.timestamp);
+      long checked = commit.checked.managedCommits == managedCommits ? commit.checked.upTo : 0;
+      var check = new ConflictCheck(commit, start.timestamp, checked, true);
+      if (commit.checked.times < MAX_CHECKS_ASIDE) MemoryOnly.run(check);
+      else check.run();
     }
     // Checked last: until here, no version that the checks need was dropped.
     if (start.ended()) throw LocalSnapshot.tooOldException(start);
   }
 
-  private void checkUnchanged(ReadSet reads, long start) {
-    for (FamilyKey key : reads.keys()) checkUnchanged(key.family(), key.key(), start);
-    for (ReadSet.Passed passed : reads.ranges()) {
-      KeyRange range = passed.range();
-      if (range != null) checkUnchanged(passed.family(), range, start);
-    }
+  /**
+   * Checks a commit that has failed with {@link nokv.spi.fetch.MissException} against the visible versions, and returns
+   * its next attempt. Waits for the disk. Thread-safe.
+   */
+  CommitBatch checkAside(CommitBatch commit) {
+    long managed = managedCommits;
+    var checked = new Checked(visible, managed, commit.checked.times + 1);
+    return MemoryOnly.callOutside(() -> {
+      new ConflictCheck(commit, Objects.requireNonNull(commit.start).timestamp, 0, false).run();
+      CommitBatch next = commit.copyForRetry();
+      next.checked = checked;
+      return next;
+    });
   }
 
-  private void checkUnchanged(int family, byte[] key, long start) {
-    if (lastUnlisted <= start && lastCommit[slot(family, key)] <= start) return;
-    for (CommitBatch other : inFlight) {
-      if (other.version() > start && other.touches(family, key)) throw conflict(family, key, other.version(), start);
-    }
-    long newest = engine.newestVersionAfter(start, family, key);
-    if (newest != 0) throw conflict(family, key, newest, start);
-  }
+  /** One pass over the keys and ranges of a transaction, which throws at the first conflict. */
+  private final class ConflictCheck implements Runnable {
+    private final CommitBatch commit;
+    private final long start;
+    /** The engine is asked for versions above this one. */
+    private final long after;
+    /** False on threads that may only ask the engine. */
+    private final boolean inQueue;
 
-  private void checkUnchanged(int family, KeyRange range, long start) {
-    if (lastUnlisted <= start && lastWrite[family] <= start) return;
-    for (CommitBatch other : inFlight) {
-      if (other.version() > start && other.touches(family, range)) {
-        throw conflict(family, range.start(), other.version(), start);
+    ConflictCheck(CommitBatch commit, long start, long checked, boolean inQueue) {
+      this.commit = commit;
+      this.start = start;
+      this.after = Math.max(start, checked);
+      this.inQueue = inQueue;
+    }
+
+    @Override
+    public void run() {
+      for (EngineBatch.Entry entry : commit.entries()) checkUnchanged(entry.family(), entry.key());
+      if (commit.reads == null) return;
+      for (FamilyKey key : commit.reads.keys()) checkUnchanged(key.family(), key.key());
+      for (ReadSet.Passed passed : commit.reads.ranges()) {
+        if (passed.range() instanceof KeyRange range) checkUnchanged(passed.family(), range);
       }
     }
-    try (EngineCursor cursor = engine.versionsAfter(start, family, range, null)) {
-      while (cursor.next()) if (cursor.version() > start) throw conflict(family, cursor.key(), cursor.version(), start);
+
+    private void checkUnchanged(int family, byte[] key) {
+      if (inQueue) {
+        if (lastUnlisted <= start && lastCommit[slot(family, key)] <= start) return;
+        for (CommitBatch other : inFlight) {
+          if (other.version() > start && other.touches(family, key)) {
+            throw conflict(family, key, other.version(), start);
+          }
+        }
+      }
+      long newest = engine.newestVersionAfter(after, family, key);
+      if (newest != 0) throw conflict(family, key, newest, start);
+    }
+
+    private void checkUnchanged(int family, KeyRange range) {
+      if (inQueue) {
+        if (lastUnlisted <= start && lastWrite[family] <= start) return;
+        for (CommitBatch other : inFlight) {
+          if (other.version() > start && other.touches(family, range)) {
+            throw conflict(family, range.start(), other.version(), start);
+          }
+        }
+      }
+      try (EngineCursor cursor = engine.versionsAfter(after, family, range, null)) {
+        while (cursor.next()) {
+          if (cursor.version() > start) throw conflict(family, cursor.key(), cursor.version(), start);
+        }
+      }
     }
   }
 

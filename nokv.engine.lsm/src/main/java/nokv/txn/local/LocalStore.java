@@ -40,6 +40,8 @@ import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.feed.Feeds;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.LastWrites;
 import nokv.spi.txn.Limits;
@@ -271,8 +273,10 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
         engine.write(commit);
         return commit.version();
       } catch (CommitSequencer.NoTimestamp e) {
-        Stages.await(oracle.next());
+        MemoryOnly.callOutside(() -> Stages.await(oracle.next()));
         commit = commit.copyForRetry();
+      } catch (MissException e) {
+        return commit(sequencer.checkAside(commit));
       } catch (RuntimeException e) {
         throw failure(commit, e);
       }
@@ -290,6 +294,11 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     engine.writeAsync(commit).whenComplete((sequence, error) -> {
       if (error == null) {
         result.complete(commit.version());
+      } else if (Stages.cause(error) instanceof MissException) {
+        Stages.on(io, () -> sequencer.checkAside(commit)).thenAccept(next -> commitAsync(next, attempts, result))
+            .whenComplete((queued, failure) -> {
+              if (failure != null) result.completeExceptionally(Stages.cause(failure));
+            });
       } else if (!(Stages.cause(error) instanceof CommitSequencer.NoTimestamp)) {
         result.completeExceptionally(Stages.cause(error) instanceof RuntimeException e
             ? failure(commit, e)

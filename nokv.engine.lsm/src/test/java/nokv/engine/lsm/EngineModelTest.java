@@ -2,6 +2,7 @@ package nokv.engine.lsm;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,6 +21,10 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.spi.Version;
+import nokv.spi.Vfs;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
+import nokv.testkit.ColdVfs;
 import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
@@ -60,6 +65,9 @@ class EngineModelTest {
   private MemVfs disk = MemVfs.strict(0);
   private SingleThreadedNode node;
   private boolean encrypted;
+  /** True if reads run in {@link MemoryOnly}, with a tiny cache and no page cache. */
+  private boolean cold;
+  private int misses;
   private long seed;
   private long order;
   private long now = 1000;
@@ -96,6 +104,17 @@ class EngineModelTest {
     run(LongRun.seed(), LONG_STEPS);
   }
 
+  @ParameterizedTest
+  @Seeds({1, 2})
+  void readsThatMissMatchAListOfAllWrites(long runSeed) {
+    cold = true;
+    encrypted = runSeed % 2 == 0;
+    // Fetches must meet segments that are dropped. The other kinds of work are up to the seed.
+    missingWork.retainAll(Set.of("value_log.collections"));
+    run(runSeed, LongRun.choose(1000, 3000));
+    assertTrue(misses > 100, misses + " misses");
+  }
+
   private void run(long runSeed, int steps) {
     seed = runSeed;
     random = new SplittableRandom(seed);
@@ -117,18 +136,48 @@ class EngineModelTest {
   }
 
   private SingleThreadedNode open() {
-    return new SingleThreadedNode(encrypted ? Encryption.over(disk) : disk, random.nextLong(), Map.of());
+    Vfs files = cold ? coldDisk() : disk;
+    return new SingleThreadedNode(encrypted ? Encryption.over(files) : files, random.nextLong(),
+        cold ? Map.of("block_cache_size", "256KiB") : Map.of());
+  }
+
+  private Vfs coldDisk() {
+    var files = new ColdVfs(disk);
+    files.beforeRead(() -> assertFalse(MemoryOnly.isActive(), where + ": a read has waited for the disk"));
+    return files;
+  }
+
+  /** On a cold disk, repeats the same check after each miss. Some fetches are left to meet compactions or the close. */
+  private void read(Runnable check) {
+    if (!cold) {
+      check.run();
+      return;
+    }
+    if (random.nextInt(4) == 0) node.engine.prefetch(family(), List.of(key(), key(), key()));
+    long choices = random.nextLong();
+    for (int attempts = random.nextInt(1, 12); attempts > 0; attempts--) {
+      random = new SplittableRandom(choices);
+      try {
+        MemoryOnly.run(check);
+        return;
+      } catch (MissException miss) {
+        misses++;
+        if (attempts > 1) node.await(miss.fetch());
+      }
+    }
+    random = new SplittableRandom(choices);
+    check.run();
   }
 
   private void step() {
     int dice = random.nextInt(1000);
     if (dice < 450) write();
-    else if (dice < 700) checkGet(null);
-    else if (dice < 760) checkScan(null, random.nextBoolean() ? Direction.FORWARD : Direction.REVERSE);
-    else if (dice < 790) checkVersions();
-    else if (dice < 830) checkFind();
+    else if (dice < 700) read(() -> checkGet(null));
+    else if (dice < 760) read(() -> checkScan(null, random.nextBoolean() ? Direction.FORWARD : Direction.REVERSE));
+    else if (dice < 790) read(this::checkVersions);
+    else if (dice < 830) read(this::checkFind);
     else if (dice < 850) pin();
-    else if (dice < 900) checkPins();
+    else if (dice < 900) read(this::checkPins);
     else if (dice < 910) unpin();
     else if (dice < 930) node.awaitThrottled(node.engine.flush());
     else if (dice < 940) node.awaitThrottled(node.engine.compact(random.nextInt(3) == 0 ? KeyRange.ALL : range()));
@@ -237,6 +286,9 @@ class EngineModelTest {
     if (newest == null || newest.version <= retained) return;
     assertNotNull(found, where);
     assertEquals(newest.version, found.version(), where);
+    assertEquals(newest.version, node.engine.newestVersionAfter(newest.version - 1, family, key), where);
+    assertEquals(newest.version, node.engine.newestVersionAfter(retained, family, key), where);
+    assertEquals(0, node.engine.newestVersionAfter(newest.version, family, key), where);
     assertEquals(newest.kind == Kind.DELETE_RANGE ? Kind.DELETE : newest.kind, found.kind(), where);
   }
 

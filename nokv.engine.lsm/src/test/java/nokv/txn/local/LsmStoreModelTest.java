@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import nokv.conformance.UseAfterCloseVfs;
@@ -190,6 +191,14 @@ final class LsmStoreModelTest {
   @Seeds({11, 12, 13, 14})
   void storeMatchesTheModel(long seed) {
     run(seed, 3_000);
+  }
+
+  /** Delays make the disk a cold one, so each read that the caches lack goes through another thread. */
+  @Test
+  void storeMatchesTheModelOnAVirtualThread() throws Exception {
+    try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      threads.submit(() -> run(12, 3_000)).get();
+    }
   }
 
   @Tag("slow")

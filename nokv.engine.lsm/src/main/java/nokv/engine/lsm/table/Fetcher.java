@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
+import nokv.spi.Clock;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
@@ -34,26 +35,29 @@ import org.jspecify.annotations.Nullable;
 /** Runs the reads of one engine that wait for the disk. Thread-safe. */
 public final class Fetcher implements AutoCloseable {
   /** Reads in flight: 64,000 a second from a volume that takes a millisecond for each. */
-  public static final int MAX_WORKERS = 64;
+  static final int MAX_WORKERS = 64;
   /** Beyond this, only blocking readers add fetches. Their threads limit those. */
   static final int MAX_QUEUED = 4096;
 
   private final Executor threads;
+  private final Clock clock;
   private final Map<Object, Fetch<?>> unfinished = new ConcurrentHashMap<>();
   /** Guarded by this, like {@link #workers}. */
   private final ArrayDeque<Fetch<?>> queue = new ArrayDeque<>();
   private int workers;
   private final AtomicLong started = new AtomicLong();
+  private final AtomicLong nanos = new AtomicLong();
   private volatile boolean closed;
 
   /** @param threads platform threads, which may wait for the device */
-  public Fetcher(Executor threads) {
+  public Fetcher(Executor threads, Clock clock) {
     this.threads = threads;
+    this.clock = clock;
   }
 
   /** Returns a fetcher without threads, for tools that read tables outside of an engine. */
   public static Fetcher direct() {
-    return new Fetcher(Runnable::run);
+    return new Fetcher(Runnable::run, Clock.SYSTEM);
   }
 
   /**
@@ -138,6 +142,11 @@ public final class Fetcher implements AutoCloseable {
     return started.get();
   }
 
+  /** Total time of the finished fetches, including their time in the queue. */
+  public long millis() {
+    return nanos.get() / 1_000_000;
+  }
+
   /** Number of fetches that are running or queued. */
   public int pending() {
     return unfinished.size();
@@ -154,6 +163,7 @@ public final class Fetcher implements AutoCloseable {
     final Object id;
     final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
     private final Supplier<T> load;
+    private final long createdNanos = clock.nanos();
     private final AtomicBoolean begun = new AtomicBoolean();
     /** Apart from {@link #ended}, because a thread that waits for a future helps to run its continuations. */
     private final CompletableFuture<@Nullable T> result = new CompletableFuture<>();
@@ -177,6 +187,7 @@ public final class Fetcher implements AutoCloseable {
       } catch (Throwable e) {
         failure = e;
       }
+      nanos.addAndGet(clock.nanos() - createdNanos);
       unfinished.remove(id);
       result.complete(loaded);
     }

@@ -149,8 +149,8 @@ public final class CommitQueue implements AutoCloseable {
 
   /**
    * Like {@link #write}, but the calling thread neither parks nor waits for the device. The future is complete on
-   * return if no other write is in progress and no sync is required. It fails with {@link BusyException} if the queue
-   * is full.
+   * return if the batch is small, no other write is in progress and no sync is required. It fails with
+   * {@link BusyException} if the queue is full.
    */
   public CompletionStage<Long> writeAsync(EngineBatch batch) {
     var future = new CompletableFuture<Long>();

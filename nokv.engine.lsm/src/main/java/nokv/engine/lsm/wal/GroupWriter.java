@@ -46,6 +46,8 @@ final class GroupWriter {
    * one record and is held in memory twice while it is written.
    */
   static final long MAX_BATCH_BYTES = KvStore.MAX_VALUE_BYTES + KvStore.MAX_KEY_BYTES + 4096L;
+  /** About a millisecond of work, if the entries are small. */
+  private static final long MAX_INLINE_BYTES = 256 << 10;
 
   private final Wal wal;
   private final ValueStore values;
@@ -80,11 +82,12 @@ final class GroupWriter {
 
   /**
    * Returns true if committing this group of one is as fast as handing it to another thread: it costs at most a copy to
-   * the page cache. That is so if nothing is synced, no value goes to the value store and no segment is full. Called by
-   * the leader.
+   * the page cache. That is so if the batch is small, nothing is synced, no value goes to the value store and no
+   * segment is full. Called by the leader.
    */
   boolean canRunInline(CommitRequest commit) {
     if (commit.batch == null || policy == SyncPolicy.ALWAYS || wal.needsRotation(commit.bytes)) return false;
+    if (commit.bytes > MAX_INLINE_BYTES) return false;
     if (threshold == Integer.MAX_VALUE) return true;
     for (EngineBatch.Entry entry : commit.batch.entries()) if (entry.value().length >= threshold) return false;
     return true;

@@ -1,0 +1,30 @@
+package nokv.engine.lsm.table;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.ArrayList;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.spi.Clock;
+import org.junit.jupiter.api.Test;
+
+final class FetcherTest {
+  @Test
+  void threadsAndQueueAreBoundedAndEveryMissEnds() {
+    var workers = new ArrayList<Runnable>();
+    var fetcher = new Fetcher(workers::add, Clock.SYSTEM);
+    var loads = new AtomicInteger();
+    var stages = new ArrayList<CompletionStage<?>>();
+    for (int id = 0; id < 2 * Fetcher.MAX_QUEUED; id++) stages.add(fetcher.start(id, loads::incrementAndGet));
+    assertEquals(Fetcher.MAX_WORKERS, workers.size());
+    assertEquals(Fetcher.MAX_WORKERS + Fetcher.MAX_QUEUED, fetcher.pending());
+    assertFalse(stages.getLast().toCompletableFuture().isDone());
+    assertEquals("read", fetcher.fetch("blocking", () -> "read"));
+    workers.forEach(Runnable::run);
+    assertEquals(Fetcher.MAX_WORKERS + Fetcher.MAX_QUEUED, loads.get());
+    assertEquals(0, fetcher.pending());
+    for (CompletionStage<?> stage : stages) assertTrue(stage.toCompletableFuture().isDone());
+  }
+}
