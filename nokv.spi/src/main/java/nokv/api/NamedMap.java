@@ -1,6 +1,8 @@
 package nokv.api;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.stream.Stream;
@@ -56,6 +58,19 @@ public interface NamedMap<K, V> {
    */
   @Nullable
   V get(K key);
+
+  /**
+   * Returns the values of several keys. Those that are not in memory are loaded in parallel. Preview:
+   * this method may change in any release.
+   *
+   * @param keys the keys, which may repeat
+   * @return the values in the order of {@code keys}; null for each key that is absent, deleted or expired
+   */
+  default List<@Nullable V> multiGet(List<? extends K> keys) {
+    var values = new ArrayList<@Nullable V>(keys.size());
+    for (K key : keys) values.add(get(key));
+    return values;
+  }
 
   /**
    * Returns true if a key exists. Does not read its value.

@@ -14,10 +14,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.stream.IntStream;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.NamedMap;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
@@ -82,6 +84,17 @@ final class ColdDiskTest {
     for (var read : reads) if (Stages.await(read) instanceof byte[] value) Arrays.fill(value, (byte) -1);
     for (byte[] key : keys) assertArrayEquals(Arrays.copyOf(key, 50_000), store.get(key));
     assertEquals(KEYS, disk.reads() - before);
+  }
+
+  @Test
+  void aMapLoadsManyKeysTogether() throws InterruptedException {
+    NamedMap<Long, String> map = store.map("texts", Codec.LONG, Codec.TEXT);
+    for (long key = 1; key <= 2; key++) map.put(key, Long.toString(key).repeat(50_000));
+    holdReads();
+    var values = Stages.on(threads.environment().io(), () -> map.multiGet(List.of(2L, 3L, 1L)));
+    heldReads.acquire(2);
+    release.complete(true);
+    assertEquals(Arrays.asList("2".repeat(50_000), null, "1".repeat(50_000)), Stages.await(values));
   }
 
   /** Returns a transaction that writes key 5, and whose check for conflicts needs a table with these keys. */

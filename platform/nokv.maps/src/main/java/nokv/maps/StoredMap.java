@@ -1,8 +1,11 @@
 package nokv.maps;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.concurrent.ConcurrentNavigableMap;
@@ -71,6 +74,18 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
     byte[] value = reader.get(map.family, storedKey);
     map.checkRead(reader, value != null);
     return value == null ? null : map.value(storedKey, value);
+  }
+
+  @Override
+  public List<@Nullable V> multiGet(List<? extends K> keys) {
+    List<byte[]> storedKeys = keys.stream().map(map::storedKey).toList();
+    List<byte @Nullable []> found = reader.multiGet(map.family, storedKeys);
+    map.checkRead(reader, !found.isEmpty() && found.stream().allMatch(Objects::nonNull));
+    var values = new ArrayList<@Nullable V>(found.size());
+    for (int i = 0; i < found.size(); i++) {
+      values.add(found.get(i) instanceof byte[] value ? map.value(storedKeys.get(i), value) : null);
+    }
+    return values;
   }
 
   @Override

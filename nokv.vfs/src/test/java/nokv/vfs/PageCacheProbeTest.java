@@ -1,0 +1,70 @@
+package nokv.vfs;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import nokv.spi.Vfs;
+import nokv.spi.VfsFile;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A hole that was never read is not in the page cache, and a page that was just written is. */
+@EnabledOnOs(OS.LINUX)
+final class PageCacheProbeTest {
+  private static final long MIB = 1 << 20;
+  private static final MemorySegment BYTES = MemorySegment.ofArray(new byte[100]);
+
+  @TempDir
+  Path directory;
+
+  private VfsFile create() {
+    return new OsVfs().open(directory + "/file", Vfs.Mode.CREATE);
+  }
+
+  private long mappings() throws IOException {
+    return Files.readAllLines(Path.of("/proc/self/maps")).stream()
+        .filter(line -> line.contains(directory.getFileName() + "/file")).count();
+  }
+
+  @Test
+  void answersFollowAGrowingFileWithOneMapping() throws IOException {
+    try (VfsFile file = create()) {
+      for (long at = 32 * MIB + 4090; at < 100 * MIB; at += 32 * MIB) {
+        file.write(at, BYTES);
+        assertTrue(file.isCached(at, 100));
+        assertFalse(file.isCached(at - 16 * MIB, 100));
+        assertFalse(file.isCached(at - 16 * MIB, 16 * MIB + 100));
+        assertEquals(1, mappings());
+      }
+    }
+    assertEquals(0, mappings());
+  }
+
+  @Test
+  void noRangeOrStateMakesItThrowOrChangeTheFile() throws IOException {
+    VfsFile file = create();
+    askAnything(file);
+    file.write(MIB, BYTES);
+    Thread.currentThread().interrupt();
+    boolean cached = file.isCached(MIB, 100);
+    assertTrue(Thread.interrupted() && cached);
+    file.truncate(10);
+    askAnything(file);
+    assertEquals(10, file.size());
+    file.close();
+    askAnything(file);
+    assertEquals(0, mappings());
+  }
+
+  private static void askAnything(VfsFile file) {
+    long[] numbers = {-1, 0, 1, MIB, Long.MAX_VALUE};
+    for (long position : numbers) for (long length : numbers) file.isCached(position, length);
+  }
+}
