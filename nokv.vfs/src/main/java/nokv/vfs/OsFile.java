@@ -147,6 +147,15 @@ final class OsFile implements VfsFile {
 
   @Override
   public int read(long position, MemorySegment target) {
+    if (!pageCache.isTrusted(target.byteSize())) return readFully(position, target);
+    // The real time, whatever clock the node has: it shows whether the real device was needed.
+    long start = System.nanoTime();
+    int read = readFully(position, target);
+    pageCache.onTrustedRead(System.nanoTime() - start);
+    return read;
+  }
+
+  private int readFully(long position, MemorySegment target) {
     boolean interrupted = Thread.interrupted();
     try {
       ByteBuffer buffer = target.asByteBuffer();

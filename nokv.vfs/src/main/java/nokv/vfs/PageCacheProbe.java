@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
  * {@link MemorySegment#isLoaded}, which is {@code mincore}. Unlike {@code preadv2} with {@code RWF_NOWAIT}, that needs
  * neither native access nor a further descriptor. The mapping is never read, so it takes no memory, and a truncated
  * file or a failing disk cannot raise a signal. Thread-safe.
+ *
+ * <p>The question adds a quarter to the cost of a lookup. So a file that was cached {@value #TRUSTED_HITS} times in a row
+ * is trusted for small reads, until one of them is slow. At most about one read in that many waits unannounced.
  */
 final class PageCacheProbe {
   /** A growing file is mapped again after this much. Until then its new end counts as cached: it was just written. */
@@ -20,10 +23,17 @@ final class PageCacheProbe {
   /** Half of the mappings that Linux allows a process by default. The JVM crashes if it gets none. */
   private static final Semaphore MAPPINGS = new Semaphore(32_000);
 
+  static final int TRUSTED_HITS = 8192;
+  private static final long MAX_TRUSTED_BYTES = 64 << 10;
+  /** More than a copy of that many bytes takes, and less than a local SSD. */
+  private static final long SLOW_NANOS = 50_000;
+
   private final FileChannel channel;
   private volatile MemorySegment mapped = MemorySegment.NULL;
   private @Nullable Arena arena;
   private boolean closed;
+  /** Hits in a row. A race may lose a reset, which the next slow read repeats. */
+  private int hits;
 
   PageCacheProbe(FileChannel channel) {
     this.channel = channel;
@@ -31,6 +41,22 @@ final class PageCacheProbe {
 
   /** Returns false if a page of the range is not cached, or if the file cannot be mapped. */
   boolean isCached(long position, long length) {
+    if (isTrusted(length)) return true;
+    boolean cached = askKernel(position, length);
+    hits = cached ? Math.min(hits + 1, TRUSTED_HITS) : 0;
+    return cached;
+  }
+
+  /** Returns true if the time of a read of this length must be passed to {@link #onTrustedRead}. */
+  boolean isTrusted(long length) {
+    return hits == TRUSTED_HITS && length <= MAX_TRUSTED_BYTES;
+  }
+
+  void onTrustedRead(long nanos) {
+    if (nanos > SLOW_NANOS) hits = 0;
+  }
+
+  private boolean askKernel(long position, long length) {
     if (!covers(position + length) && !map(position + length)) return false;
     MemorySegment memory = mapped;
     long inside = Math.min(length, memory.byteSize() - position);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import nokv.spi.Vfs;
@@ -61,6 +62,20 @@ final class PageCacheProbeTest {
     file.close();
     askAnything(file);
     assertEquals(0, mappings());
+  }
+
+  @Test
+  void aFileThatWasAlwaysCachedIsTrustedUntilAReadIsSlow() throws IOException {
+    try (VfsFile file = create(); var channel = FileChannel.open(Path.of(file.path()))) {
+      file.write(32 * MIB, BYTES);
+      var probe = new PageCacheProbe(channel);
+      for (int i = 0; i < PageCacheProbe.TRUSTED_HITS; i++) assertTrue(probe.isCached(32 * MIB, 100));
+      probe.onTrustedRead(5_000);
+      assertTrue(probe.isCached(0, 100));
+      probe.onTrustedRead(100_000);
+      assertFalse(probe.isCached(0, 100));
+      probe.close();
+    }
   }
 
   private static void askAnything(VfsFile file) {
