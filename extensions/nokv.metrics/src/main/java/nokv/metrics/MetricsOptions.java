@@ -22,7 +22,7 @@ public final class MetricsOptions {
               + "(Prometheus text, see metrics.md), /stats (JSON), POST /checkpoint. Port 0 selects a free "
               + "port. Set `password` before you choose an address that others can reach."),
       Option.of("password", Type.TEXT, "",
-          "Password of the admin endpoint, for everything but /health: HTTP Basic with any user name, or "
+          "Password of the admin endpoint, for everything but the probes: HTTP Basic with any user name, or "
               + "`Authorization: Bearer`. The endpoint has no TLS. Unset = none; the admin page and everything that "
               + "shows or changes data then answer requests from this machine only, and need the password of a "
               + "Redis user with every permission if Redis clients need a login: see "

@@ -99,11 +99,18 @@ final class MembersIT {
     start(1, 2, 3);
     int first = awaitPrimary(0);
     for (int id : stores.keySet()) assertEquals("+OK\r\n", call(stores.get(id), "SET k" + id + " v"));
+    for (ServerProcess store : stores.values()) {
+      Await.until("one store may fail", () -> store.get("/health").contains("\"stores_may_fail\": 1"));
+      assertEquals(":2\r\n", call(store, "WAIT 2 0"));
+    }
     Await.until("a failover begins", () -> call(stores.get(first), "SENTINEL FAILOVER any").equals("+OK\r\n"));
     int second = awaitPrimary(first);
     stores.remove(second).kill();
     int third = awaitPrimary(second);
     for (int id = 1; id <= 3; id++) awaitValue(stores.get(third), "k" + id);
+    assertEquals(":1\r\n", call(stores.get(third), "WAIT 2 50"));
+    assertTrue(InProcessLauncher.run("processes", "--members", String.join(",", members), "--json")
+        .contains("\"stores_may_fail\": 0"));
     assertTrue(InProcessLauncher.run("regions", "--members", String.join(",", members)).contains("store "));
     assertEquals(0, stores.remove(third).terminate());
   }

@@ -61,7 +61,7 @@ function replication({stores_may_fail: spare, primary, stores, warning}) {
     h(
       'strong',
       {class: spare === 0 ? 'bad' : warning ? 'at-risk' : 'good', title: warning ?? ''},
-      `${spare || 'No'} more ${spare > 1 ? 'stores' : 'store'} may fail`
+      `${spare || 'No'} more ${spare === 1 ? 'store' : 'stores'} may fail`
     ),
     primary !== undefined && h('span', {}, `Primary: store ${primary}${address ? ` at ${address}` : ''}`),
     ...shown.slice(0, SHOWN_STORES).map(describeStore)

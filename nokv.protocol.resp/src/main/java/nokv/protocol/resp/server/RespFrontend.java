@@ -58,6 +58,7 @@ import nokv.protocol.resp.server.execution.ClientPause;
 import nokv.protocol.resp.server.execution.CommandBatch;
 import nokv.protocol.resp.server.execution.CommandPreprocessor;
 import nokv.protocol.resp.server.execution.CommandRunner;
+import nokv.protocol.resp.server.execution.CutOffGuard;
 import nokv.protocol.resp.server.execution.OperatorQueries;
 import nokv.protocol.resp.server.execution.PipelineExecutor;
 import nokv.protocol.resp.server.execution.ReadExecutor;
@@ -293,8 +294,9 @@ public final class RespFrontend implements ProtocolFrontend {
   }
 
   private ConnectionContext newConnectionContext() {
+    var cutOff = new CutOffGuard(gateways, links, clients.connections, environment);
     var intake = new CommandPreprocessor(commands, acl, execution.scripts, context, execution.direct, execution.runner,
-        events.monitors, events.watches, clients.memory.capacity(), options.outputLimitBytes());
+        events.monitors, events.watches, cutOff, clients.memory.capacity(), options.outputLimitBytes());
     return new ConnectionContext(options, clients.settings, environment.clock(), metrics, acl, clients.memory,
         clients.connections, intake, execution.executor::execute, events.subscriptions);
   }

@@ -210,6 +210,15 @@ public abstract class Call implements RedisCall {
     return !isRetried() && await(new Wait(List.of(), timeoutMillis, null, 0, ReplyWriter::nilArray, work, null));
   }
 
+  /**
+   * Like {@link #block(Supplier, long)}, for work that keeps its own time.
+   *
+   * @param unblockedReply writes the reply after CLIENT UNBLOCK
+   */
+  public boolean block(Supplier<CompletionStage<Consumer<ReplyWriter>>> work, Consumer<ReplyWriter> unblockedReply) {
+    return !isRetried() && await(new Wait(List.of(), 0, null, 0, unblockedReply, work, null));
+  }
+
   /** Returns what the last command waits for, and clears it; null = the command has replied. */
   public @Nullable Wait takeWait() {
     Wait taken = awaited;

@@ -14,22 +14,21 @@ import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
 
 /** The commands with which replicas follow this server, and those that wait for replicas. */
-record ReplicationCommands(ReplicationServer server) {
+record ReplicationCommands(ReplicationServer server, StoreAcknowledgements stores) {
   private static final RedisError NOT_SYNCED = new RedisError(
       "ERR WAITAOF cannot be used when numlocal is set but engine.sync is not always");
 
   private static final RedisError KEYDB = new RedisError("ERR KeyDB cannot follow this server, because it cannot read "
       + "RDB version " + RdbWriter.VERSION + "; use a Redis or Valkey from version 7 on");
 
-  static void addTo(CommandTableBuilder table, ReplicationServer server) {
-    var commands = new ReplicationCommands(server);
+  static void addTo(CommandTableBuilder table, ReplicationServer server, StoreAcknowledgements stores) {
+    var commands = new ReplicationCommands(server, stores);
     table.add("psync", commands::psync);
     table.add("sync", commands::sync);
     table.add("replconf", ReplicationCommands::replconf);
     // After the commits of the commands before it
-    Access access = server.sharedStore() ? Access.NONE : Access.ALONE;
-    table.add("wait", commands::waitForReplicas, args -> access);
-    table.add("waitaof", commands::waitForSync, args -> access);
+    table.add("wait", commands::waitForReplicas, args -> server.sharedStore() ? stores.access(args[1]) : Access.ALONE);
+    table.add("waitaof", commands::waitForSync, args -> server.sharedStore() ? stores.access(args[2]) : Access.ALONE);
   }
 
   // ---- replicas
@@ -99,7 +98,7 @@ record ReplicationCommands(ReplicationServer server) {
     long replicas = call.integer(1);
     long timeoutMillis = timeout(call, 2);
     if (server.sharedStore()) {
-      call.reply().integer(server.durability().otherStores());
+      stores.await(call, replicas, timeoutMillis, ReplyWriter::integer);
       return;
     }
     await(call, 3, timeoutMillis, offset -> server.countAcknowledged(offset) >= replicas,
@@ -112,9 +111,9 @@ record ReplicationCommands(ReplicationServer server) {
     long replicas = call.integer(2);
     if (replicas < 0) throw new RedisError("ERR value is out of range, must be positive");
     long timeoutMillis = timeout(call, 3);
-    if (local > 0 && !server.durability().onDisk()) throw NOT_SYNCED;
+    if (local > 0 && !server.syncsWrites()) throw NOT_SYNCED;
     if (server.sharedStore()) {
-      replySynced(call.reply(), server.durability().otherStores());
+      stores.await(call, replicas, timeoutMillis, this::replySynced);
       return;
     }
     await(call, 4, timeoutMillis, offset -> server.countSynced(offset) >= replicas,
@@ -123,7 +122,7 @@ record ReplicationCommands(ReplicationServer server) {
 
   private void replySynced(ReplyWriter reply, int replicas) {
     reply.array(2);
-    reply.integer(server.durability().onDisk() ? 1 : 0);
+    reply.integer(server.syncsWrites() ? 1 : 0);
     reply.integer(replicas);
   }
 

@@ -35,6 +35,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
+import nokv.spi.health.ClusterHealth;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,7 +75,7 @@ public class ReplicationServer implements Replication {
   /** Null if only this server writes to the store. */
   private final @Nullable ChangeFeed changes;
   private final FieldExpirySender fieldExpiries;
-  private final Durability durability;
+  private final boolean syncsWrites;
   private final PeriodicTask checks;
   private final List<Replica> replicas = new CopyOnWriteArrayList<>();
   private final AtomicBoolean acknowledgementsAwaited = new AtomicBoolean();
@@ -100,7 +101,8 @@ public class ReplicationServer implements Replication {
     this.environment = context.environment();
     this.settings = context.settings();
     this.keyspaces = context.keyspaces();
-    this.durability = Durability.of(context.config());
+    this.syncsWrites = context.sharedStore()
+        || "always".equals(context.config().blocks().getOrDefault("engine", Map.of()).getOrDefault("sync", "always"));
     this.maxStreamBytes = context.clientMemoryBytes() / 4;
     this.changes = context.sharedStore()
         ? new ChangeFeed(this, context.store(), keyspaces, environment, maxStreamBytes)
@@ -187,8 +189,9 @@ public class ReplicationServer implements Replication {
     return changes != null;
   }
 
-  Durability durability() {
-    return durability;
+  /** Returns true if an acknowledged write is on disk. */
+  boolean syncsWrites() {
+    return syncsWrites;
   }
 
   String id() {
@@ -498,13 +501,17 @@ public class ReplicationServer implements Replication {
   private long goodReplicas() {
     long now = nanos();
     long maxLagNanos = TimeUnit.SECONDS.toNanos(settings.number("min-replicas-max-lag"));
-    return replicas.stream()
+    ClusterHealth cluster = context.gateways().clusterHealth();
+    // No write succeeds without a majority, so an election need not fail it here.
+    int stores = Math.max(cluster.followersOfEveryCommit(), cluster.followersWithin(maxLagNanos / 1_000_000));
+    if (replicas.isEmpty()) return stores;
+    return stores + replicas.stream()
         .filter(replica -> replica.state() == Replica.State.ONLINE && replica.lagNanos(now) <= maxLagNanos).count();
   }
 
   @Override
   public void addCommands(CommandTableBuilder commands) {
-    ReplicationCommands.addTo(commands, this);
+    ReplicationCommands.addTo(commands, this, new StoreAcknowledgements(context.gateways(), environment));
   }
 
   @Override

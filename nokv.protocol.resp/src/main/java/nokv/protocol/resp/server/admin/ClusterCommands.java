@@ -14,6 +14,7 @@ import nokv.protocol.resp.commands.data.HashSlots;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.gateways.Gateway;
+import nokv.protocol.resp.server.gateways.GatewayHealth;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
 import nokv.protocol.resp.server.gateways.LinkStatus;
@@ -22,6 +23,7 @@ import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.health.ClusterHealth;
 
 /**
  * CLUSTER and the other commands of cluster clients. They show the gateways as masters that share the hash slots
@@ -33,7 +35,6 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
   private static final RedisError DISABLED = new RedisError("ERR This instance has cluster support disabled");
   /** Part of the names that StackExchange.Redis gives itself by CLIENT SETNAME and CLIENT SETINFO. */
   private static final String STACK_EXCHANGE = "SE.Redis";
-  private static final String ONLINE = "online";
   private static final RedisError NO_SLOT = new RedisError("ERR Invalid or out of range slot");
   private static final Pattern CURSOR = Pattern.compile("\\w+-\\{(?<tag>[^}]+)\\}-(?<number>\\d{1,18})");
   private static final long DEFAULT_COUNT = 10;
@@ -59,9 +60,13 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
     requireEnabled();
     List<List<Gateway>> shards = shards();
     int count = shards.stream().mapToInt(List::size).sum();
-    call.reply().verbatim("cluster_state:ok\r\ncluster_slots_assigned:" + HashSlots.COUNT + "\r\ncluster_slots_ok:"
-        + HashSlots.COUNT + "\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:" + count
-        + "\r\ncluster_size:" + shards.size() + "\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n"
+    ClusterHealth health = gateways.clusterHealth();
+    // Regions are ranges of keys, so one without a majority has keys of any slot.
+    int failed = health.state() == ClusterHealth.State.AVAILABLE ? 0 : HashSlots.COUNT;
+    call.reply().verbatim("cluster_state:" + (failed == 0 ? "ok" : "fail") + "\r\ncluster_slots_assigned:"
+        + HashSlots.COUNT + "\r\ncluster_slots_ok:" + (HashSlots.COUNT - failed) + "\r\ncluster_slots_pfail:0\r\n"
+        + "cluster_slots_fail:" + failed + "\r\ncluster_known_nodes:" + count + "\r\ncluster_size:" + shards.size()
+        + "\r\ncluster_current_epoch:" + health.term() + "\r\ncluster_my_epoch:" + health.term() + "\r\n"
         + "cluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\n"
         + "total_cluster_links_buffer_limit_exceeded:0\r\n");
   }
@@ -145,8 +150,9 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
     reply.field(gateways.usesTls() ? "tls-port" : "port").integer(member.port());
     for (String name : List.of("ip", "endpoint")) reply.field(name).bulk(member.host());
     reply.field("role").bulk(isMaster ? "master" : "replica");
-    reply.field("replication-offset").integer(0);
-    reply.field("health").bulk(ONLINE);
+    GatewayHealth health = gateways.health();
+    reply.field("replication-offset").integer(health.offset(member));
+    reply.field("health").bulk(health.isDown(member) ? "fail" : "online");
   }
 
   /**
@@ -166,20 +172,23 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
     var text = new StringBuilder();
     for (int i = 0; i < shards.size(); i++) {
       Gateway master = masters.get(i);
-      text.append(nodeLine(master, "master -")).append(' ').append(HashSlots.first(masters, i)).append('-')
+      text.append(nodeLine(master, "master", "-")).append(' ').append(HashSlots.first(masters, i)).append('-')
           .append(HashSlots.first(masters, i + 1) - 1).append('\n');
       for (String replica : replicaLines(shards.get(i))) text.append(replica).append('\n');
     }
     call.reply().verbatim(text.toString());
   }
 
-  private String nodeLine(Gateway member, String role) {
+  private String nodeLine(Gateway member, String role, String masterId) {
+    GatewayHealth health = gateways.health();
+    boolean down = health.isDown(member);
     return member.nodeId() + " " + member.host() + ":" + member.port() + "@" + member.port()
-        + (member.hasAddressOf(gateways.self()) ? " myself," : " ") + role + " 0 0 1 connected";
+        + (member.hasAddressOf(gateways.self()) ? " myself," : " ") + role + (down ? ",fail " : " ") + masterId
+        + " 0 0 " + health.cluster().term() + (down ? " disconnected" : " connected");
   }
 
   private List<String> replicaLines(List<Gateway> shard) {
-    return shard.stream().skip(1).map(each -> nodeLine(each, "slave " + shard.getFirst().nodeId())).toList();
+    return shard.stream().skip(1).map(each -> nodeLine(each, "slave", shard.getFirst().nodeId())).toList();
   }
 
   /** CLUSTER REPLICAS: only a primary has any. */
@@ -191,13 +200,13 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
   }
 
   void countFailureReports(Call call) {
-    requireMember(call);
-    call.reply().integer(0);
+    Gateway member = requireMember(call);
+    call.reply().integer(gateways.health().isDown(member) ? 1 : 0);
   }
 
-  private void requireMember(Call call) {
+  private Gateway requireMember(Call call) {
     requireEnabled();
-    for (Gateway member : gateways.members()) if (member.nodeId().equals(call.text(2))) return;
+    for (Gateway member : gateways.members()) if (member.nodeId().equals(call.text(2))) return member;
     throw new RedisError("ERR Unknown node " + call.text(2));
   }
 

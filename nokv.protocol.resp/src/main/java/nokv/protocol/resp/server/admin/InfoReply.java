@@ -3,11 +3,14 @@ package nokv.protocol.resp.server.admin;
 import com.codahale.metrics.Gauge;
 import com.codahale.metrics.Metric;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import nokv.api.UnavailableException;
+import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.RedisCommand;
@@ -20,6 +23,9 @@ import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.ClusterMode;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.redis.RedisModule;
+import nokv.spi.health.ClusterHealth;
+import nokv.spi.health.StoreHealth;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.version.BuildVersion;
 
 /** Generates the reply to INFO: the fields that clients and monitoring tools use, with the values of this server. */
@@ -27,12 +33,16 @@ final class InfoReply {
   private static final Set<String> DEFAULT = Set.of("server", "clients", "memory", "persistence", "stats",
       "replication", "cpu", "modules", "errorstats", "cluster",
       "keyspace");
+  /** A monitor needs its reply most when the cluster does not answer. */
+  private static final Duration READ_LIMIT = Duration.ofSeconds(1);
   private final ServerComponents server;
   private final Call call;
   private final ServerSettings settings;
   private final ServerMetrics metrics;
   private final Set<String> sections;
   private final StringBuilder text = new StringBuilder();
+  /** False once the store cannot be expected to answer. */
+  private boolean reads;
 
   private InfoReply(ServerComponents server, Call call, Set<String> sections) {
     this.server = server;
@@ -40,6 +50,23 @@ final class InfoReply {
     this.settings = server.context().settings();
     this.metrics = server.metrics();
     this.sections = sections;
+    this.reads = call.request().access() != Access.NONE && mayRead(server);
+  }
+
+  /** Returns false if INFO has to do without the store. */
+  static boolean mayRead(ServerComponents server) {
+    return server.gateways().health().isAvailable();
+  }
+
+  /** Writes fields that need the store. Returns false if a cluster does not answer in time. */
+  private boolean read(Runnable fields) {
+    if (!reads) return false;
+    try {
+      RequestDeadline.run(server.context().clock(), READ_LIMIT, fields);
+    } catch (UnavailableException e) {
+      reads = false;
+    }
+    return reads;
   }
 
   static String generate(ServerComponents server, Call call) {
@@ -50,6 +77,8 @@ final class InfoReply {
       if (name.equals("all") || name.equals("everything")) sections.addAll(Set.of("commandstats", "latencystats"));
       sections.add(name);
     }
+    boolean all = sections.contains("all") || sections.contains("everything");
+    if (all && server.gateways().primary() != null) sections.add("sentinel");
     if (call.count() == 1) sections.addAll(DEFAULT);
     var page = new InfoReply(server, call, sections);
     page.write();
@@ -62,7 +91,10 @@ final class InfoReply {
     if (section("memory", "Memory")) memory();
     if (section("persistence", "Persistence")) persistence();
     if (section("stats", "Stats")) statistics();
-    if (section("replication", "Replication")) replication();
+    if (section("replication", "Replication")) {
+      replication();
+      stores();
+    }
     if (section("cpu", "CPU")) cpu();
     if (section("modules", "Modules")) modules();
     if (section("commandstats", "Commandstats")) server.commandStats().commands().forEach(this::commandStatistics);
@@ -74,6 +106,7 @@ final class InfoReply {
     }
     if (section("cluster", "Cluster")) field("cluster_enabled", settings.clusterMode() == ClusterMode.YES ? 1 : 0);
     if (section("keyspace", "Keyspace")) keyspace();
+    if (section("sentinel", "Sentinel")) SentinelCommands.info(server.gateways()).forEach(this::field);
   }
 
   private void server() {
@@ -112,7 +145,7 @@ final class InfoReply {
     byteField("used_memory_peak", peak);
     field("used_memory_peak_perc", decimal(100.0 * used / peak) + "%");
     if (resident > 0) byteField("total_system_memory", ProcessStats.machineBytes());
-    scripts(server.scripts().usage(call));
+    read(() -> scripts(server.scripts().usage(call)));
     if (settings.maxMemoryBytes() > 0) gauge("used_memory_dataset", "resp.data_bytes");
     byteField("maxmemory", settings.maxMemoryBytes());
     field("maxmemory_policy", settings.get("maxmemory-policy"));
@@ -159,7 +192,8 @@ final class InfoReply {
     field("aof_last_rewrite_time_sec", -1);
     field("aof_current_rewrite_time_sec", -1);
     field("aof_last_bgrewrite_status", "ok");
-    field("aof_last_write_status", "ok");
+    Metric unwritable = server.context().environment().metrics().getMetrics().get("region.disk_unwritable");
+    field("aof_last_write_status", unwritable instanceof Gauge<?> gauge && gauge.getValue().equals(1) ? "err" : "ok");
   }
 
   private void statistics() {
@@ -233,9 +267,22 @@ final class InfoReply {
     field("master_link_status", settings.isFollowingSource() ? "up" : "down");
   }
 
+  private void stores() {
+    ClusterHealth cluster = server.gateways().clusterHealth();
+    if (cluster.storesMayFail() >= 0) field("stores_may_fail", cluster.storesMayFail());
+    for (StoreHealth store : cluster.stores()) {
+      field("store" + store.id(), "state=" + store.state().name().toLowerCase(Locale.ROOT) + ",lag_entries="
+          + store.lagEntries() + ",lag_millis=" + store.lagMillis());
+    }
+  }
+
   private void keyspace() {
     if (settings.isStandby() && settings.isLoading()) return;
-    for (KeyCountCache.DatabaseKeyCount count : server.keyCounts().recent()) {
+    if (!read(() -> databases(server.keyCounts().recent()))) databases(server.keyCounts().lastKnown());
+  }
+
+  private void databases(List<KeyCountCache.DatabaseKeyCount> counts) {
+    for (KeyCountCache.DatabaseKeyCount count : counts) {
       field("db" + count.database(), "keys=" + count.keys() + ",expires=" + count.expiring() + ",avg_ttl="
           + count.ttlMillis() / Math.max(1, count.expiring()));
     }

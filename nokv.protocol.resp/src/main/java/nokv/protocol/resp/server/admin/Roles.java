@@ -2,17 +2,20 @@ package nokv.protocol.resp.server.admin;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import nokv.protocol.resp.server.events.Replication;
 import nokv.protocol.resp.server.gateways.Gateway;
+import nokv.protocol.resp.server.gateways.GatewayHealth;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.health.StoreHealth;
 
 /**
- * ROLE and INFO replication. If the cluster has a primary, they show the other gateways as its replicas, unless it
- * follows a Redis itself.
+ * ROLE and INFO replication. If the cluster has a primary, they show the other stores as its replicas, unless it
+ * follows a Redis itself. Offsets count log entries, except while a Redis follows this gateway and compares its own.
  */
 record Roles(Replication replication, GatewayRegistry gateways) {
   private static final Pattern ONLINE = Pattern.compile("ip=(.*),port=(\\d+),state=online,offset=(-?\\d+),.*");
@@ -22,30 +25,51 @@ record Roles(Replication replication, GatewayRegistry gateways) {
     Gateway primary = gateways.primary();
     if (primary == null || !"master".equals(own.get("role"))) return own;
     var fields = new LinkedHashMap<String, Object>();
-    Object offset = own.getOrDefault("master_repl_offset", 0);
+    GatewayHealth health = gateways.health();
+    boolean streams = own.get("repl_backlog_active") instanceof Number active && active.intValue() == 1;
+    long offset = streams && own.get("master_repl_offset") instanceof Number bytes
+        ? bytes.longValue()
+        : health.cluster().committedEntries();
     boolean deposed = gateways.isDeposed();
     if (primary.hasAddressOf(gateways.self()) && !deposed) {
       int count = ((Number) own.getOrDefault("connected_slaves", 0)).intValue();
       fields.put("role", "master");
       fields.put("connected_slaves", count);
       for (int i = 0; i < count; i++) fields.put("slave" + i, own.getOrDefault("slave" + i, ""));
-      for (Gateway each : gateways.except(primary)) {
-        fields.put("slave" + count++, "ip=" + each.host() + ",port=" + each.port() + ",state=online,offset=" + offset
-            + ",lag=0");
+      for (Gateway each : followers(primary, health)) {
+        long lagSeconds = health.storeOf(each) instanceof StoreHealth store ? store.lagMillis() / 1000 : 0;
+        fields.put("slave" + count++, "ip=" + each.host() + ",port=" + each.port() + ",state=online,offset="
+            + health.offset(each, offset) + ",lag=" + lagSeconds);
       }
       fields.put("connected_slaves", count);
     } else {
       fields.put("role", "slave");
       fields.put("master_host", primary.host());
       fields.put("master_port", primary.port());
-      fields.put("master_link_status", deposed ? "down" : "up");
-      fields.put("master_last_io_seconds_ago", 0);
-      fields.put("master_sync_in_progress", 0);
-      fields.put("slave_repl_offset", offset);
+      boolean linked = health.isLinked(gateways.self(), primary);
+      StoreHealth store = health.storeOf(gateways.self());
+      long quietMillis = Math.max(health.quietMillis(), health.quietMillis(primary));
+      fields.put("master_link_status", linked ? "up" : "down");
+      fields.put("master_last_io_seconds_ago", linked ? health.quietMillis(primary) / 1000 : -1);
+      fields.put("master_sync_in_progress", store != null && store.state() == StoreHealth.State.LAGGING ? 1 : 0);
+      fields.put("slave_repl_offset", health.offset(gateways.self(), offset));
+      if (!linked) {
+        fields.put("master_link_down_since_seconds",
+            Math.max(quietMillis, store == null ? 0 : store.lagMillis()) / 1000);
+      }
       fields.put("slave_read_only", 0);
     }
     own.forEach(fields::putIfAbsent);
+    fields.put("master_repl_offset", offset);
     return fields;
+  }
+
+  /** Locks send WAIT for as many replicas as INFO lists, so it lists no more than can acknowledge a write. */
+  private List<Gateway> followers(Gateway primary, GatewayHealth health) {
+    List<Gateway> others = gateways.except(primary);
+    if (health.cluster().stores().isEmpty()) return others;
+    return others.stream().filter(each -> health.storeOf(each) instanceof StoreHealth store && store.replicates())
+        .limit(health.cluster().followersWithin(Long.MAX_VALUE)).toList();
   }
 
   void role(ReplyWriter reply) {
@@ -61,7 +85,7 @@ record Roles(Replication replication, GatewayRegistry gateways) {
       reply.bulk(String.valueOf(fields.get("master_host")));
       reply.integer(port.longValue());
       reply.bulk("up".equals(fields.get("master_link_status")) ? "connected" : "connect");
-      reply.integer(offset);
+      reply.integer(((Number) fields.getOrDefault("slave_repl_offset", 0)).longValue());
       return;
     }
     var replicas = new ArrayList<MatchResult>();

@@ -2,7 +2,7 @@ package nokv.protocol.resp.server.admin;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.Comparator;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +17,7 @@ import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.connection.SubscriptionKind;
 import nokv.protocol.resp.server.gateways.Gateway;
+import nokv.protocol.resp.server.gateways.GatewayHealth;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.ByteString;
@@ -56,12 +57,9 @@ final class SentinelCommands {
     gateways.onChange(this::announceMasters);
   }
 
-  /** Returns the gateway for a master name. It changes only if that gateway disappears or a new one is preferred. */
+  /** Returns the gateway for a master name, whose changes are announced from now on. */
   private synchronized Gateway master(String name) {
-    Gateway master = gateways.primary() instanceof Gateway primary
-        ? primary
-        : gateways.members().stream().max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address())))
-            .orElseThrow();
+    Gateway master = gateways.masterOf(name);
     if (masters.size() < MAX_NAMES || name.equals(gateways.masterName())) masters.putIfAbsent(name, master);
     return master;
   }
@@ -147,7 +145,7 @@ final class SentinelCommands {
       throw new RedisError("ERR only a store with resp.in_stores = true and raft.leaders = together can start a "
           + "failover; send it to one");
     }
-    if (gateways.members().size() == 1 || gateways.isCutOff()) {
+    if (gateways.members().size() == 1 || gateways.health().stale()) {
       throw new RedisError("NOGOODSLAVE No suitable replica to promote");
     }
     if (call.client() instanceof Session client) client.cameBySentinel = false;
@@ -187,27 +185,56 @@ final class SentinelCommands {
 
   private void describeMaster(Call call, String name) {
     Gateway master = master(name);
-    Map<String, Object> fields = fields(name, master, gateways.isDeposed() ? "s_down,o_down,master" : "master");
+    GatewayHealth health = gateways.health();
+    Map<String, Object> fields = fields(name, master, health,
+        isDown(gateways, master) ? "s_down,o_down,master" : "master");
     fields.put("role-reported", "master");
-    fields.put("config-epoch", 1);
-    fields.put("num-slaves", gateways.except(master).size());
+    fields.put("config-epoch", health.cluster().term());
+    fields.put("num-slaves", replicasOf(gateways, master).size());
     fields.put("num-other-sentinels", gateways.members().size() - 1);
-    fields.put("quorum", 1);
+    fields.put("quorum", Math.min(gateways.members().size() + health.lost().size(), health.cluster().voters() / 2 + 1));
     write(call, fields);
+  }
+
+  private static boolean isDown(GatewayRegistry gateways, Gateway master) {
+    return gateways.isDeposed() || gateways.health().isMasterDown(master);
+  }
+
+  /** As in Redis, a replica that is down stays in the list. */
+  private static List<Gateway> replicasOf(GatewayRegistry gateways, Gateway master) {
+    var replicas = new ArrayList<>(gateways.except(master));
+    for (Gateway lost : gateways.health().lost()) {
+      if (!lost.hasAddressOf(master) && replicas.stream().noneMatch(lost::hasAddressOf)) replicas.add(lost);
+    }
+    return replicas;
+  }
+
+  /** Returns the fields of INFO sentinel. */
+  static Map<String, Object> info(GatewayRegistry gateways) {
+    Gateway master = gateways.masterOf(gateways.masterName());
+    var fields = new LinkedHashMap<String, Object>();
+    fields.put("sentinel_masters", 1);
+    fields.put("sentinel_tilt", 0);
+    fields.put("master0", "name=" + gateways.masterName() + ",status=" + (isDown(gateways, master) ? "odown" : "ok")
+        + ",address=" + master.address() + ",slaves=" + replicasOf(gateways, master).size() + ",sentinels="
+        + gateways.members().size());
+    return fields;
   }
 
   void replicas(Call call) {
     Gateway master = master(call.text(2));
-    List<Gateway> others = gateways.except(master);
+    GatewayHealth health = gateways.health();
+    List<Gateway> others = replicasOf(gateways, master);
     call.reply().array(others.size());
     for (Gateway each : others) {
-      Map<String, Object> fields = fields(each.address(), each, "slave");
+      Map<String, Object> fields = fields(each.address(), each, health,
+          health.isDown(each) ? "s_down,slave,disconnected" : "slave");
       fields.put("role-reported", "slave");
-      fields.put("master-link-status", "ok");
+      fields.put("master-link-status", health.isLinked(each, master) ? "ok" : "err");
       fields.put("master-host", master.host());
       fields.put("master-port", master.port());
       fields.put("slave-priority", 100);
-      fields.put("slave-repl-offset", 0);
+      fields.put("slave-repl-offset", health.offset(each));
       fields.put("replica-announced", 1);
       write(call, fields);
     }
@@ -216,19 +243,22 @@ final class SentinelCommands {
   void sentinels(Call call) {
     List<Gateway> others = gateways.except(gateways.self());
     call.reply().array(others.size());
-    for (Gateway each : others) write(call, fields(each.nodeId(), each, "sentinel"));
+    GatewayHealth health = gateways.health();
+    for (Gateway each : others) {
+      write(call, fields(each.nodeId(), each, health, health.isDown(each) ? "s_down,sentinel" : "sentinel"));
+    }
   }
 
-  private static Map<String, Object> fields(String name, Gateway gateway, String flags) {
+  private static Map<String, Object> fields(String name, Gateway gateway, GatewayHealth health, String flags) {
     var fields = new LinkedHashMap<String, Object>();
     fields.put("name", name);
     fields.put("ip", gateway.host());
     fields.put("port", gateway.port());
     fields.put("runid", gateway.nodeId());
     fields.put("flags", flags);
-    for (String field : List.of("link-pending-commands", "last-ping-sent", "last-ok-ping-reply", "last-ping-reply")) {
-      fields.put(field, 0);
-    }
+    for (String field : List.of("link-pending-commands", "last-ping-sent")) fields.put(field, 0);
+    for (String field : List.of("last-ok-ping-reply", "last-ping-reply"))
+      fields.put(field, health.quietMillis(gateway));
     return fields;
   }
 
@@ -241,8 +271,9 @@ final class SentinelCommands {
   }
 
   void ckquorum(Call call) {
-    if (gateways.isCutOff()) throw new RedisError("NOQUORUM this gateway reaches no majority of the stores");
-    call.reply().simple("OK " + gateways.members().size()
+    GatewayHealth health = gateways.health();
+    if (!health.isAvailable()) throw new RedisError("NOQUORUM this gateway reaches no majority of the stores");
+    call.reply().simple("OK " + gateways.members().stream().filter(each -> !health.isDown(each)).count()
         + " usable Sentinels. Quorum and failover authorization can be reached");
   }
 
@@ -253,7 +284,7 @@ final class SentinelCommands {
   /** Replies whether the address belongs to no running gateway, without a vote for a leader. */
   void isMasterDownByAddr(Call call) {
     String port = call.text(3);
-    boolean up = gateways.members().stream()
+    boolean up = gateways.members().stream().filter(each -> !gateways.health().isDown(each))
         .anyMatch(each -> each.host().equals(call.text(2)) && Integer.toString(each.port()).equals(port));
     call.reply().array(3);
     call.reply().integer(up ? 0 : 1);

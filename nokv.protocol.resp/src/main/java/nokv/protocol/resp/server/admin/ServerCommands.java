@@ -28,8 +28,9 @@ record ServerCommands(ServerComponents server) {
   private static final Logger LOG = LoggerFactory.getLogger(ServerCommands.class);
 
   void bind(CommandTableBuilder commands) {
-    commands.add("time", ServerCommands::time);
-    commands.add("info", call -> call.reply().verbatim(InfoReply.generate(server, call)));
+    commands.add("time", this::time);
+    commands.add("info", call -> call.reply().verbatim(InfoReply.generate(server, call)),
+        args -> InfoReply.mayRead(server) ? Access.READ : Access.NONE);
     commands.add("dbsize", this::dbsize);
     commands.add("flushall", call -> flush(call, -1));
     commands.add("flushdb", call -> flush(call, call.keys.database()));
@@ -53,8 +54,11 @@ record ServerCommands(ServerComponents server) {
     commands.add("command|list", this::commandList);
   }
 
-  private static void time(Call call) {
-    long millis = call.now() - call.view.clockOffsetMillis();
+  private void time(Call call) {
+    // The store's time would hold the event loop while it waits for a timestamp.
+    long millis = server.gateways().health().isAvailable()
+        ? call.now() - call.view.clockOffsetMillis()
+        : call.context.clock().millis();
     call.reply().array(2);
     call.reply().bulk(Long.toString(millis / 1000));
     call.reply().bulk(Long.toString(millis % 1000 * 1000));

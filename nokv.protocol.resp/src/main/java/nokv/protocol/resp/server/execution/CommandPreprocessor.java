@@ -51,6 +51,7 @@ public final class CommandPreprocessor implements RequestFactory {
   private final CommandRunner runner;
   private final Monitors monitors;
   private final AbsentKeyWatches watches;
+  private final CutOffGuard cutOff;
   private final long clientsBytes;
   private final long outputLimitBytes;
   /** When a client was last reported for sending HTTP; 0 = never. */
@@ -62,7 +63,7 @@ public final class CommandPreprocessor implements RequestFactory {
    */
   public CommandPreprocessor(CommandTable commands, Acl acl, ScriptExecutor scripts, CommandContext context,
       Keyspace direct, CommandRunner runner,
-      Monitors monitors, AbsentKeyWatches watches, long clientsBytes, long outputLimitBytes) {
+      Monitors monitors, AbsentKeyWatches watches, CutOffGuard cutOff, long clientsBytes, long outputLimitBytes) {
     this.commands = commands;
     this.acl = acl;
     this.scripts = scripts;
@@ -71,6 +72,7 @@ public final class CommandPreprocessor implements RequestFactory {
     this.runner = runner;
     this.monitors = monitors;
     this.watches = watches;
+    this.cutOff = cutOff;
     this.clientsBytes = clientsBytes;
     this.outputLimitBytes = outputLimitBytes;
   }
@@ -118,6 +120,7 @@ public final class CommandPreprocessor implements RequestFactory {
       }
       if (command.has(Flag.WRITE) && context.settings().lacksReplicas()) throw RedisError.NO_REPLICAS;
       checkReplica(session, command);
+      cutOff.check(command, args);
       if (session.inMulti && command.has(Flag.NO_MULTI)) {
         throw new RedisError("ERR Command not allowed inside a transaction");
       }

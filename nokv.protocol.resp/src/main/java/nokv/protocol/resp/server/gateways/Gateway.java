@@ -52,7 +52,7 @@ public record Gateway(long instance, String host, int port, String linkHost, int
     }
   }
 
-  private static Gateway of(long instance, String address, String linkAddress) {
+  static Gateway of(long instance, String address, String linkAddress) {
     return new Gateway(instance, hostOf(address), portOf(address), hostOf(linkAddress), portOf(linkAddress));
   }
 

@@ -5,6 +5,7 @@ import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +31,8 @@ import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Topology;
+import nokv.spi.health.ClusterHealth;
+import nokv.spi.health.ClusterMonitor;
 import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -62,6 +65,8 @@ public final class GatewayRegistry {
   private final boolean tls;
   private final String masterName;
   private final PrimaryRecord primaryRecord;
+  private final @Nullable ClusterMonitor monitor;
+  private final List<Runnable> healthListeners = new CopyOnWriteArrayList<>();
   private final List<Runnable> memberListeners = new CopyOnWriteArrayList<>();
   private final List<Runnable> readListeners = new CopyOnWriteArrayList<>();
   /** Gateways whose links were lost, with the time until which they are not shown. */
@@ -92,6 +97,7 @@ public final class GatewayRegistry {
     this.tls = options.tls() != null;
     this.masterName = options.masterName();
     this.primaryRecord = new PrimaryRecord(store, environment);
+    this.monitor = store.unwrap(ClusterMonitor.class).orElse(null);
   }
 
   /**
@@ -104,6 +110,11 @@ public final class GatewayRegistry {
     self = own;
     members = List.of(own);
     if (!sharedStore) return;
+    if (monitor != null && own.isListening()) {
+      monitor.attach(own.address(), () -> {
+        if (!closed) healthListeners.forEach(Runnable::run);
+      });
+    }
     primaryRecord.follow(() -> {
       if (!closed) renewOrRead();
     }, () -> {
@@ -169,14 +180,45 @@ public final class GatewayRegistry {
     return primary;
   }
 
-  /** Returns true if this gateway has had no answer from its cluster for some seconds. */
-  public boolean isCutOff() {
+  /** Returns the gateway for a master name. It changes only if that gateway disappears or a new one is preferred. */
+  public Gateway masterOf(String name) {
+    return primary instanceof Gateway named
+        ? named
+        : members.stream().max(Comparator.comparing(each -> Gateway.digest(name + " " + each.address()))).orElseThrow();
+  }
+
+  /** Returns null if the store has no replicas to measure. */
+  public @Nullable ClusterMonitor monitor() {
+    return monitor;
+  }
+
+  /** Returns the last measurement of the stores. */
+  public ClusterHealth clusterHealth() {
+    return monitor == null ? ClusterHealth.UNKNOWN : monitor.health();
+  }
+
+  /** Returns the last measurement of the gateways. */
+  public GatewayHealth health() {
+    return new GatewayHealth(clusterHealth(), isStale(), sharedStore ? primaryRecord.quietMillis() : 0);
+  }
+
+  /** Runs an action after each measurement: at least about once a second. It must not block. */
+  public void onMeasured(Runnable action) {
+    healthListeners.add(action);
+  }
+
+  private boolean isStale() {
     return sharedStore && primaryRecord.isStale();
+  }
+
+  /** Returns true if for some seconds this gateway has reached no majority, and its own reads have failed too. */
+  public boolean isCutOff() {
+    return clusterHealth().state() == ClusterHealth.State.CUT_OFF && isStale();
   }
 
   /** Returns true if {@link #primary} is this gateway, but its store has lost that role and knows no successor. */
   public boolean isDeposed() {
-    return primaryRecord.local != null && !primaryRecord.isHere() && isCutOff() && self().hasAddressOf(primary);
+    return primaryRecord.local != null && !primaryRecord.isHere() && isStale() && self().hasAddressOf(primary);
   }
 
   /** Returns the handle on the primary; null if this gateway is no store, or the leaders are spread. */

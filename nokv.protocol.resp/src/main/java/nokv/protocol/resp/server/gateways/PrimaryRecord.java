@@ -65,7 +65,12 @@ final class PrimaryRecord {
 
   /** Returns true if the cluster has not answered lately, so that the name may be out of date. */
   boolean isStale() {
-    return environment.clock().nanos() - readNanos >= PATIENCE.toNanos();
+    return quietMillis() >= PATIENCE.toMillis();
+  }
+
+  /** Returns the time since the cluster has last answered. */
+  long quietMillis() {
+    return (environment.clock().nanos() - readNanos) / 1_000_000;
   }
 
   /**

@@ -106,6 +106,11 @@ public final class KeyCountCache {
     return renewed(known).counts(now());
   }
 
+  /** Returns the last counts, however old, without reading the store. */
+  public List<DatabaseKeyCount> lastKnown() {
+    return last instanceof Scan known ? known.counts(known.startMillis) : List.of();
+  }
+
   /**
    * Returns the number of keys in the database of {@code keys}. If that has at most {@link #EXACT_KEYS} keys, it is
    * exact and includes the uncommitted changes of the transaction.
