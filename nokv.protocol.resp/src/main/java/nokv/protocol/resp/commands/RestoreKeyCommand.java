@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
 
 /** RESTORE: reads a value in every encoding that Redis and Valkey write. */
 final class RestoreKeyCommand {
+  /** Bytes of a dump that count as one element before it is decoded. */
+  private static final int ELEMENT_BYTES = 64;
+
   private RestoreKeyCommand() {}
 
   static void restore(Call call) {
@@ -56,6 +59,7 @@ final class RestoreKeyCommand {
     if (!replace && call.keys.exists(key)) throw new RedisError("BUSYKEY Target key name already exists.");
     long ttl = call.integer(2);
     if (ttl < 0) throw new RedisError("ERR Invalid TTL value, must be >= 0");
+    call.keys.limit.expect(call.arg(3).length / ELEMENT_BYTES);
     var in = RdbReader.of(call.arg(3));
     long now = call.now();
     long base = absolute ? call.view.clockOffsetMillis() : now;

@@ -130,7 +130,7 @@ public abstract class Call implements RedisCall {
    */
   public Call beginBlockable(Request request, ReplyWriter reply, @Nullable ByteString written) {
     begin(request, reply);
-    if (written == null) keys.beginRequest();
+    if (written == null) keys.beginRequest(request.args().length);
     this.blockable = true;
     this.written = written;
     return this;

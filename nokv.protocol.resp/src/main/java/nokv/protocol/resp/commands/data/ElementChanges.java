@@ -21,8 +21,10 @@ final class ElementChanges {
   private static final int MAX_RECORDS_PER_WRITE = 8;
 
   final WriteSet writes = new WriteSet();
-  private final CollectionVersion collection;
+  final CollectionVersion collection;
   private final Transaction transaction;
+  /** The metadata record that refers to the staged elements; null = there are none. */
+  private @Nullable Entry switched;
 
   /** @param transaction has the metadata record, and no write of these elements */
   ElementChanges(CollectionVersion collection, Transaction transaction) {
@@ -47,12 +49,9 @@ final class ElementChanges {
     return entry != null && collection.equals(CollectionVersion.describedBy(key, entry.value())) ? entry : null;
   }
 
-  boolean isMany() {
-    return writes.size() >= MIN_STAGED_WRITES;
-  }
-
-  /** Returns true if {@link #stage} writes at most a few times as much as {@link #writeInPlace}. */
-  boolean isCheapToStage(Keyspace keys) {
+  /** Returns true if the writes are many, and {@link #stage} writes at most a few times as much. */
+  boolean isWorthStaging(Keyspace keys) {
+    if (writes.size() < MIN_STAGED_WRITES) return false;
     if (isCreated() || !(metadata() instanceof Entry entry)) return true;
     return RedisCollection.read(keys, RedisKey.userKey(entry.key()), entry)
         .recordCount() <= (long) MAX_RECORDS_PER_WRITE * writes.size();
@@ -69,7 +68,7 @@ final class ElementChanges {
   }
 
   /**
-   * Stages the elements as they are after the writes, and lets the metadata record refer to them. Blocks.
+   * Stages the elements as they are after the writes. Blocks.
    *
    * @param staged receives each range before it is written
    * @return the stored elements to which no key refers after the commit
@@ -91,13 +90,17 @@ final class ElementChanges {
         }
       }
     }
-    writes.clear();
     if (entry != null) {
-      transaction.put(Keyspace.REDIS, entry.key(),
+      switched = new Entry(entry.key(),
           ByteBuffer.wrap(entry.value().clone()).putLong(Metadata.ELEMENT_VERSION_OFFSET, target.version()).array(),
-          entry.expiryMillis());
+          0, entry.expiryMillis());
     }
     return replaced;
+  }
+
+  /** Lets the metadata record refer to the staged elements. */
+  void publish() {
+    if (switched != null) transaction.put(Keyspace.REDIS, switched.key(), switched.value(), switched.expiryMillis());
   }
 
   private boolean isStored(KeyRange range) {

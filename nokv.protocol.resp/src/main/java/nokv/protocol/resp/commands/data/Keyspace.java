@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Keyspace {
   public static final ColumnFamily REDIS = ColumnFamily.REDIS;
-  private static final int MAX_LIMITED_WRITES = 4096;
+  /** A request with so many writes or arguments exceeds any {@link #limit}. */
+  private static final int MANY_WRITES = 4096;
 
   public final StoreView view;
   public final ChangeSet changes;
@@ -46,8 +47,8 @@ public final class Keyspace {
   private final Set<ByteString> createdCollections = new HashSet<>();
   private int db;
   private long writtenBytes;
-  /** Records that the current request has written under the {@link #limit}. */
-  private int limitedWrites;
+  /** Records that the current request has written so far. */
+  private int requestWrites;
   private boolean showsExpired;
   private @Nullable CompletionStage<byte @Nullable []> fetched;
 
@@ -90,6 +91,11 @@ public final class Keyspace {
   public Transaction staging(Transaction begun, LongSupplier random) {
     Footprint footprint = begun.unwrap(Footprint.class).orElse(null);
     return footprint == null ? begun : new StagingTransaction(begun, footprint, this, random);
+  }
+
+  /** Does the long part of the commit of a {@link #staging} transaction. Call it after the last write. Blocks. */
+  public void stage() {
+    if (view.transaction instanceof StagingTransaction staging) staging.stage();
   }
 
   public void useTransaction(Transaction transaction) {
@@ -139,8 +145,9 @@ public final class Keyspace {
   }
 
   /** Begins a request of a client, which may consist of several commands. */
-  public void beginRequest() {
-    limitedWrites = 0;
+  public void beginRequest(int arguments) {
+    if (arguments > MANY_WRITES) limit.expect(Long.MAX_VALUE);
+    requestWrites = 0;
     if (view.transaction instanceof StagingTransaction staging) staging.beginRequest();
   }
 
@@ -351,7 +358,7 @@ public final class Keyspace {
    * @param expiryMillis 0 = none
    */
   void write(byte[] encoded, byte @Nullable [] value, long expiryMillis) {
-    if (limit.isOn() && view.isTransaction() && ++limitedWrites > MAX_LIMITED_WRITES) limit.exceed();
+    if (view.isTransaction() && ++requestWrites == MANY_WRITES) limit.expect(Long.MAX_VALUE);
     if (value != null) heap.count(value.length);
     changes.add(view, encoded, value, expiryMillis);
     view.write(REDIS, encoded, value, expiryMillis);

@@ -202,7 +202,6 @@ public abstract class RedisCollection {
     if (expiryMillis == 0 || !keys.hasPassed(expiryMillis)) return;
     clear();
     version = keys.view.elementVersion(); // the old one may be deleted after the commit
-    prefetched = null;
   }
 
   /** Changes the expiry of the key and saves. */
@@ -482,6 +481,7 @@ public abstract class RedisCollection {
     deleteRecords();
     size = 0;
     bounds = new ElementBounds();
+    prefetched = null;
   }
 
   protected final void deleteRecords() {

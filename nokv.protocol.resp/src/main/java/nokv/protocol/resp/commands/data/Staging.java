@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class Staging {
   /** Other writers may wait for one batch. */
   static final int BATCH_RECORDS = 2048;
-  private static final int BATCH_BYTES = 256 << 10;
+  private static final int BATCH_BYTES = 128 << 10;
   private static final long RENEWAL_MILLIS = Duration.ofMinutes(10).toMillis();
 
   /** What the next {@link #flush} writes. */

@@ -47,15 +47,18 @@ import org.jspecify.annotations.Nullable;
  */
 /** A transaction whose elements may exceed the store's limit. All its methods may block. Not thread-safe. */
 final class StagingTransaction extends ForwardingTransaction {
-  /** A request that adds more to the transaction is large: about 20,000 short elements. */
-  private static final long LARGE_BYTES = 2 << 20;
+  /** A request that adds more to the transaction is large: about 10,000 short elements. */
+  private static final long LARGE_BYTES = 1 << 20;
   private static final long MAX_BYTES = HeapGuard.share(3);
 
   private final Keyspace keys;
   private final Footprint footprint;
   private final LongSupplier random;
   private final Map<CollectionVersion, ElementChanges> collections = new HashMap<>();
+  /** The elements that were written ahead, until the commit begins. */
+  private final List<KeyRange> staged = new ArrayList<>();
   private State state = State.SMALL;
+  private boolean hasStaged;
   private long elementBytes;
   private long bytesBeforeRequest;
   private int requests;
@@ -165,6 +168,7 @@ final class StagingTransaction extends ForwardingTransaction {
   private boolean keepsApart(ColumnFamily family, byte[] key) {
     if (state == State.SMALL
         && footprint.writes().byteSize() - bytesBeforeRequest > Math.min(LARGE_BYTES, footprint.maxBytes() / 2)) {
+      keys.limit.expect(Long.MAX_VALUE);
       state = GatewayFormats.areCurrent(keys.view.store) ? State.LARGE : State.IN_PLACE;
       if (state == State.LARGE) takeElements(footprint.writes());
     }
@@ -180,6 +184,7 @@ final class StagingTransaction extends ForwardingTransaction {
   }
 
   private void keep(byte[] key, WriteSet.Write write) {
+    keys.limit.count(1);
     WriteSet writes = collections.computeIfAbsent(CollectionVersion.of(key),
         collection -> new ElementChanges(collection, inner)).writes;
     elementBytes -= writes.byteSize();
@@ -204,61 +209,68 @@ final class StagingTransaction extends ForwardingTransaction {
     return Stages.await(commitAsync());
   }
 
+  /** Does not block after {@link #stage}. */
   @Override
   public CompletionStage<Long> commitAsync() {
     if (collections.isEmpty()) return inner.commitAsync();
-    var staged = new ArrayList<KeyRange>();
     try {
-      stage(staged);
+      stage();
+      for (ElementChanges each : collections.values()) each.publish();
     } catch (RuntimeException | Error e) {
       rollback();
-      discard(staged);
-      return CompletableFuture.failedStage(e instanceof OutcomeUnknownException
-          ? new UnavailableException("the elements of a large command cannot be written; it has had no effect", e)
-          : e);
+      return CompletableFuture.failedStage(e);
     }
+    List<KeyRange> published = List.copyOf(staged);
+    staged.clear();
+    collections.clear();
     return Stages.plain(inner.commitAsync().whenComplete((_, failure) -> {
       Throwable cause = failure == null ? null : Stages.cause(failure);
-      if (cause instanceof ConflictException || cause instanceof BusyException) discard(staged);
+      if (cause instanceof ConflictException || cause instanceof BusyException) discard(published);
     }));
   }
 
-  private void stage(List<KeyRange> staged) {
+  /** Writes the batches. Call it after the last write; reads return the same as before. */
+  void stage() {
+    if (collections.isEmpty() || hasStaged) return;
+    hasStaged = true;
+    writeSmallChangesInPlace();
     long version = CollectionVersion.FIRST_STAGED + Math.floorMod(random.getAsLong() ^ startTimestamp(), 1L << 61);
     var staging = new Staging(keys.view.store, version);
-    for (ElementChanges each : takeCollectionsToStage()) {
-      List<KeyRange> replaced = each.stage(staging, staged);
-      if (!replaced.isEmpty()) keys.changes.addOrphans(replaced);
+    try {
+      for (ElementChanges each : collections.values()) {
+        List<KeyRange> replaced = each.stage(staging, staged);
+        if (!replaced.isEmpty()) keys.changes.addOrphans(replaced);
+      }
+      staging.flush();
+    } catch (OutcomeUnknownException e) {
+      throw new UnavailableException("the elements of a large command cannot be written; it has had no effect", e);
     }
-    staging.flush();
   }
 
-  /** Writes the changes of all other collections in place. */
-  private List<ElementChanges> takeCollectionsToStage() {
-    var chosen = new ArrayList<ElementChanges>();
-    var others = new ArrayList<ElementChanges>();
-    for (ElementChanges each : collections.values())
-      (each.isMany() && each.isCheapToStage(keys) ? chosen : others).add(each);
-    collections.clear();
-    others.sort(Comparator.comparingLong(each -> each.writes.byteSize()));
-    for (ElementChanges each : others) {
+  private void writeSmallChangesInPlace() {
+    var bySize = new ArrayList<>(collections.values());
+    bySize.sort(Comparator.comparingLong(each -> each.writes.byteSize()));
+    for (ElementChanges each : bySize) {
       // Several requests that do not fit are refused here, and then executed one by one.
-      if (requests > 1 || each.writes.byteSize() <= footprint.freeBytes()) each.writeInPlace();
-      else chosen.add(each);
+      if (each.isWorthStaging(keys) || requests <= 1 && each.writes.byteSize() > footprint.freeBytes()) continue;
+      each.writeInPlace();
+      collections.remove(each.collection);
     }
-    return chosen;
   }
 
   /** If this fails, {@link OrphanCollector} deletes the elements. */
-  private void discard(List<KeyRange> staged) {
+  private void discard(List<KeyRange> elements) {
+    if (elements.isEmpty()) return;
     var deletions = new WriteBatch();
-    for (KeyRange range : staged) deletions.deleteRange(Keyspace.REDIS, range);
-    if (!deletions.isEmpty()) keys.view.store.writeAsync(deletions);
+    for (KeyRange range : elements) deletions.deleteRange(Keyspace.REDIS, range);
+    keys.view.store.writeAsync(deletions);
   }
 
   @Override
   public void rollback() {
     collections.clear();
     inner.rollback();
+    discard(staged);
+    staged.clear();
   }
 }

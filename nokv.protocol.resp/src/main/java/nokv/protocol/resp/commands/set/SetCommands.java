@@ -25,6 +25,8 @@ final class SetCommands {
   /** The setting up to which Redis stores a set of integers sorted. */
   static final String MAX_SORTED = "set-max-intset-entries";
   private static final long MAX_COUNT = Long.MAX_VALUE / 2;
+  /** Members that are looked up with one request to a cluster. */
+  private static final int READ_TOGETHER = 1024;
 
   private SetCommands() {}
 
@@ -190,13 +192,26 @@ final class SetCommands {
     if (smallest == null) return found;
     try (RecordCursor cursor = smallest.scan(KeyRange.ALL, Direction.FORWARD)) {
       while (found.size() < limit && cursor.next()) {
-        byte[] member = cursor.name();
-        boolean everywhere = true;
-        for (RedisValue set : sets) everywhere &= smallest.equals(set) || contains(set, member);
-        if (everywhere) found.add(member);
+        List<byte[]> group = new ArrayList<>();
+        do {
+          group.add(cursor.name());
+        } while (group.size() < Math.min(READ_TOGETHER, limit - found.size()) && cursor.next());
+        for (RedisValue set : sets) if (set != null && !smallest.equals(set)) group = select(group, set, true);
+        found.addAll(group);
       }
     }
     return found;
+  }
+
+  /** Returns those of the members that a set contains, or those that it lacks. */
+  private static List<byte[]> select(List<byte[]> members, RedisValue set, boolean contained) {
+    var selected = new ArrayList<byte[]>();
+    for (int from = 0; from < members.size(); from += READ_TOGETHER) {
+      List<byte[]> group = members.subList(from, Math.min(members.size(), from + READ_TOGETHER));
+      set.prefetch(group);
+      for (byte[] member : group) if (contains(set, member) == contained) selected.add(member);
+    }
+    return selected;
   }
 
   private static TreeSet<byte[]> union(RedisCall call, int from) {
@@ -209,7 +224,7 @@ final class SetCommands {
     var others = new ArrayList<@Nullable RedisValue>();
     for (int i = from + 1; i < call.count(); i++) others.add(call.find(i, SET));
     List<byte[]> rest = members(call.find(from, SET));
-    for (RedisValue other : others) rest.removeIf(member -> contains(other, member));
+    for (RedisValue other : others) if (other != null) rest = select(rest, other, false);
     return rest;
   }
 }

@@ -38,6 +38,8 @@ public final class RedisStream extends RedisCollection {
   public StreamId maxDeletedId = StreamId.MIN;
   public long entriesAdded;
   public long groupCount;
+  /** A group asks for it with each entry that it delivers; null = not read since the last change of entries. */
+  private @Nullable StreamId firstId;
 
   private RedisStream(Keyspace keys, byte[] key) {
     super(keys, key, Type.STREAM);
@@ -86,8 +88,7 @@ public final class RedisStream extends RedisCollection {
   public void dropAcknowledged(List<StreamId> ids) {
     List<StreamId> unused = ids;
     for (StreamGroup group : StreamGroup.allOf(this)) {
-      group.prefetch(unused);
-      unused = unused.stream().filter(id -> group.pending(id) == null).toList();
+      unused = group.reading(unused).filter(id -> group.pending(id) == null);
     }
     for (StreamId id : unused) delete(id);
   }
@@ -203,8 +204,20 @@ public final class RedisStream extends RedisCollection {
   }
 
   public StreamId firstId() {
-    StreamEntry first = endEntry(false);
-    return first == null ? StreamId.MIN : first.id();
+    if (firstId == null) firstId = endEntry(false) instanceof StreamEntry first ? first.id() : StreamId.MIN;
+    return firstId;
+  }
+
+  @Override
+  public void putRecord(byte kind, byte[] element, byte[] value, long elementExpiryMillis) {
+    if (kind == STREAM_ENTRY) firstId = null;
+    super.putRecord(kind, element, value, elementExpiryMillis);
+  }
+
+  @Override
+  public void deleteRecord(byte kind, byte[] element) {
+    if (kind == STREAM_ENTRY) firstId = null;
+    super.deleteRecord(kind, element);
   }
 
   /**

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
+import nokv.protocol.resp.commands.data.Lookahead;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.StreamId;
 import org.jspecify.annotations.Nullable;
@@ -200,6 +201,11 @@ public final class StreamGroup {
 
   private byte[] pendingKey(byte[] consumer, StreamId id) {
     return concat(concat(lengthPrefixed(name), lengthPrefixed(consumer)), id.bytes());
+  }
+
+  /** Returns the IDs for a loop that reads how they are pending. */
+  Lookahead<StreamId> reading(List<StreamId> ids) {
+    return new Lookahead<>(ids, this::prefetch);
   }
 
   /** Announces that these entries are about to be delivered or acknowledged, so a cluster reads them together. */

@@ -154,9 +154,8 @@ final class StreamGroupCommands {
       return;
     }
     StreamId[] ids = StreamCommands.ids(call, 3);
-    group.prefetch(List.of(ids));
     long acknowledged = 0;
-    for (StreamId id : ids) {
+    for (StreamId id : group.reading(List.of(ids))) {
       StreamGroup.PendingEntry pending = group.pending(id);
       if (pending == null) continue;
       group.removePending(pending, null);
@@ -190,7 +189,7 @@ final class StreamGroupCommands {
     StreamId[] ids = StreamCommands.ids(named);
     StreamGroup group = group(call, 1);
     long released = 0;
-    for (StreamId id : ids) {
+    for (StreamId id : group.reading(List.of(ids))) {
       StreamGroup.PendingEntry pending = group.pending(id);
       if (pending == null && !(force && group.stream.contains(id))) continue;
       long before = pending == null ? 0 : pending.deliveries();
@@ -206,12 +205,13 @@ final class StreamGroupCommands {
   static void xackdel(Call call) {
     var ids = StreamCommands.EntryIds.parse(call, 3);
     StreamGroup group = StreamGroup.find(RedisStream.find(call.keys, call.arg(1)), call.arg(2));
-    if (group != null) group.prefetch(List.of(ids.ids()));
     var acknowledged = new HashSet<StreamId>();
-    for (StreamId id : ids.ids()) {
-      if (group == null || !(group.pending(id) instanceof StreamGroup.PendingEntry pending)) continue;
-      group.removePending(pending, null);
-      acknowledged.add(id);
+    if (group != null) {
+      for (StreamId id : group.reading(List.of(ids.ids()))) {
+        if (!(group.pending(id) instanceof StreamGroup.PendingEntry pending)) continue;
+        group.removePending(pending, null);
+        acknowledged.add(id);
+      }
     }
     if (group == null || acknowledged.isEmpty()) {
       call.reply().array(ids.ids().length);

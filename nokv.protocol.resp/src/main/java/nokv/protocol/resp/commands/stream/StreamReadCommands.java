@@ -7,6 +7,7 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.changes.KeyChanges;
 import nokv.protocol.resp.commands.data.ChangesName;
+import nokv.protocol.resp.commands.data.Lookahead;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.StreamEntry;
 import nokv.protocol.resp.commands.data.StreamId;
@@ -318,8 +319,10 @@ final class StreamReadCommands {
         : start == null ? List.of() : stream.range(start, StreamId.MAX, false, limit);
     if (found.isEmpty()) return found;
     StreamGroup.Consumer reader = of.findOrCreateConsumer(consumer, call.now());
-    if (!noAck) of.prefetch(found.stream().map(StreamEntry::id).toList());
-    for (StreamEntry entry : found) {
+    Iterable<StreamEntry> entries = noAck
+        ? found
+        : new Lookahead<>(found, next -> of.prefetch(next.stream().map(StreamEntry::id).toList()));
+    for (StreamEntry entry : entries) {
       of.advance(entry.id());
       if (!noAck) of.putPending(entry.id(), of.pending(entry.id()), reader, call.now(), 1);
       if (!noAck && stream.hasChanges()) stream.keep(entry);

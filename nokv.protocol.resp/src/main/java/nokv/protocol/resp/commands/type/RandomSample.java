@@ -35,6 +35,7 @@ public record RandomSample<T>(List<T> elements, int[] order) {
   public static <T> RandomSample<T> of(@Nullable RedisCollection collection, long count, Call call,
       Function<ElementIterator, T> read) {
     if (collection == null || count == 0) return new RandomSample<>(List.of(), new int[0]);
+    call.keys.limit.expect(count < 0 ? -count : Math.min(count, collection.size));
     // The ranks, and their sorted copy.
     call.keys.heap.expect(
         2L * Integer.BYTES * (count < 0 ? Math.min(-count, MAX_WITH_REPETITION) : Math.min(count, collection.size)));

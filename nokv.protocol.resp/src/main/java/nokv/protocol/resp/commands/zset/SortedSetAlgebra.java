@@ -12,6 +12,7 @@ import nokv.api.Direction;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.Lookahead;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RankedCollection;
@@ -82,6 +83,12 @@ final class SortedSetAlgebra {
       return plain != null && plain.get(RedisCollection.SET_MEMBER, member) != null
           ? Double.valueOf(weighted(1))
           : null;
+    }
+
+    void prefetch(List<ScoredMember> members) {
+      byte[][] names = members.stream().map(ScoredMember::member).toArray(byte[][]::new);
+      if (sorted != null) sorted.prefetch(names, 0, 1);
+      else if (plain != null) plain.prefetch(RedisCollection.SET_MEMBER, names, 0, 1);
     }
 
     List<ScoredMember> members() {
@@ -171,22 +178,40 @@ final class SortedSetAlgebra {
   private static List<ScoredMember> intersection(List<Source> sources, DoubleBinaryOperator aggregate, long limit) {
     sources.sort(Comparator.comparingLong(Source::size));
     var found = new ArrayList<ScoredMember>();
+    List<Source> others = sources.subList(1, sources.size());
+    var group = new ArrayList<ScoredMember>();
     sources.getFirst().forEach(member -> {
-      Double score = member.score();
-      for (int i = 1; i < sources.size() && score != null; i++) {
-        Double other = sources.get(i).scoreOf(member.member());
-        score = other == null ? null : Double.valueOf(aggregate.applyAsDouble(score, other));
-      }
-      if (score != null) found.add(new ScoredMember(member.member(), score));
+      group.add(member);
+      if (group.size() < Math.min(Lookahead.GROUP_ITEMS, limit - found.size())) return true;
+      found.addAll(common(group, others, aggregate));
+      group.clear();
       return found.size() < limit;
     });
+    found.addAll(common(group, others, aggregate));
     return found;
   }
 
+  /** Returns those of the members that all sources have, with their aggregated scores. */
+  private static List<ScoredMember> common(List<ScoredMember> members, List<Source> sources,
+      DoubleBinaryOperator aggregate) {
+    List<ScoredMember> rest = members;
+    for (Source source : sources) {
+      var kept = new ArrayList<ScoredMember>();
+      source.prefetch(rest);
+      for (ScoredMember each : rest) {
+        if (source.scoreOf(each.member()) instanceof Double score) {
+          kept.add(new ScoredMember(each.member(), aggregate.applyAsDouble(each.score(), score)));
+        }
+      }
+      rest = kept;
+    }
+    return rest;
+  }
+
   private static List<ScoredMember> difference(List<Source> sources) {
-    var rest = new ArrayList<ScoredMember>(sources.getFirst().members());
+    List<ScoredMember> rest = sources.getFirst().members();
     for (Source other : sources.subList(1, sources.size())) {
-      rest.removeIf(member -> other.scoreOf(member.member()) != null);
+      rest = new Lookahead<>(rest, other::prefetch).filter(member -> other.scoreOf(member.member()) == null);
     }
     return rest;
   }

@@ -232,6 +232,7 @@ public final class CommandBatch {
     keys.limit.set(false);
     if (lane == Lane.LOOP) MemoryOnly.run(() -> keys.changes.complete(keys));
     else keys.changes.complete(keys);
+    keys.stage();
     return true;
   }
 
@@ -311,6 +312,7 @@ public final class CommandBatch {
     waiters.serve(key);
     waiters.serve();
     keys.changes.complete(keys);
+    keys.stage();
   }
 
   // Commit
