@@ -16,11 +16,15 @@ import org.jspecify.annotations.Nullable;
  * one batch is in flight.
  */
 public final class LogBatch {
-  private record RegionChange(RegionLog log, List<LogEntry> entries, @Nullable StateRecord state, boolean removed) {}
+  private record RegionChange(RegionLog log, List<LogEntry> entries, @Nullable StateRecord state, boolean removed) {
+    EngineLog.Record encode() {
+      if (removed) return RemovedRecord.encode(log.region());
+      return state != null ? state.encode() : EntriesRecord.encode(log.region(), entries);
+    }
+  }
 
   private final EngineLog log;
   private final List<RegionChange> changes = new ArrayList<>();
-  private final List<EngineLog.Record> records = new ArrayList<>();
   private long bytes;
 
   LogBatch(EngineLog log) {
@@ -72,25 +76,21 @@ public final class LogBatch {
   /** Marks the region's peer as removed from this store. */
   public void remove(RegionLog region) {
     changes.add(new RegionChange(region, List.of(), null, true));
-    records.add(RemovedRecord.encode(region.region()));
   }
 
   private void addEntries(RegionLog region, List<LogEntry> entries) {
     if (entries.isEmpty()) return;
     changes.add(new RegionChange(region, entries, null, false));
-    var record = EntriesRecord.encode(region.region(), entries);
-    records.add(record);
-    bytes += record.payload().length;
+    for (LogEntry entry : entries) bytes += entry.bytes();
   }
 
   private void addState(RegionLog region, StateRecord state) {
     changes.add(new RegionChange(region, List.of(), state, false));
-    records.add(state.encode());
     bytes += StateRecord.BYTES;
   }
 
   public boolean isEmpty() {
-    return records.isEmpty();
+    return changes.isEmpty();
   }
 
   public long bytes() {
@@ -98,12 +98,14 @@ public final class LogBatch {
   }
 
   /**
-   * Appends and syncs the batch.
+   * Encodes, appends and syncs the batch, on any thread.
    *
    * @return a stage that fails with {@link nokv.api.DiskFullException} or {@link nokv.api.BusyException} if nothing was
    *     appended and the call may be repeated
    */
   public CompletionStage<List<EngineLog.Position>> append() {
+    var records = new ArrayList<EngineLog.Record>(changes.size());
+    for (RegionChange change : changes) records.add(change.encode());
     return log.append(records);
   }
 

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import nokv.raftstore.proto.Context;
+import nokv.raftstore.proto.FindChangesResult.PeerState;
 import nokv.raftstore.proto.Region;
 import nokv.spi.EngineBatch;
 import org.jspecify.annotations.Nullable;
@@ -94,10 +95,11 @@ record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk) im
     }
     var done = new CompletableFuture<Region>();
     var proposal = new RegionCommand.Proposal(lead.region().getEpoch().getVersion(), List.copyOf(writes));
+    var pending = new PendingProposal(proposal, lead.term(), done);
     peers.run(lead.region().getId(), proposal.bytes(), done, peer -> {
       var full = disk.proposalError(peer);
       if (full != null) loop.fail(done, full);
-      else peer.proposals.add(new PendingProposal(proposal, lead.term(), done));
+      else peer.proposals.add(pending);
     });
     return done.thenAccept(region -> {});
   }

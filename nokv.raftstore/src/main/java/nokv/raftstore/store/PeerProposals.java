@@ -70,8 +70,9 @@ final class PeerProposals {
         bytes += collected.get(to++).proposal().bytes();
       }
       var group = List.copyOf(collected.subList(from, to));
-      byte[] data = RegionCommand
-          .encode(new RegionCommand.Writes(group.stream().map(PendingProposal::proposal).toList()));
+      byte[] data = group.size() == 1 && group.getFirst().entry() instanceof byte[] encoded
+          ? encoded
+          : RegionCommand.encode(new RegionCommand.Writes(group.stream().map(PendingProposal::proposal).toList()));
       onProposed(peer.node.propose(data), group);
       from = to;
     }

@@ -3,11 +3,13 @@ package nokv.raftstore.store;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import nokv.api.BusyException;
 import nokv.api.DiskFullException;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
+import nokv.raftstore.net.Network;
 import nokv.raftstore.raft.Ready;
 import nokv.spi.EngineLog;
 import nokv.spi.EventLog;
@@ -95,10 +97,14 @@ final class RaftLogWriter {
     appending = true;
     appendTick = loop.ticksRun();
     if (batch.isEmpty()) loop.post(() -> onAppended(batch, List.of(), then));
-    else batch.append().whenComplete((positions, error) -> loop.post(() -> {
+    else write(batch).whenComplete((positions, error) -> loop.post(() -> {
       if (error == null) onAppended(batch, positions, then);
       else onAppendFailed(batch, Stages.cause(error), then);
     }));
+  }
+
+  private CompletionStage<List<EngineLog.Position>> write(LogBatch batch) {
+    return batch.bytes() > Network.LARGE_BYTES ? loop.inTask(batch::append) : batch.append();
   }
 
   private void onAppended(LogBatch batch, List<EngineLog.Position> positions, Runnable then) {

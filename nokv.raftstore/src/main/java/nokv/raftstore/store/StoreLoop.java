@@ -6,17 +6,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
+import java.util.function.Supplier;
 import nokv.raftstore.net.ByteLimit;
 import nokv.raftstore.net.Network;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
 import nokv.spi.lease.LeaseClock;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -258,6 +261,11 @@ final class StoreLoop {
    */
   long ticksRun() {
     return gapTicks == 1 ? ticksRun : ticksRun + Math.min(ticks() - gapStart, gapTicks - 1);
+  }
+
+  /** Runs work that would hold up the loop in an I/O task. */
+  <T> CompletionStage<T> inTask(Supplier<CompletionStage<T>> work) {
+    return Stages.on(environment.io(), work).thenCompose(stage -> stage);
   }
 
   // Completions

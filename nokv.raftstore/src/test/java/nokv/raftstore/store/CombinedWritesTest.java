@@ -4,7 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -82,6 +84,22 @@ class CombinedWritesTest {
       write(batch("aib"), batch("aix"), batch("b"), batch("iay"), batch("x")).forEach(script::get);
       assertEquals(read('a'), read('i'));
     }
+  }
+
+  @Test
+  void aStoreAppliesAllItsRegionsInOneBatch() {
+    var tasks = new ArrayList<Runnable>();
+    var round = new ApplyRound(tasks::add, script.store(1).engine);
+    var sequences = new ArrayList<Long>();
+    for (byte key : "aix".getBytes()) {
+      round.join(failed -> null);
+      round.join(batch -> {
+        batch.put(0, new byte[] {key}, 1, 0, 0, new byte[0]);
+        return applied -> sequences.add(applied.resultNow());
+      });
+    }
+    tasks.forEach(Runnable::run);
+    assertEquals(Collections.nCopies(3, sequences.getFirst()), sequences);
   }
 
   @Test

@@ -16,8 +16,10 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
+import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
 import nokv.raftstore.txn.client.RaftStore;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -90,6 +92,14 @@ class LargeCommitTest {
     var failure = assertThrows(CompletionException.class, () -> script.get(transaction.commitAsync()));
     assertInstanceOf(ConflictException.class, failure.getCause());
     assertEquals(1, countKeys());
+  }
+
+  @Test
+  void aStepWithoutAnAnswerLeavesNoDoubt() {
+    script.cluster.network.filter = (from, to, said) -> said instanceof Response response && response.hasPrewrite();
+    var failure = assertThrows(CompletionException.class, () -> script.get(writeManyKeys().commitAsync()));
+    assertInstanceOf(UnavailableException.class, failure.getCause());
+    assertEquals(0, countKeys());
   }
 
   @Test

@@ -255,7 +255,7 @@ final class Committer {
     else if ((mutations.size() > 1 || inSteps) && !locks.getAndSet(true)) keepAlive();
     var prewrite = Prewrite.newBuilder().addAllMutations(group).setPrimary(primary).setStartVersion(start)
         .setLockTtlMillis(timeToLiveMillis())
-        .setOnePhase(inOnePhase).setBlind(blind && inOnePhase).setAsyncCommit(asyncCommit && !inOnePhase);
+        .setOnePhase(inOnePhase).setBlind(blind && (inOnePhase || inSteps)).setAsyncCommit(asyncCommit && !inOnePhase);
     if (asyncCommit && !inOnePhase && group.getFirst().getKey().equals(primary))
       for (Mutation other : secondaries()) prewrite.addSecondaries(other.getKey());
     if (inOnePhase && reads != null) {
@@ -372,15 +372,20 @@ final class Committer {
   }
 
   /**
-   * Rolls back all keys, then fails with {@code error}. Locks that the rollback does not reach are removed by the next
-   * client that meets them. Only a refused blind write can still take effect, through a delayed copy of its request.
+   * Rolls back all keys, then fails. Locks that the rollback does not reach are removed by the next client that meets
+   * them. Only a refused blind write can still take effect, through a delayed copy of its request.
    */
-  private CompletableFuture<Long> rollBack(Throwable error) {
+  private CompletableFuture<Long> rollBack(Throwable failure) {
+    // The request without an answer cannot commit, or the outcome has been determined since.
+    Throwable error = Stages.cause(failure) instanceof OutcomeUnknownException unknown
+        ? new UnavailableException("nothing was written, the transaction was rolled back: " + unknown.getMessage())
+        : failure;
     var failed = new CompletableFuture<Long>();
     sendKeys(operation, inSteps ? mutations.subList(0, sentInSteps) : mutations, group -> Request.newBuilder()
         .setBatchRollback(BatchRollback.newBuilder().addAllKeys(group).setStartVersion(start)))
         .whenComplete((answers, rollbackError) -> {
-          boolean mayBeDone = rollbackError != null && blind && Stages.cause(error) instanceof ConflictException;
+          boolean mayBeDone = rollbackError != null && blind && !inSteps
+              && Stages.cause(error) instanceof ConflictException;
           failed.completeExceptionally(mayBeDone
               ? new OutcomeUnknownException(
                   "a write was refused, and its rollback was not confirmed: "
@@ -405,9 +410,7 @@ final class Committer {
         commitLocks(mutations, status.getCommitVersion());
         return CompletableFuture.completedFuture(status.getCommitVersion());
       }
-      return rollBack(error instanceof OutcomeUnknownException
-          ? new UnavailableException("nothing was written, the transaction was rolled back: " + error.getMessage())
-          : error);
+      return rollBack(error);
     }).thenCompose(stage -> stage).toCompletableFuture();
   }
 }
