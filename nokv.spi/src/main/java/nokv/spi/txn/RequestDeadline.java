@@ -86,9 +86,11 @@ public final class RequestDeadline {
   }
 
   /**
-   * Says that the present request combines several, which the caller repeats one by one if it fails. Its commit then
-   * waits neither for a lock nor for an election, but fails with {@link UnavailableException}. Preview.
+   * Says that the present request combines several, which the caller repeats one by one if it fails. Preview.
+   *
+   * @deprecated has no effect on a commit; a cluster combines independent writes itself
    */
+  @Deprecated
   public void setTentative() {
     tentative = true;
   }
@@ -96,8 +98,10 @@ public final class RequestDeadline {
   /**
    * Returns true after {@link #setTentative}, until the next request begins. Preview.
    *
-   * @return true if the commit should fail rather than wait
+   * @return true if the request combines several
+   * @deprecated see {@link #setTentative}
    */
+  @Deprecated
   public boolean isTentative() {
     return tentative;
   }

@@ -43,7 +43,7 @@ final class Operation {
 
     /** @param request null = the operation has a deadline of its own */
     Operation begin(@Nullable RequestDeadline request) {
-      return new Operation(this, router.forOperation(request), request != null && request.isTentative());
+      return new Operation(this, router.forOperation(request), false);
     }
   }
 
