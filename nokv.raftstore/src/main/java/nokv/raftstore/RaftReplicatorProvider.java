@@ -41,8 +41,8 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
     var options = new ArrayList<>(StoreOptions.DECLARED);
     options.addAll(PlacementOptions.DECLARED);
     options.add(Option.of("request_deadline", Option.Type.DURATION, "10s",
-        "Time limit of a client's request, including all attempts. Longer: fewer errors while a leader is being "
-            + "elected."));
+        "Time for which a client's request may make no progress, with all its attempts. Computing and successful calls "
+            + "do not count. Longer: fewer errors while a leader is being elected."));
     options.add(Option.of("attempt_timeout", Option.Type.DURATION, "3s",
         "Time that a client waits for a store's response before it tries another store.").within("1ms", ""));
     options.add(Option.of("max_transaction_size", Option.Type.SIZE, "64MiB",
@@ -51,7 +51,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
         .within("1KiB", ""));
     options.add(Option.of("commands_size", Option.Type.SIZE, "5MiB", "Maximum size of all client commands that a store "
         + "executes at a time. Further commands are refused as busy, and clients retry. "
-        + "Commands above 256 KiB are counted apart, so that they do not keep out small ones."));
+        + "Commands above 256 KiB are counted apart and wait for their turn, so that small ones overtake them."));
     options.add(Option.of("region_max_size", Option.Type.SIZE, "256MiB", "Size in tables and value log above which a "
         + "region is split near its middle. Neighbours with at most a quarter of it and little load are merged again; "
         + "0 = neither, otherwise at least 1MiB. "

@@ -16,6 +16,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -106,6 +107,47 @@ final class LargeCommandsIT {
   @Tag("long")
   @Test
   void everyStoreExecutesThemWithoutAnElection() throws IOException {
+    startStores();
+    runRows();
+  }
+
+  @Tag("long")
+  @Test
+  void eightWritersOfLargeValuesCauseNoElectionAndNoSnapshot() throws IOException {
+    startStores();
+    byte[] value = new byte[20_000_000];
+    new SplittableRandom(1).nextBytes(value);
+    long elections = elections();
+    try (RawClient other = connect(0)) {
+      var done = new AtomicBoolean();
+      var pause = CompletableFuture.supplyAsync(() -> longestPauseMillis(other, done, "large values"),
+          Thread.ofPlatform()::start);
+      try {
+        IntStream.range(0, 8)
+            .mapToObj(writer -> CompletableFuture.runAsync(() -> write(writer, value), Thread.ofPlatform()::start))
+            .toList().forEach(CompletableFuture::join);
+      } finally {
+        done.set(true);
+      }
+      System.out.printf("pause %5d ms: eight writers of 20 MB%n", pause.join());
+    }
+    assertEquals(List.of(), faults);
+    assertEquals(elections, elections());
+    for (ServerProcess server : servers) assertEquals(0, metric(server.get("/metrics"), "transport_snapshots_sent"));
+  }
+
+  private void write(int writer, byte[] value) {
+    try (RawClient client = connect(writer % servers.size())) {
+      for (int i = 0; i < 4; i++) {
+        client.command(List.of("SET".getBytes(StandardCharsets.UTF_8), new byte[] {'v', (byte) writer}, value));
+        assertEquals("+OK\r\n", client.reply());
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private void startStores() throws IOException {
     String members = Stream.generate(() -> "127.0.0.1:" + FreePorts.free()).limit(3).collect(Collectors.joining(","));
     Stream.of("1", "2", "3").map(id -> CompletableFuture.runAsync(() -> {
       try {
@@ -122,7 +164,6 @@ final class LargeCommandsIT {
                 && client.call("CLUSTER INFO").contains("cluster_known_nodes:3\r"));
       }
     }
-    runRows();
   }
 
   private RawClient connect(int server) throws IOException {

@@ -47,7 +47,8 @@ public record StoreOptions(Duration tick, int electionTicks, int heartbeatTicks,
       Option.of("entry_cache_size", Option.Type.SIZE, "16MiB", "Size of the cache for log entries of all regions. It "
           + "serves peers that lag slightly; older entries are read from disk."),
       Option.of("log_keep", Option.Type.SIZE, "32MiB",
-          "Size of a region's log that is kept for slow peers. A peer that lags further receives a snapshot. With "
+          "Size of a region's log that is kept for slow peers, or eight times as much while their store is running. "
+              + "A peer that lags further receives a snapshot. With "
               + "`leaders = together`, up to a quarter of the store's data is kept while another store is away."),
       Option.of("log_limit", Option.Type.SIZE, "512MiB", "Size of the store's log that may be kept only for raft. "
           + "Above it, the oldest entries are dropped; a store that was away for longer receives snapshots. It "
