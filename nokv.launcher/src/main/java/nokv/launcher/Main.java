@@ -17,11 +17,15 @@ import nokv.spi.version.BuildVersion;
 public final class Main {
   /** A child process whose parent has ended is halted after this time if it has not shut down by then. */
   private static final int MAX_STOP_SECONDS = 20;
+  /** A script or a long command occupies a carrier of virtual threads. Timers and leases need others meanwhile. */
+  private static final int MIN_CARRIERS = 4;
 
   private Main() {}
 
   public static void main(String[] arguments) {
     Logging.toStandardError();
+    System.getProperties().putIfAbsent("jdk.virtualThreadScheduler.parallelism",
+        Integer.toString(Math.max(MIN_CARRIERS, Runtime.getRuntime().availableProcessors())));
     if (!System.getenv().getOrDefault(ProcessSupervisor.EXIT_WITH_PARENT_VARIABLE, "").isEmpty()) {
       Thread.ofPlatform().name("nokv-parent").daemon().start(Main::exitWithParent);
     }

@@ -1,6 +1,7 @@
 package nokv.protocol.resp;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertIterableEquals;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.testkit.RawClient;
+import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -63,6 +65,18 @@ final class ConversationTest {
     Files.writeString(Files.createDirectories(Path.of("target/conversations")).resolve(file), said,
         StandardCharsets.UTF_8);
     assertEquals(recorded, said, "compare target/conversations/" + file);
+  }
+
+  @ParameterizedTest
+  @Seeds({1})
+  void repliesAreTheSameIfReadsMissTheMemory(long seed) throws IOException {
+    try (var missing = RandomMisses.serve(seed)) {
+      for (String file : files().toList()) {
+        String recorded = Files.readString(FOLDER.resolve(file), StandardCharsets.UTF_8);
+        assertIterableEquals(recorded.lines().toList(), talk(recorded, missing.address(), false).lines().toList(),
+            file + ", seed " + seed);
+      }
+    }
   }
 
   private static SocketAddress address(String port) {

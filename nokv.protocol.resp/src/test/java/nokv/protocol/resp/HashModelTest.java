@@ -48,7 +48,8 @@ final class HashModelTest {
     writeAsOlderBuild("old", "c", "a", "b");
     for (int start = 0; start < STARTS; start++) {
       var store = NoKV.options().directory(directory).set("engine.sync", "none").open();
-      try (var served = TestServer.on(store); var client = served.client()) {
+      try (var served = TestServer.on(start % 2 == 0 ? store : RandomMisses.wrap(store, seed));
+          var client = served.client()) {
         for (int round = 0; round < COMMANDS; round++) {
           String key = KEYS.get(random.nextInt(KEYS.size()));
           String step = step(client, random, key);

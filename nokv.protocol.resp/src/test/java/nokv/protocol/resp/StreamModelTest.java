@@ -33,7 +33,7 @@ final class StreamModelTest {
   @Seeds({1, 2, 3, 4})
   void aStreamAndItsGroupBehaveAsMaps(long seed) throws IOException {
     var random = new Random(seed);
-    try (var served = TestServer.inMemory(); var client = served.client()) {
+    try (var served = seed % 2 == 0 ? TestServer.inMemory() : RandomMisses.serve(seed); var client = served.client()) {
       client.call("XGROUP CREATE s g 0 MKSTREAM");
       for (int round = 0; round < COMMANDS; round++) {
         String where = "seed " + seed + ", round " + round + ", " + step(client, random);

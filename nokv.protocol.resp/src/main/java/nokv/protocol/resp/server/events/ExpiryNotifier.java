@@ -19,6 +19,7 @@ import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
+import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.hash.RedisHash;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
@@ -337,6 +338,11 @@ public final class ExpiryNotifier implements ChangeListener {
       schedule();
     }
     if (due.isEmpty()) return;
+    if (replication.isActive()) {
+      // The report reads these keys while commands wait.
+      keyspaces.get()
+          .prefetch(due.stream().map(each -> RedisKey.metadata(each.key.name.bytes(), each.key.database)).toList());
+    }
     // A command that began before the expiry may have deleted a key and still wait for its commit.
     betweenCommands.accept(due.stream().map(each -> each.key.name).toList(), () -> report(due));
   }
