@@ -14,7 +14,7 @@ import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
 
 /** Lets any read of a store miss the memory, also in the middle of a scan, as with a tiny cache. Thread-safe. */
-final class RandomMisses {
+public final class RandomMisses {
   private static final Set<String> READS = Set.of("get", "getEntry", "multiGet", "scan", "next", "seek", "value",
       "entry");
   private static final Set<Class<?>> READERS = Set.of(Transaction.class, Snapshot.class, Cursor.class);
@@ -26,7 +26,7 @@ final class RandomMisses {
     return TestServer.on(wrap(NoKV.options().vfs("mem").set("engine.sync", "none").open(), seed));
   }
 
-  static KvStore wrap(KvStore store, long seed) {
+  public static KvStore wrap(KvStore store, long seed) {
     return (KvStore) wrap(KvStore.class, store, new Random(seed));
   }
 

@@ -1,5 +1,6 @@
 package nokv.spi.fetch;
 
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +15,7 @@ public final class MemoryOnly {
   private static final ScopedValue<Boolean> ACTIVE = ScopedValue.newInstance();
   private static final ScopedValue.Carrier INSIDE = ScopedValue.where(ACTIVE, true);
   private static final ScopedValue.Carrier OUTSIDE = ScopedValue.where(ACTIVE, false);
+  private static final ScopedValue<AtomicReference<MissException>> LAST_MISS = ScopedValue.newInstance();
 
   private MemoryOnly() {}
 
@@ -30,6 +32,24 @@ public final class MemoryOnly {
   /** Runs work that cannot be abandoned, such as the commits of other threads, outside of the current scope. */
   public static <T extends @Nullable Object> T callOutside(Supplier<T> work) {
     return isActive() ? OUTSIDE.call(work::get) : work.get();
+  }
+
+  /**
+   * Runs a plugin's code in the current scope. If a read misses, that is the outcome, even if the code has caught the
+   * exception and taken it for a missing or damaged value.
+   */
+  public static void runPlugin(Runnable work) {
+    var last = new AtomicReference<MissException>();
+    try {
+      ScopedValue.where(LAST_MISS, last).run(work);
+    } catch (RuntimeException e) {
+      if (last.get() == null || !isActive()) throw e;
+    }
+    if (last.get() instanceof MissException miss && isActive()) throw miss;
+  }
+
+  static void onMiss(MissException miss) {
+    if (LAST_MISS.isBound()) LAST_MISS.get().set(miss);
   }
 
   /** Returns true if this thread must throw {@link MissException} instead of waiting for a read. */

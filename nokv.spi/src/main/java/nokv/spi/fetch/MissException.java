@@ -15,6 +15,7 @@ public final class MissException extends RuntimeException {
   public MissException(CompletionStage<?> fetch) {
     super("the data are not in memory", null, false, false);
     this.fetch = fetch;
+    MemoryOnly.onMiss(this);
   }
 
   /**

@@ -36,6 +36,7 @@ import nokv.redis.Reply;
 import nokv.redis.Scan;
 import nokv.redis.SortedSetValue;
 import nokv.redis.ValueType;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -97,7 +98,8 @@ public final class ServerCall extends Call {
     reply().expect(1);
     try {
       try {
-        handler.run(this);
+        if (command().module() == null) handler.run(this);
+        else MemoryOnly.runPlugin(() -> runPlugin(handler));
       } catch (CommandException e) {
         complete(); // records must not be written without their metadata record
         throw e instanceof RedisError own ? own : new RedisError(e.text());
@@ -115,6 +117,16 @@ public final class ServerCall extends Call {
     } finally {
       endRun();
     }
+  }
+
+  /** A command that has exceeded its limit runs again, even if its handler has caught the exception. */
+  private void runPlugin(CommandBinder.Handler handler) {
+    try {
+      handler.run(this);
+    } catch (RuntimeException e) {
+      if (!keys.limit.isExceeded()) throw e;
+    }
+    if (keys.limit.isExceeded()) throw RerunException.NOW;
   }
 
   /** Logs the failure of a module's code, and returns the exception that undoes the command. */

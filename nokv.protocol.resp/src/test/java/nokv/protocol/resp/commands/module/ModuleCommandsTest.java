@@ -26,6 +26,7 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
+import nokv.protocol.resp.RandomMisses;
 import nokv.protocol.resp.TestServer;
 import nokv.redis.CommandBinder;
 import nokv.redis.CommandException;
@@ -92,6 +93,21 @@ final class ModuleCommandsTest extends ModuleServers {
         "keyword STREAMS startfrom :1")) {
       assertTrue(shown.contains(fields), shown);
     }
+  }
+
+  @Test
+  void aHandlerThatCatchesEveryExceptionStillRunsAgainAfterAMissOrAtTheLimit() throws IOException {
+    RawClient client = client(
+        start(RandomMisses.wrap(store, 1), new WithCommand("3 UPDATE write | 1 RW update", call -> {
+          try {
+            call.reserve(call.reader(2).nextInteger());
+            call.reply().integer(call.find(1, NOTE).size());
+          } catch (RuntimeException e) {
+            call.reply().integer(-1);
+          }
+        })));
+    client.call("NOTE.PUT k a 1");
+    assertReplies(client, "X k 0 -> :1\n".repeat(50) + "X k 5000000 -> :1");
   }
 
   @Test
