@@ -3,6 +3,7 @@ package nokv.vfs.fault;
 import com.codahale.metrics.MetricRegistry;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -122,7 +123,7 @@ public final class FaultVfs implements Vfs {
       metrics.counter("fault.injected").inc();
       metrics.counter("fault." + rule.action.configName.replace('-', '_')).inc();
       switch (rule.action) {
-        case DELAY -> delay(rule);
+        case DELAY -> sleep(rule.delay);
         case FAIL -> throw injectedException(VfsException.Cause.IO, operation, path, "injected failure", rule);
         case TEAR, FULL -> {
           long written = write == null ? 0 : write.writePrefix(rule);
@@ -151,9 +152,9 @@ public final class FaultVfs implements Vfs {
     }
   }
 
-  private static void delay(FaultRule rule) {
+  static void sleep(Duration time) {
     try {
-      Thread.sleep(rule.delay);
+      Thread.sleep(time);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

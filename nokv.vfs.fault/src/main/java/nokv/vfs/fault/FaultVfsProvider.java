@@ -32,7 +32,14 @@ public final class FaultVfsProvider implements VfsProvider {
             "Seed for probabilities and torn write lengths. 0 = a new seed at each start; every message contains it."),
         Option.of("rules", Option.Type.LIST, "[]",
             "Blocks of op, path, one of nth, after, probability, and action = fail, delay, tear, full, no-descriptors "
-                + "or power-cut; see faults.md. Tried in order."));
+                + "or power-cut; see faults.md. Tried in order."),
+        Option.of("bandwidth", Option.Type.SIZE, "0", "Bytes per second that reads and writes may transfer together, "
+            + "such as 125MiB, to model a cloud volume. 0 = no limit."),
+        Option.of("iops", Option.Type.INTEGER, "0", "Reads and writes of up to 256 KiB that the modelled volume "
+            + "serves per second. 0 = no limit.").within("0", ""),
+        Option.of("latency", Option.Type.DURATION, "0ms", "Time that the modelled volume adds to each read and sync."),
+        Option.of("page_cache", Option.Type.BOOLEAN, "true", "Whether reads from the page cache bypass the modelled "
+            + "volume. Set it to false to make a small store behave like one that is far larger than memory."));
   }
 
   @Override
@@ -58,7 +65,9 @@ public final class FaultVfsProvider implements VfsProvider {
   private static Vfs wrap(Environment environment, Options options, Supplier<Vfs> inner) {
     long seed = options.integer("seed") == 0 ? environment.random().getAsLong() : options.integer("seed");
     var rules = FaultRule.parse("fault.rules", options.list("rules"), seed);
-    return new FaultVfs(inner.get(), seed, rules, environment.metrics(), FaultVfs::halt);
+    Volume volume = Volume.of(options, environment.clock(), FaultVfs::sleep);
+    Vfs disk = volume == null ? inner.get() : new VolumeVfs(inner.get(), volume);
+    return new FaultVfs(disk, seed, rules, environment.metrics(), FaultVfs::halt);
   }
 
   private String inner(Options options) {
