@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import nokv.api.ConfigException;
+import nokv.launcher.cli.ProcessEnvironment;
 import nokv.metrics.MetricsOptions;
 import nokv.net.tls.TlsFiles;
 import nokv.service.Failures;
@@ -127,8 +128,7 @@ final class StartCheck {
   }
 
   private MemoryBudget budget() {
-    return new MemoryBudget(
-        MemoryBudget.bytes(config.options(plugins.get(StorageEngineProvider.class, config.plugins().engine()))));
+    return new MemoryBudget(ProcessEnvironment.serverBudget(config, plugins));
   }
 
   private void services(MemoryBudget memory) {

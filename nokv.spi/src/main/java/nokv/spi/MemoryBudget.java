@@ -126,6 +126,26 @@ public final class MemoryBudget {
   }
 
   /**
+   * Like {@link #bytes(Options)}, for a server, which shares its heap with no application: the default is the heap less
+   * a reserve, if that is more. Preview: this method may change in any release.
+   *
+   * @param engine the engine's options
+   * @param reserveBytes the part of the heap that is left to requests alone
+   * @return bytes
+   */
+  public static long serverBytes(Options engine, long reserveBytes) {
+    return serverBytes(engine, reserveBytes, ProcessMemory.CURRENT);
+  }
+
+  static long serverBytes(Options engine, long reserveBytes, ProcessMemory process) {
+    long bytes = bytes(engine, process);
+    // A heap that leaves no room for the memtables must not fill up.
+    return engine.has("memory_budget") || !process.holdsFullHeap()
+        ? bytes
+        : Math.max(bytes, process.heapBytes() - reserveBytes);
+  }
+
+  /**
    * Returns the memory that the machine or container leaves beside the heap and the JVM itself, for memtables and
    * native libraries. Preview: this method may change in any release.
    *

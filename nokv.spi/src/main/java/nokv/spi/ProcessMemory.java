@@ -38,6 +38,11 @@ record ProcessMemory(long heapBytes, long limitBytes) {
     return Math.max(MIN_BUDGET_BYTES, sized ? fitting : Math.min(fitting, 2 * heapBytes));
   }
 
+  /** Returns true if the limit has room for all of the heap, the JVM and memtables of the default size. */
+  boolean holdsFullHeap() {
+    return limitBytes - heapBytes >= JVM_BYTES + MAX_MEMTABLES_BYTES;
+  }
+
   /** Returns what the heap and the JVM itself leave. */
   long outsideBytes() {
     // A heap that is set to more than the limit leaves nothing, but is mostly far from full.

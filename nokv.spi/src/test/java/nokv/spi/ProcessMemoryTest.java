@@ -40,6 +40,21 @@ final class ProcessMemoryTest {
     assertEquals(1, budget(64, 256, Map.of("memory_budget", "1MiB")));
   }
 
+  private static long serverBudget(long heapMib, long limitMib, Map<String, String> given) {
+    var options = Options.parse("engine", List.of(Option.of("memory_budget", Option.Type.SIZE, "", "")), given);
+    return MemoryBudget.serverBytes(options, 2048 * MIB, new ProcessMemory(heapMib * MIB, limitMib * MIB)) / MIB;
+  }
+
+  @Test
+  void aServerUsesALargeHeapButTakesNoMoreWhereMemoryIsShort() {
+    assertEquals(6144, serverBudget(8192, 32_768, Map.of()));
+    assertEquals(300, serverBudget(8192, 32_768, Map.of("memory_budget", "300MiB")));
+    for (long limit = 256; limit <= 8192; limit += 256) {
+      assertEquals(budget(limit / 4, limit, Map.of()), serverBudget(limit / 4, limit, Map.of()));
+      assertEquals(budget(8192, limit, Map.of()), serverBudget(8192, limit, Map.of()));
+    }
+  }
+
   private long limitAfter(String path, String text) throws IOException {
     Files.createDirectories(root.resolve(path).getParent());
     Files.writeString(root.resolve(path), text);

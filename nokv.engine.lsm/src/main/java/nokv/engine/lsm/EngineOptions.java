@@ -1,5 +1,11 @@
 package nokv.engine.lsm;
 
+import static nokv.spi.Option.Type.BOOLEAN;
+import static nokv.spi.Option.Type.DURATION;
+import static nokv.spi.Option.Type.INTEGER;
+import static nokv.spi.Option.Type.LIST;
+import static nokv.spi.Option.Type.SIZE;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,11 +22,6 @@ import nokv.spi.Options;
 import nokv.spi.Vfs;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import static nokv.spi.Option.Type.BOOLEAN;
-import static nokv.spi.Option.Type.DURATION;
-import static nokv.spi.Option.Type.INTEGER;
-import static nokv.spi.Option.Type.LIST;
-import static nokv.spi.Option.Type.SIZE;
 
 /**
  * The engine's validated options.
@@ -48,7 +49,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
   static final List<Option> DECLARED = List.of(
       Option.of("memory_budget", SIZE, "", "Bytes that all caches, buffers and memtables of a node may use together. "
           + "Default: a quarter of the JVM's maximum heap, at least 512MiB or all of a smaller heap; that "
-          + "heap is by default a quarter of the memory of the machine or container. A budget that does not fit there "
+          + "heap is by default a quarter of the memory of the machine or container. A server takes the heap less "
+          + "2GiB (in a cluster: 6GiB) if that is more. A budget that does not fit the process "
           + "is lowered, with a warning. A quarter of the budget or more is the block cache: raise the budget if "
           + "frequently read data does not fit. Several embedded stores can share one budget (`OpenOptions.memory`). "
           + "Commands on a stopped node take 48MiB unless a size is set."),
