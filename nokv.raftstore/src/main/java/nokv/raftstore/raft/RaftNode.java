@@ -54,6 +54,8 @@ public final class RaftNode {
    * lease. Independent of later changes of its term.
    */
   private int leasePromiseTicks;
+  /** Remaining ticks in which this node starts no election, because it has stepped down. */
+  private int abstainTicks;
   /** Doublings of the election timeout, because nodes that seemed to be silent were only slow. */
   private int patience;
   /** Ticks since the term has changed. */
@@ -88,6 +90,7 @@ public final class RaftNode {
   /** Advances the time by one tick. */
   public void tick() {
     if (leasePromiseTicks > 0) leasePromiseTicks--;
+    if (abstainTicks > 0) abstainTicks--;
     termTicks++;
     if (patience > 0 && ++calmTicks > CALM_ELECTIONS * options.electionTicks()) {
       patience--;
@@ -111,6 +114,7 @@ public final class RaftNode {
   public void resume(long ticks) {
     int slept = (int) Math.min(ticks, options.electionTicks());
     leasePromiseTicks = (int) Math.max(0, leasePromiseTicks - ticks);
+    abstainTicks = (int) Math.max(0, abstainTicks - ticks);
     termTicks += slept;
     long calmPeriod = (long) CALM_ELECTIONS * options.electionTicks();
     patience = (int) Math.max(0, patience - (calmTicks + ticks) / calmPeriod);
@@ -245,7 +249,7 @@ public final class RaftNode {
    */
   public void campaign() {
     timedOut = false;
-    if (leasePromiseTicks == 0) campaign(options.preVote() ? CampaignType.PRE : CampaignType.REAL);
+    if (leasePromiseTicks == 0 && abstainTicks == 0) campaign(options.preVote() ? CampaignType.PRE : CampaignType.REAL);
   }
 
   void campaign(CampaignType kind) {
@@ -332,11 +336,11 @@ public final class RaftNode {
     if (progress != null) progress.grantedTicks(ticks);
   }
 
-  /** Makes a leader a follower, which leaves the next election to the others at first. */
-  public void stepDown() {
+  /** Makes a leader a follower that starts no election for some ticks. It has the longest log, and would win again. */
+  public void stepDown(int ticks) {
     if (!(role instanceof Leader)) return;
     becomeFollower(term, 0);
-    extendTimeout(quorumTicks());
+    abstainTicks = ticks;
   }
 
   /**

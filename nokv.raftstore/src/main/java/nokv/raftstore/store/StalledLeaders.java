@@ -23,6 +23,8 @@ import nokv.spi.EventLog;
 /** Makes leaders step down that hear a majority but commit nothing. Used by the store loop only. */
 final class StalledLeaders {
   private static final int LIMIT_ELECTIONS = 12;
+  /** Election timeouts for which the others may elect a leader among themselves. */
+  private static final int ABSTAIN_ELECTIONS = 4;
   private static final int MAX_DOUBLINGS = 6;
   private static final long SLOWEST_BYTES_PER_SECOND = 1 << 20;
 
@@ -85,8 +87,9 @@ final class StalledLeaders {
     events.report(EventLog.Level.WARNING, "leader-stalled", "store " + peers.storeId + " steps down in region "
         + peer.region().getId() + ": a majority answers, but has stored no entry for "
         + options.tick().multipliedBy(stall.ticks).toSeconds() + " s; check the network between the stores");
+    int abstainTicks = (ABSTAIN_ELECTIONS * options.electionTicks()) << stall.doublings;
     stall.doublings = Math.min(MAX_DOUBLINGS, stall.doublings + 1);
-    peer.handle(peer.node::stepDown);
+    peer.handle(() -> peer.node.stepDown(abstainTicks));
   }
 
   private boolean awaitsCommit(RegionPeer peer) {

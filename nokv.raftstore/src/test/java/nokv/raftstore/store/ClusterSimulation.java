@@ -33,7 +33,9 @@ import org.jspecify.annotations.Nullable;
  * faults. Stores lose power at any step and keep any part of their unsynced data; disks fail or fill up; messages are
  * lost, delayed, duplicated and reordered; links between stores break in one or both directions; wall clocks step;
  * store loops pause, and commands stall between their check and their evaluation. Half of the clients are in the
- * process of a store, and in some runs the leaders stay together.
+ * process of a store, and in some runs the leaders stay together. Appends arrive terms later than heartbeats. In some
+ * runs each start of a store draws other options, and in some machines are suspended. The {@link LivenessCheck} follows
+ * the load.
  * {@link GroupInvariants} are checked after every step. The clients' observations are checked at the end, after all
  * faults have stopped.
  */
@@ -68,6 +70,9 @@ final class ClusterSimulation {
   /** Average time between faults, drawn for each run. */
   private final int faultIntervalMillis;
   private final boolean movesRegions;
+  private final boolean optionsDiffer;
+  /** Instead of steps of the wall clock: a step back could hide a suspension. */
+  private final boolean suspends;
   int crashes;
   int changes;
   int lostDisks;
@@ -96,6 +101,9 @@ final class ClusterSimulation {
     operator = cluster.network.of(OPERATOR);
     for (int i = 0; i < CLIENTS; i++) clients.add(client(i, null));
     next = new long[CLIENTS];
+    optionsDiffer = lot.nextBoolean();
+    suspends = lot.nextBoolean();
+    cluster.stores.forEach(this::drawOptions);
   }
 
   /** @param host the store in whose process the client is; null = none */
@@ -148,6 +156,7 @@ final class ClusterSimulation {
         clients();
         step();
       }
+      checkLiveness();
       finish();
       return world.trace();
     } catch (RuntimeException | AssertionError e) {
@@ -230,7 +239,7 @@ final class ClusterSimulation {
 
   private void injectFault() {
     SimulatedStore store = cluster.any();
-    switch (random.nextInt(15)) {
+    switch (random.nextInt(17)) {
       case 0, 1 -> {
         if (cluster.stores.stream().filter(each -> !each.isUp()).count() < cluster.stores.size() / 2) crash(store);
       }
@@ -252,10 +261,29 @@ final class ClusterSimulation {
       case 13 -> {
         if (store.isUp()) store.pauseLoop(Duration.ofNanos(within(1500)));
       }
+      case 14, 15 -> holdAppends(store, Duration.ofNanos(within(3000)));
       default -> {
-        if (store.isUp()) store.stepClock(Duration.ofMinutes(random.nextInt(601) - 300));
+        if (store.isUp() && suspends) store.suspend(Duration.ofNanos(within(4000)), false);
+        else if (store.isUp()) store.stepClock(Duration.ofMinutes(random.nextInt(601) - 300));
       }
     }
+  }
+
+  /** Large messages take seconds, and may stall their receivers for so long that the sender needs a new term. */
+  private void holdAppends(SimulatedStore sender, Duration stall) {
+    for (SimulatedStore to : cluster.stores) {
+      if (to == sender) continue;
+      cluster.network.holdAppends(new SimulatedNetwork.NetworkLink(sender.id, to.id), stall.plusNanos(within(4000)));
+      if (to.isUp()) to.pauseLoop(stall);
+    }
+  }
+
+  private void drawOptions(SimulatedStore store) {
+    if (!optionsDiffer) return;
+    store.setOptions(Map.of("tick", (30 + 20 * random.nextInt(3)) + "ms",
+        "election_ticks", String.valueOf(10 + 10 * random.nextInt(3)),
+        "leaders", random.nextBoolean() ? "together" : "spread",
+        "reads", random.nextInt(5) == 0 ? "majority" : "lease"));
   }
 
   /** Fills the disk of a store that leads, or frees all disks. */
@@ -359,6 +387,7 @@ final class ClusterSimulation {
   }
 
   private void start(SimulatedStore store, boolean faulty) {
+    drawOptions(store);
     try {
       store.start(faulty ? DISK_FAULTS : List.of());
     } catch (NoKVException e) {
@@ -419,6 +448,36 @@ final class ClusterSimulation {
   }
 
   // Final checks
+
+  /** Heals all stores but one, whose faults become permanent. It may get a further one. */
+  private void checkLiveness() {
+    SimulatedNetwork network = cluster.network;
+    SimulatedStore ill = cluster.any();
+    List<SimulatedStore> healthy = cluster.stores.stream().filter(store -> store != ill).toList();
+    network.loss = 0;
+    if (network.isolated != ill.id) network.isolated = 0;
+    network.brokenLinks.removeIf(link -> link.from() != ill.id && link.to() != ill.id);
+    int further = random.nextInt(5);
+    for (SimulatedStore store : healthy) {
+      store.freeDisk();
+      if (store.isFaulty()) crash(store);
+      if (!store.isUp()) start(store, false);
+      var fromIll = new SimulatedNetwork.NetworkLink(ill.id, store.id);
+      switch (further) {
+        case 0 -> network.holdAppends(fromIll, LivenessCheck.BOUND.multipliedBy(2));
+        case 1 -> network.brokenLinks.add(fromIll);
+        case 2 -> network.brokenLinks.add(new SimulatedNetwork.NetworkLink(store.id, ill.id));
+        default -> {}
+      }
+    }
+    var check = new LivenessCheck(cluster, healthy);
+    check.run(this::step);
+    // Once more after a passing fault of a leader, from which no restart rescues its region.
+    healthy.stream().filter(store -> !store.regions.ledRegions().isEmpty()).findFirst()
+        .ifPresent(leader -> holdAppends(leader, Duration.ofSeconds(1).plusNanos(within(2000))));
+    check.run(this::step);
+    network.releaseAppends();
+  }
 
   /** Stops all faults and checks that every request is answered, acknowledged data exist and replicas are equal. */
   private void finish() {

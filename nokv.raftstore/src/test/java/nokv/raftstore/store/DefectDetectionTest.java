@@ -112,15 +112,29 @@ class DefectDetectionTest {
   @Tag("slow")
   @Test
   void aLogCutBeyondWhatIsDurableIsFoundByChance() throws ReflectiveOperationException {
-    var classes = new DefectInjector(
-        List.of(new CallSite(place(LogTruncator.class), "durableIndex", "flushedIndex", "everything")));
+    findByChance("a log cut beyond what is durable", 20,
+        new CallSite(place(LogTruncator.class), "durableIndex", "flushedIndex", "everything"));
+  }
+
+  /** Each of the three calls alone prevents or ends the outage. */
+  @Tag("slow")
+  @Test
+  void anOutageAfterALateAppendIsFoundByChance() throws ReflectiveOperationException {
+    String found = findByChance("a leader that only sends snapshots", 40,
+        new CallSite("raft.Leader", "step", "onlyAnnouncesTerm", "never"),
+        new CallSite("raft.Leader", "snapshotEnded", "becomeProbe", "probeAfterMatch"),
+        new CallSite(place(StalledLeaders.class), "check", "handle", "unlessSendingSnapshots"));
+    assertTrue(found.contains("commit nothing"), found);
+  }
+
+  private static String findByChance(String what, int seeds, CallSite... places) throws ReflectiveOperationException {
+    var classes = new DefectInjector(List.of(places));
     var simulation = Class.forName(ClusterSimulation.class.getName(), true, classes);
     var constructor = simulation.getDeclaredConstructor(long.class, Duration.class);
     constructor.setAccessible(true);
     Method run = simulation.getDeclaredMethod("run");
     run.setAccessible(true);
-    find(classes, "a log cut beyond what is durable", 20,
-        seed -> run.invoke(constructor.newInstance(seed, ClusterSimulationTest.LOAD)));
+    return find(classes, what, seeds, seed -> run.invoke(constructor.newInstance(seed, ClusterSimulationTest.LOAD)));
   }
 
   @FunctionalInterface
@@ -128,8 +142,8 @@ class DefectDetectionTest {
     void of(long seed) throws ReflectiveOperationException;
   }
 
-  /** Runs seeds until a checker reports a violation. */
-  private static void find(DefectInjector classes, String what, int seeds, SeedRun run)
+  /** Runs seeds until a checker reports a violation, and returns its report. */
+  private static String find(DefectInjector classes, String what, int seeds, SeedRun run)
       throws ReflectiveOperationException {
     for (long seed = 1; seed <= seeds; seed++) {
       try {
@@ -138,10 +152,11 @@ class DefectDetectionTest {
         assertTrue(found.getCause() instanceof AssertionError,
             () -> "not a violation reported by a checker: " + found.getCause());
         assertTrue(classes.edits() > 0);
-        return;
+        System.out.println(what + ": " + found.getCause().getMessage());
+        return String.valueOf(found.getCause().getMessage());
       }
       assertTrue(classes.edits() > 0, "no call was replaced; the method or the called method has been renamed");
     }
-    fail(what + " was not found with seeds 1 to " + seeds);
+    return fail(what + " was not found with seeds 1 to " + seeds);
   }
 }

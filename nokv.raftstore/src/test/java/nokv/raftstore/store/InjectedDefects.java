@@ -60,13 +60,26 @@ public final class InjectedDefects {
   /** Takes a failed snapshot for proof that the peer needs another. */
   public static void probeAfterMatch(Object progress) {
     set(progress, "pendingSnapshot", 0L);
+    call(progress, "becomeProbe");
+  }
+
+  private static Object call(Object owner, String name) {
     try {
-      Method probe = progress.getClass().getDeclaredMethod("becomeProbe");
-      probe.setAccessible(true);
-      probe.invoke(progress);
+      Method method = owner.getClass().getDeclaredMethod(name);
+      method.setAccessible(true);
+      return method.invoke(owner);
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /**
+   * Lets a stalled leader step down only if it has no snapshot pending. So the simulation finds a leader that is stuck
+   * with snapshots, and not one whose appends it holds up.
+   */
+  public static void unlessSendingSnapshots(Object stalled, Runnable stepDown) {
+    var peer = (RegionPeer) stalled;
+    if ((Boolean) call(call(peer.node, "role"), "isIdle")) peer.handle(stepDown);
   }
 
   private static void set(Object owner, String name, Object value) {

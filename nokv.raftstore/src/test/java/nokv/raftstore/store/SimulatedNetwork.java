@@ -1,9 +1,12 @@
 package nokv.raftstore.store;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -21,6 +24,7 @@ import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.SnapshotChunk;
+import nokv.raftstore.raft.Message;
 import nokv.spi.VfsException;
 import nokv.testkit.Simulation;
 import nokv.vfs.MemVfs;
@@ -28,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The network between simulated stores. Randomly loses, duplicates, delays and thereby reorders messages, and can
- * isolate stores.
+ * isolate stores. Appends can be held up on a second connection, where heartbeats and whole elections overtake them.
  */
 final class SimulatedNetwork {
   private final Simulation world;
@@ -54,6 +58,9 @@ final class SimulatedNetwork {
   /** Selects further messages that a script drops; null if none. */
   @Nullable
   MessageFilter filter;
+
+  /** By link: the appends that wait behind a large message, as in {@code LargeMessageConnection}. */
+  private final Map<NetworkLink, List<RaftMessage>> heldAppends = new LinkedHashMap<>();
 
   record NetworkLink(long from, long to) {}
 
@@ -134,6 +141,12 @@ final class SimulatedNetwork {
         RaftMessage delivered = withoutIdentities.contains(from) || withoutIdentities.contains(to)
             ? withoutIdentity(message)
             : message;
+        List<RaftMessage> held = heldAppends.get(new NetworkLink(from, to));
+        if (held != null && !message.getMessage().isEmpty()
+            && MessageCodec.decode(message.getMessage()) instanceof Message.Append) {
+          held.add(delivered);
+          return;
+        }
         int copies = world.random().nextDouble() < duplication ? 2 : 1;
         for (int i = 0; i < copies; i++) {
           carrier.schedule(delay(), () -> deliver(from, to, delivered));
@@ -173,6 +186,20 @@ final class SimulatedNetwork {
     }
     StoreEndpoint receiver = findReceiver(from, to);
     if (receiver != null) receiver.handleRaftMessage(message);
+  }
+
+  /** Holds the appends on a link up for some time. They arrive in their order. */
+  void holdAppends(NetworkLink link, Duration time) {
+    if (heldAppends.putIfAbsent(link, new ArrayList<>()) == null) carrier.schedule(time, () -> releaseAppends(link));
+  }
+
+  private void releaseAppends(NetworkLink link) {
+    List<RaftMessage> held = heldAppends.remove(link);
+    if (held != null) held.forEach(message -> deliver(link.from, link.to, message));
+  }
+
+  void releaseAppends() {
+    List.copyOf(heldAppends.keySet()).forEach(this::releaseAppends);
   }
 
   /** Leaves the messages to a store unread for some time. */

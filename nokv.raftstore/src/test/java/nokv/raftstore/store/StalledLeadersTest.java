@@ -13,6 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a leader that commits nothing is replaced, unless its group is only slow. Method: simulated clusters in which
@@ -46,6 +47,15 @@ final class StalledLeadersTest {
     script.pass(Duration.ofSeconds(10));
     assertTrue(script.leader(1) > 1);
     script.get(write(10));
+  }
+
+  /** The campaign of the follower that lags must not bring the former leader back. */
+  @ParameterizedTest
+  @ValueSource(longs = {2, 3})
+  void theFollowerWithTheLongerLogTakesOver(long lagging) {
+    script.cluster.network.filter = (from, to, said) -> to == lagging && said instanceof Message.Append;
+    script.get(write(10));
+    aLeaderWhoseEntriesAreLostIsReplaced();
   }
 
   @Test
