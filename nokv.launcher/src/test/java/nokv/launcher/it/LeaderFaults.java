@@ -1,5 +1,7 @@
 package nokv.launcher.it;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import com.typesafe.config.Config;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -9,7 +11,9 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.Executors;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import nokv.launcher.InProcessLauncher;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
@@ -26,8 +30,14 @@ final class LeaderFaults {
   private static final int WRITES_UNTIL_FULL = 600;
   private static final Pattern DISK_IS_FULL = Pattern.compile("(?m)^\\w*fault_injected\\S* [1-9]");
 
+  private static final int LARGE_VALUE_BYTES = 20_000_000;
+  private static final int LARGE_WRITERS = 4;
+  private static final int LIST_ITEMS = Integer.getInteger("nokv.list_items", 200_000);
+  private static final int ITEMS_PER_PUSH = 10_000;
+
   private enum Kind {
-    KILL(2), SIGTERM(1), FULL_DISK(1), SIGSTOP(4), CUT_FROM(3), CUT_TO(3), SWITCH(5), SPLIT_OR_MERGE(4), MOVE(2);
+    KILL(2), SIGTERM(1), FULL_DISK(1), SIGSTOP(4), CUT_FROM(3), CUT_TO(3), SWITCH(5), SPLIT_OR_MERGE(4), MOVE(2),
+    LARGE_VALUES(2), LARGE_COMMANDS(1), CHANGE_OPTIONS(2);
 
     final int timesInRound;
 
@@ -35,6 +45,10 @@ final class LeaderFaults {
       this.timesInRound = timesInRound;
     }
   }
+
+  private static final List<Kind> KINDS = System.getProperty("nokv.fault_kinds") instanceof String names
+      ? Stream.of(names.split(",")).map(Kind::valueOf).toList()
+      : List.of(Kind.values());
 
   private final TestCluster machines;
   private final Nemesis nemesis;
@@ -55,7 +69,7 @@ final class LeaderFaults {
 
   /** Injects one fault and returns its description after it was repaired. */
   String strike() throws IOException, InterruptedException {
-    if (round.isEmpty()) for (Kind kind : Kind.values()) round.addAll(Collections.nCopies(kind.timesInRound, kind));
+    if (round.isEmpty()) for (Kind kind : KINDS) round.addAll(Collections.nCopies(kind.timesInRound, kind));
     Kind kind = round.remove(random.nextInt(round.size()));
     List<? extends Config> regions = ledRegions();
     Config region = anyOf(regions);
@@ -76,10 +90,67 @@ final class LeaderFaults {
       case SPLIT_OR_MERGE -> succeeded = regions.size() >= MOST_REGIONS && merge(regions)
           || change("split --key " + (char) ('a' + random.nextInt(24)) + ":" + random.nextInt(10));
       case MOVE -> succeeded = move(region);
+      case LARGE_VALUES -> writeLargeValues();
+      case LARGE_COMMANDS -> runLargeCommands();
+      case CHANGE_OPTIONS -> changeOptions(region, millis);
     }
     if (succeeded) done.merge(kind, 1, Integer::sum);
     return kind + " at " + (kind == Kind.KILL || kind == Kind.SIGSTOP ? process : "the leader " + store)
         + (succeeded ? "" : " (failed)");
+  }
+
+  private void writeLargeValues() {
+    var value = new byte[LARGE_VALUE_BYTES];
+    random.nextBytes(value);
+    try (var writers = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (int i = 0; i < LARGE_WRITERS; i++) {
+        List<byte[]> set = List.of("SET".getBytes(US_ASCII), ("large-value-" + i).getBytes(US_ASCII), value);
+        InetSocketAddress front = anyFront();
+        writers.execute(() -> send(front, List.of(set)));
+      }
+    }
+  }
+
+  private void runLargeCommands() {
+    var lines = new ArrayList<>(List.of("DEL large-list"));
+    String push = "RPUSH large-list" + " a b".repeat(ITEMS_PER_PUSH / 2);
+    lines.addAll(Collections.nCopies(LIST_ITEMS / ITEMS_PER_PUSH, push));
+    lines.addAll(List.of("LREM large-list 0 a", "LTRIM large-list 0 9"));
+    send(anyFront(),
+        lines.stream().map(line -> Stream.of(line.split(" ")).map(word -> word.getBytes(US_ASCII)).toList()).toList());
+  }
+
+  /** A failure is only printed: the request has disturbed the other clients all the same. */
+  private static void send(InetSocketAddress front, List<List<byte[]>> commands) {
+    try (var client = new RawClient(front)) {
+      for (List<byte[]> command : commands) {
+        client.command(command);
+        String reply = client.reply();
+        if (reply.startsWith("-")) throw new IOException(reply.strip());
+      }
+    } catch (IOException e) {
+      System.out.println("a large request has failed: " + e.getMessage());
+    }
+  }
+
+  private InetSocketAddress anyFront() {
+    return new InetSocketAddress("127.0.0.1", machines.gatewayPort(anyOf(machines.gateways)));
+  }
+
+  /**
+   * One step of a rolling change: a store gets other leases until its next restart. It becomes a leader, and stands still
+   * while the others elect its successor.
+   */
+  private void changeOptions(Config led, int millis) throws IOException, InterruptedException {
+    String id = follower(led);
+    String store = "store-" + id;
+    machines.server(store).terminate();
+    machines.start(store, "-Dtso.lease=" + anyOf(List.of("700ms", "3s", "5s")),
+        "-Draft.tick=" + anyOf(List.of("40ms", "75ms")), "-Draft.election_ticks=" + anyOf(List.of(12, 24)),
+        "-Draft.reads=" + anyOf(List.of("lease", "lease", "majority")));
+    makeLeader(id);
+    Thread.sleep(millis);
+    nemesis.stop(store, LONGEST_MILLIS);
   }
 
   /** Restarts a store on a disk that fills up soon, and makes it a leader meanwhile. */
@@ -88,13 +159,17 @@ final class LeaderFaults {
     machines.server(store).kill();
     machines.start(store, "-Dplugins.vfs=fault",
         "-Dfault.rules=[{ after = " + WRITES_UNTIL_FULL + ", action = full }]");
+    makeLeader(id);
+    Await.until("the disk is full", () -> DISK_IS_FULL.matcher(machines.server(store).get("/metrics")).find());
+    Thread.sleep(millis);
+    nemesis.kill(store, 0);
+  }
+
+  private void makeLeader(String id) {
     for (Config region : ledRegions()) {
       // With the leaders together, all follow that of the region with the key of placement.
       if (peers(region).contains(id) && (!machines.inStores || hasPlacement(region))) transfer(region, id);
     }
-    Await.until("the disk is full", () -> DISK_IS_FULL.matcher(machines.server(store).get("/metrics")).find());
-    Thread.sleep(millis);
-    nemesis.kill(store, 0);
   }
 
   private static boolean hasPlacement(Config region) {
@@ -103,7 +178,7 @@ final class LeaderFaults {
   }
 
   private boolean failOver(Config region) throws IOException {
-    try (var client = new RawClient(new InetSocketAddress(machines.gatewayPort(anyOf(machines.gateways))))) {
+    try (var client = new RawClient(anyFront())) {
       if (!client.call("SENTINEL FAILOVER mymaster").startsWith("+OK")) return false;
     }
     Await.until("another store leads",
