@@ -16,15 +16,14 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
-import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Peer;
-import nokv.spi.EventLog.Level;
 import nokv.spi.EventLog;
+import nokv.spi.EventLog.Level;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.OwnMetrics;
 
 /**
- * Watches the health of the regions on this store: publishes how many have no leader or too few replicas, and reports
+ * Watches the health of the regions on this store: publishes how many have no leader, and reports
  * new leaders and lost majorities. A region is examined when it has changed, and all are when a store falls silent or
  * returns. Used by the store loop only, except for the metrics.
  *
@@ -52,15 +51,14 @@ final class RegionMonitor {
    * @param leaderless true if it has no leader and counts at this store
    * @param lastLeader the store of the last known leader; 0 = none so far
    */
-  private record Health(boolean leads, boolean serves, boolean incomplete, boolean leaderless, long lastLeader) {
-    static final Health UNKNOWN = new Health(false, false, false, false, 0);
+  private record Health(boolean leads, boolean serves, boolean leaderless, long lastLeader) {
+    static final Health UNKNOWN = new Health(false, false, false, 0);
   }
 
   /** @param awake true if the peer was awake at that tick */
   private record LeaderWait(long sinceTick, boolean awake) {}
 
   private final StoreOptions options;
-  private final KnownStores stores;
   private final PeerRegistry peers;
   private final MessageReceiver receiver;
   private final EventLog events;
@@ -72,7 +70,6 @@ final class RegionMonitor {
   /** The other stores that have or had a peer of a region on this one. */
   private final Set<Long> otherStores = new HashSet<>();
   private Set<Long> silentStores = Set.of();
-  private int replicas;
   /** Not reported yet: the stores of new leaders by region, and the regions that have lost or regained a majority. */
   private final Map<Long, Long> newLeaders = new TreeMap<>();
   private final Set<Long> justLost = new TreeSet<>();
@@ -88,13 +85,11 @@ final class RegionMonitor {
 
   private final AtomicInteger leaderCount = new AtomicInteger();
   private final AtomicInteger withoutLeader = new AtomicInteger();
-  private final AtomicInteger missingReplicas = new AtomicInteger();
   private volatile int sleepingPeers;
 
-  RegionMonitor(StoreOptions options, KnownStores stores, PeerRegistry peers, MessageReceiver receiver,
+  RegionMonitor(StoreOptions options, PeerRegistry peers, MessageReceiver receiver,
       EventLog events, OwnMetrics metrics) {
     this.options = options;
-    this.stores = stores;
     this.peers = peers;
     this.receiver = receiver;
     this.events = events;
@@ -102,7 +97,6 @@ final class RegionMonitor {
     metrics.gauge("region.leaders", leaderCount::get);
     metrics.gauge("region.asleep", () -> sleepingPeers);
     metrics.gauge("region.without_leader", withoutLeader::get);
-    metrics.gauge("region.missing_replica", missingReplicas::get);
     metrics.family("region.leader", "region", () -> {
       var gauges = new TreeMap<Long, Gauge<Boolean>>();
       // Some of the regions would pass for all.
@@ -117,9 +111,8 @@ final class RegionMonitor {
     checkProcessor(now);
     sleepingPeers = peers.asleepCount();
     Set<Long> silent = otherStores.stream().filter(receiver::isSilent).collect(Collectors.toSet());
-    if (!silent.equals(silentStores) || replicas != stores.replicas()) changed.addAll(health.keySet());
+    if (!silent.equals(silentStores)) changed.addAll(health.keySet());
     silentStores = silent;
-    replicas = stores.replicas();
     for (int i = 0; i < EXAMINED_PER_CHECK && !changed.isEmpty(); i++) examine(changed.removeFirst(), now);
     // Until then, a region may have a leader that was not seen.
     if (changed.isEmpty()) findLost(now);
@@ -145,7 +138,7 @@ final class RegionMonitor {
     Peer known = reachesMajority(peer) ? peer.leader() : null;
     long leader = known == null || isSilent(known) ? 0 : known.getStoreId();
     boolean serves = leader != 0 && peer.leads();
-    var found = new Health(peer.leads(), serves, serves && isIncomplete(peer), leader == 0 && countsHere(peer),
+    var found = new Health(peer.leads(), serves, leader == 0 && countsHere(peer),
         leader == 0 ? before.lastLeader : leader);
     health.put(region, found);
     count(found, 1);
@@ -163,7 +156,6 @@ final class RegionMonitor {
 
   private void count(Health region, int change) {
     if (region.leads) leaderCount.addAndGet(change);
-    if (region.incomplete) missingReplicas.addAndGet(change);
     if (region.leaderless) withoutLeader.addAndGet(change);
   }
 
@@ -244,10 +236,6 @@ final class RegionMonitor {
     int surplus = 0;
     for (Peer member : peer.region().getPeersList()) if (!member.getLearner()) surplus += isSilent(member) ? -1 : 1;
     return surplus > 0;
-  }
-
-  private boolean isIncomplete(RegionPeer peer) {
-    return peer.region().getPeersList().stream().filter(other -> !isSilent(other)).count() < replicas;
   }
 
   private boolean countsHere(RegionPeer peer) {

@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.raftstore.key.PlacementKey;
+import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.ReplicationQuery;
 import nokv.raftstore.proto.ReplicationReport;
@@ -27,7 +28,7 @@ import nokv.spi.Timer;
  * A query may wait for followers. It notes the last index of each region that is awake; the totals answer for the
  * others. A later query has later indexes, so of those that want the same number only the oldest is checked.
  */
-/** Reports what followers have acknowledged. Used by the store loop only, except for {@link #query} and the address. */
+/** Reports what followers have acknowledged. Used by the store loop only, except for {@link #query} and two fields. */
 final class ReplicaMonitor {
   private static final byte[] PLACEMENT = PlacementKey.bytes();
   /** Election timeouts by which a voter may lag and still be in sync. */
@@ -54,12 +55,15 @@ final class ReplicaMonitor {
 
   /** Of the frontend in this process; empty = none. */
   volatile String address = "";
+  /** The served regions that have too few replicas in sync. */
+  volatile int incompleteRegions;
 
   private final StoreLoop loop;
   private final Timer timer;
   private final StoreOptions options;
   private final PeerRegistry peers;
   private final StoreLiveness liveness;
+  private final KnownStores stores;
   private final Map<Long, RegionReplicas> regions = new HashMap<>();
   private final ReplicaTotals totals = new ReplicaTotals();
   private final SequencedSet<Long> changed = new LinkedHashSet<>();
@@ -70,12 +74,14 @@ final class ReplicaMonitor {
   private boolean storesChanged;
   private long nextSampleTick;
 
-  ReplicaMonitor(StoreLoop loop, Timer timer, StoreOptions options, PeerRegistry peers, StoreLiveness liveness) {
+  ReplicaMonitor(StoreLoop loop, Timer timer, StoreOptions options, PeerRegistry peers, StoreLiveness liveness,
+      KnownStores stores) {
     this.loop = loop;
     this.timer = timer;
     this.options = options;
     this.peers = peers;
     this.liveness = liveness;
+    this.stores = stores;
     peers.listen(changed::add);
   }
 
@@ -95,6 +101,7 @@ final class ReplicaMonitor {
     }
     for (int i = 0; i < SWEPT_PER_TICK && !unswept.isEmpty(); i++) changed.add(unswept.removeFirst());
     examineChanged();
+    incompleteRegions = totals.regionsBelow(stores.replicas());
   }
 
   private void examineChanged() {

@@ -16,6 +16,12 @@ final class ReplicaTotals {
       if (counts.merge(value, times, Integer::sum) == 0) counts.remove(value);
     }
 
+    int countBelow(long limit) {
+      int sum = 0;
+      for (int count : counts.headMap(limit).values()) sum += count;
+      return sum;
+    }
+
     long orElse(long none) {
       return counts.isEmpty() ? none : counts.firstKey();
     }
@@ -60,6 +66,11 @@ final class ReplicaTotals {
     inSync.add(synced, times);
     mayFail.add(Math.max(0, synced - region.voterCount() / 2 - 1), times);
     if (!region.awake()) sleepingFollowers.add(Math.max(0, synced - 1), times);
+  }
+
+  /** Returns the number of served regions with fewer voters in sync. */
+  int regionsBelow(int replicas) {
+    return inSync.countBelow(replicas);
   }
 
   long coverage() {

@@ -104,7 +104,7 @@ public final class Store implements AutoCloseable {
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness);
     primary = new PrimaryTracker(loop, options, peers, liveness, stores);
     primaryMonitor = new PrimaryMonitor(options, peers, logWriter, primary, events);
-    replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness);
+    replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness, stores);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, events);
     stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
@@ -116,8 +116,9 @@ public final class Store implements AutoCloseable {
     admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,
         environment.io());
     metrics = new OwnMetrics(environment.metrics());
-    monitor = new RegionMonitor(options, stores, peers, messages, events, metrics);
+    monitor = new RegionMonitor(options, peers, messages, events, metrics);
     metrics.gauge("region.count", peers::regionCount);
+    metrics.gauge("region.missing_replica", () -> replicas.incompleteRegions);
     metrics.gauge("region.mailbox_bytes", loop::pendingBytes);
     metrics.gauge("region.disk_unwritable", () -> disk.problem() == null ? 0 : 1);
     metrics.gauge("feed.lag_millis", feedHistory::lagMillis);

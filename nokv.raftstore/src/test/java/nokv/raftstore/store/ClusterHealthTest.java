@@ -149,6 +149,9 @@ final class ClusterHealthTest {
     assertEquals(StoreHealth.State.DOWN, healthOf(broken).state());
     assertTrue(healthOf(broken).lagEntries() > 0 && healthOf(broken).lagMillis() > 3_000, health().toString());
     assertEquals(1, followers(2, 100));
+    assertEquals(3, cluster.stores.stream()
+        .mapToInt(each -> (Integer) each.environment.metrics().getGauges().get("region.missing_replica").getValue())
+        .sum());
     pollers.forEach((id, each) -> assertEquals(id == broken.id, each.health().state() == ClusterHealth.State.CUT_OFF));
     cluster.network.brokenLinks.clear();
     awaitMayFail(1, 10);
