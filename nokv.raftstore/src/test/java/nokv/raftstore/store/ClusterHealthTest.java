@@ -158,6 +158,18 @@ final class ClusterHealthTest {
   }
 
   @Test
+  void theLossOfAStoreWithoutReplicasCostsNoFollower() {
+    start("together", 5, 3);
+    crash(cluster.stores.getLast());
+    cluster.pass(Duration.ofSeconds(4));
+    awaitMayFail(1, 0);
+    assertEquals(2, health().followersWithin(10_000));
+    crash(follower());
+    cluster.pass(Duration.ofSeconds(4));
+    assertEquals(1, health().followersWithin(10_000));
+  }
+
+  @Test
   void aFollowerThatLagsBySecondsDoesNotCountUntilItHasCaughtUp() {
     start("together", 3, 3);
     SimulatedStore slow = follower();

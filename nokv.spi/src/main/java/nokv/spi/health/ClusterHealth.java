@@ -46,10 +46,14 @@ public record ClusterHealth(State state, int storesMayFail, int voters, long pri
    * @return the number, without the leader
    */
   public int followersWithin(long maxLagMillis) {
-    int followers = voters - 1;
+    int running = voters - 1;
+    int lagging = 0;
     for (StoreHealth store : stores) {
-      if (store.state() == StoreHealth.State.DOWN || store.lagMillis() > maxLagMillis) followers--;
+      if (store.state() == StoreHealth.State.DOWN) running--;
+      else if (store.lagMillis() > maxLagMillis) lagging++;
     }
-    return Math.max(0, followers);
+    // With more stores than replicas, those that are down may share no region, or have none.
+    if (state == State.AVAILABLE) running = Math.max(running, followersOfEveryCommit() + Math.max(0, storesMayFail));
+    return Math.max(0, running - lagging);
   }
 }
