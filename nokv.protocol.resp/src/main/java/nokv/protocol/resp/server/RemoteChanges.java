@@ -1,14 +1,17 @@
 package nokv.protocol.resp.server;
 
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import nokv.protocol.resp.commands.acl.Acl;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.server.eviction.KeyEvictor;
 import nokv.protocol.resp.server.gateways.DataReport;
 import nokv.protocol.resp.server.gateways.GatewayListener;
+import nokv.protocol.resp.server.gateways.Pause;
 import nokv.protocol.resp.server.gateways.SharedSetting;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
 import nokv.protocol.resp.settings.ServerSettings;
+import org.jspecify.annotations.Nullable;
 
 /** Passes the writes, messages and settings of other gateways on to the parts of this one. Thread-safe. */
 record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) implements GatewayListener {
@@ -40,9 +43,14 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
 
   @Override
   public void onEventsWanted(int flags) {
+    changeEvents(() -> server.context().settings().setEventsWantedElsewhere(flags));
+  }
+
+  /** Runs a change of settings that may switch on the events of expired keys. */
+  private void changeEvents(Runnable change) {
     ServerSettings settings = server.context().settings();
     int before = settings.keyspaceEvents();
-    settings.setEventsWantedElsewhere(flags);
+    change.run();
     if ((settings.keyspaceEvents() & ~before & KeyspaceEventFlags.EXPIRED) != 0) server.expiries().scanStore();
   }
 
@@ -58,7 +66,23 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
 
   @Override
   public void onSettingsShared(List<SharedSetting> changed) {
-    evictor.onSettingsShared(changed);
+    changeEvents(() -> server.sharedSettings().onShared(changed));
+    server.links().announceEvents(server.context().settings()::ownKeyspaceEvents);
+  }
+
+  @Override
+  public CompletionStage<?> onPaused(Pause pause) {
+    return server.pause().begin(pause);
+  }
+
+  @Override
+  public void onUnpaused() {
+    server.pause().end();
+  }
+
+  @Override
+  public @Nullable Pause pause() {
+    return server.pause().remaining();
   }
 
   @Override

@@ -68,6 +68,7 @@ import nokv.protocol.resp.server.execution.WriteExecutor;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
 import nokv.protocol.resp.server.gateways.GatewayModules;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
+import nokv.protocol.resp.server.gateways.SharedSettings;
 import nokv.protocol.resp.server.statistics.CommandLog;
 import nokv.protocol.resp.server.statistics.CommandStats;
 import nokv.protocol.resp.server.statistics.HotKeys;
@@ -150,10 +151,10 @@ public final class RespFrontend implements ProtocolFrontend {
     this.clients = new Clients();
     warnOfFewDescriptors(clients.settings);
     this.gateways = new GatewayRegistry(unguarded(), environment, options, config.topology(), sharedStore);
+    this.links = new GatewayLinks(gateways, environment, options, sharedStore);
     this.context = newContext(nodeStats);
     this.replication = replications.open(new ReplicationContext(config, options, store, context, this::newKeyspace,
         primaryExpiry, gateways, clients.memory.capacity(), this::components));
-    this.links = new GatewayLinks(gateways, environment, options, sharedStore);
     this.events = new Events();
     this.execution = new Execution();
     this.prepared = listens
@@ -189,7 +190,7 @@ public final class RespFrontend implements ProtocolFrontend {
   private final class Clients {
     final FileDescriptorLimit descriptors = new FileDescriptorLimit(environment.clock());
     final ServerSettings settings = new ServerSettings(options, descriptors.maxConnections(), sharedStore);
-    final Connections connections = new Connections(settings, descriptors, metrics);
+    final Connections connections = new Connections(settings, descriptors, metrics, environment.random());
     final ClientMemoryLimiter memory = new ClientMemoryLimiter(connections, settings, metrics, environment);
   }
 
@@ -224,7 +225,6 @@ public final class RespFrontend implements ProtocolFrontend {
     final KeyEvictor evictor = new KeyEvictor(store, clients.settings, dataSize, context.sketch(),
         new KeyDeleter(store, RespFrontend.this::runBetweenCommands, events.expiries, blocked, links), links, metrics,
         environment);
-    final ClientPause pause = new ClientPause(scripts, environment, this::resume);
     final OrphanCollector reclaim = new OrphanCollector(store, environment, metrics.collectionsReclaimed,
         metrics.collectionsLazilyFreed, (database, key, fields) -> {
           metrics.expiredFields.inc(fields.size());
@@ -235,6 +235,8 @@ public final class RespFrontend implements ProtocolFrontend {
     final StoreLocation location = new StoreLocation(store, unguarded(), sharedStore);
     final WriteExecutor writes = new WriteExecutor(location, runner, blocked, links.turns(), this::newBatch,
         evictor::lags);
+    final ClientPause pause = new ClientPause(scripts, writes, sharedStore ? links.pause() : null, environment,
+        this::resume);
     final PipelineExecutor executor = new PipelineExecutor(context, location, direct, RespFrontend.this::newKeyspace,
         pause, new ReadExecutor(runner, clients.memory), writes);
 
@@ -276,7 +278,8 @@ public final class RespFrontend implements ProtocolFrontend {
   }
 
   private CommandContext newContext(Supplier<Map<String, Object>> nodeStats) {
-    return new CommandContext(environment, options.maxBulkBytes(), clients.settings, new ScanCursors(), listedKeys(),
+    return new CommandContext(environment, options.maxBulkBytes(), clients.settings,
+        new ScanCursors(links.caches().cursors), listedKeys(),
         new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
         new KeyChanges(store, environment, key -> blocked().onChanges(key), key -> blocked().isAwaited(key)),
         metrics.keyspaceHits, metrics.keyspaceMisses);
@@ -290,7 +293,8 @@ public final class RespFrontend implements ProtocolFrontend {
         execution.runner, clients.connections, events.pubSub, events.tracking, replication, events.monitors,
         events.watches, events.expiries, execution.writes, execution::newImportKeyspace, execution.blocked,
         execution.pause, metrics, execution.stats, execution.log, execution.hotKeys, execution.latency, keyCounts,
-        new LoadSampler(metrics, environment), gateways, links, modules);
+        new LoadSampler(metrics, environment), gateways, links,
+        new SharedSettings(clients.settings, links, store, environment), modules);
   }
 
   private ConnectionContext newConnectionContext() {
@@ -303,7 +307,7 @@ public final class RespFrontend implements ProtocolFrontend {
 
   private void startBackgroundWork(NodeConfig config) {
     var remote = new RemoteChanges(components, acl, execution.evictor);
-    links.announceEvents(clients.settings.ownKeyspaceEvents());
+    links.announceEvents(clients.settings::ownKeyspaceEvents);
     links.start(remote, sockets);
     gateways.onRead(gatewayModules::check);
     gateways.onRenewal(gatewayModules::addTo);
@@ -348,7 +352,7 @@ public final class RespFrontend implements ProtocolFrontend {
     execution.writes.runBetweenCommands(keys, task);
   }
 
-  private ServerComponents components() {
+  ServerComponents components() {
     return components;
   }
 
@@ -419,7 +423,7 @@ public final class RespFrontend implements ProtocolFrontend {
     if (listening != null) listening.close().awaitUninterruptibly();
     acl.close();
     certificateRenewal.cancel();
-    execution.pause.end();
+    execution.pause.close();
     execution.scripts.stop();
     execution.blocked.close();
     context.changes().close();

@@ -20,6 +20,7 @@ import nokv.protocol.resp.server.execution.CommandRunner;
 import nokv.protocol.resp.server.execution.WriteExecutor;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
+import nokv.protocol.resp.server.gateways.SharedSettings;
 import nokv.protocol.resp.server.statistics.CommandLog;
 import nokv.protocol.resp.server.statistics.CommandStats;
 import nokv.protocol.resp.server.statistics.HotKeys;
@@ -43,4 +44,4 @@ public record ServerComponents(Supplier<CommandTable> table, Supplier<SocketAddr
     ExpiryNotifier expiries, WriteExecutor writes, Supplier<Keyspace> importKeyspaces, BlockedClients blocked,
     ClientPause pause, ServerMetrics metrics, CommandStats commandStats, CommandLog commandLog,
     HotKeys hotKeys, LatencyMonitor latencyEvents, KeyCountCache keyCounts, LoadSampler load, GatewayRegistry gateways,
-    GatewayLinks links, Modules modules) {}
+    GatewayLinks links, SharedSettings sharedSettings, Modules modules) {}

@@ -4,10 +4,7 @@ import static nokv.protocol.resp.server.GatewayLinksTest.awaitBlocked;
 import static nokv.protocol.resp.server.GatewayLinksTest.links;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import io.netty.util.concurrent.FastThreadLocalThread;
 import java.io.IOException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
@@ -75,24 +72,20 @@ final class BrokenGatewayLinksTest {
     Await.until("no link is missing", () -> links(gateway).isComplete());
   }
 
-  /** Method: a read blocks the only event loop of a gateway, so its links stay open without an answer. Takes 6 s. */
+  /** Method: block the only event loop of a gateway, so its links stay open without an answer. Takes 6 s. */
   @Test
   @Tag("slow")
   void aSilentLinkIsGivenUpAndOpenedAgain() throws IOException {
-    var gate = new AtomicReference<>(CompletableFuture.completedFuture(true));
-    var store = new InterceptedStore(NoKV.options().vfs("mem").open(), (target, method, family, key) -> {
-      if (Thread.currentThread() instanceof FastThreadLocalThread) gate.get().join();
-    });
-    try (var silent = TestServer.gateway(store, "io_threads", "1");
+    try (var silent = TestServer.gateway(NoKV.options().vfs("mem").open(), "io_threads", "1");
         var other = silent.startAnother();
         var client = silent.client()) {
       Await.until("the gateways are linked", () -> links(other).isComplete() && links(silent).isComplete());
-      gate.set(new CompletableFuture<>());
+      client.call("PING");
+      var thawed = GatewayLinksTest.freeze(silent);
       try {
-        client.send("BLPOP k 0\r\n");
         Await.until("the link is given up", () -> !links(other).isComplete());
       } finally {
-        gate.get().complete(true);
+        thawed.complete(true);
       }
       Await.until("the gateways are linked again", () -> links(other).isComplete());
     }

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.KvStore;
@@ -67,6 +68,18 @@ final class GatewayLinksTest {
     return new InterceptedStore(store, (target, method, family, key) -> {
       if (target instanceof KvStore && method.equals("getEntryAsync")) READS.incrementAndGet();
     });
+  }
+
+  /** Blocks the event loop of a server's first client until the result is completed. */
+  static CompletableFuture<Boolean> freeze(TestServer server) {
+    var frozen = new CompletableFuture<Boolean>();
+    var thawed = new CompletableFuture<Boolean>();
+    ((RespFrontend) server.frontend()).components().connections().all().iterator().next().eventLoop().execute(() -> {
+      frozen.complete(true);
+      thawed.join();
+    });
+    frozen.join();
+    return thawed;
   }
 
   static void awaitBlocked(TestServer server, int count) {

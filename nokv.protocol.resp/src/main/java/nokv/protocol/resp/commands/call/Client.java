@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.call;
 
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import nokv.protocol.resp.wire.Glob;
 
 /** The client that sent a request, as seen by commands on data. */
@@ -28,6 +29,9 @@ public abstract class Client {
   public boolean maySelect(int database) {
     return true;
   }
+
+  /** Delays the reply to the executing command until a stage has completed. Only a connection has replies to delay. */
+  public void delayReply(CompletionStage<?> stage) {}
 
   /** Returns true if it sends what another server has executed before. */
   public boolean isPrimary() {

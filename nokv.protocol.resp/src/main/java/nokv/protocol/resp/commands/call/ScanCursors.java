@@ -1,42 +1,23 @@
 package nokv.protocol.resp.commands.call;
 
-import java.util.Arrays;
-import java.util.LinkedHashMap;
-import java.util.Map;
 import nokv.protocol.resp.wire.RedisError;
 
 /**
  * Maps the cursor numbers of SCAN, HSCAN, SSCAN and ZSCAN to positions between encoded keys. The number is a hash of
- * the position, so the same position has the same number. Beyond {@value #MAX_BYTES} bytes the least recently used
- * positions are dropped; a scan with a dropped number fails instead of ending early. Thread-safe.
+ * the position, so the same position has the same number at every gateway. A scan with a number that the cache has
+ * dropped fails instead of ending early. Thread-safe.
  */
-public final class ScanCursors {
-  private static final long MAX_BYTES = 4 << 20;
-  private static final int ENTRY_BYTES = 96;
-
-  private final Map<Long, byte[]> positions = new LinkedHashMap<>(16, 0.75f, true);
-  private long bytes;
-
-  /** Returns the number of a position; never 0. */
-  public synchronized long number(byte[] position) {
+public record ScanCursors(SharedCache positions) {
+  /** Returns the number of a position; never 0. All gateways know it when the call replies. */
+  public long number(Call call, byte[] position) {
     long number = hash(position);
-    for (byte[] held; (held = positions.get(number)) != null; number = number + 1 & Long.MAX_VALUE) {
-      if (Arrays.equals(held, position)) return number;
-    }
-    if (number == 0) number = 1;
-    positions.put(number, position);
-    bytes += position.length + ENTRY_BYTES;
-    var eldest = positions.entrySet().iterator();
-    while (bytes > MAX_BYTES && positions.size() > 1) {
-      bytes -= eldest.next().getValue().length + ENTRY_BYTES;
-      eldest.remove();
-    }
+    while (!positions.add(call, Long.toString(number), position)) number++;
     return number;
   }
 
   /** Returns the position of a number, for 0 the first one. Throws a {@link RedisError} if it is unknown. */
-  public synchronized byte[] position(long number) {
-    byte[] position = number == 0 ? new byte[0] : positions.get(number);
+  public byte[] position(long number) {
+    byte[] position = number == 0 ? new byte[0] : positions.get(Long.toString(number));
     if (position == null) throw RedisError.INVALID_CURSOR;
     return position;
   }

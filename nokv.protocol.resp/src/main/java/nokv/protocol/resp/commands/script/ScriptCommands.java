@@ -5,11 +5,22 @@ import java.util.Locale;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.call.Flag;
+import nokv.protocol.resp.commands.call.SharedCache;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
+import org.jspecify.annotations.Nullable;
 
 /** EVAL, EVALSHA and SCRIPT. */
-public record ScriptCommands(ScriptExecutor scripts) {
+public final class ScriptCommands {
+  private final ScriptExecutor scripts;
+  private final SharedScripts shared;
+
+  /** @param sources the scripts of all gateways; null = this server is no gateway */
+  public ScriptCommands(ScriptExecutor scripts, @Nullable SharedCache sources) {
+    this.scripts = scripts;
+    this.shared = new SharedScripts(scripts, sources);
+  }
+
   /** Adds the commands on scripts and functions. */
   public void bind(CommandTableBuilder commands) {
     new FunctionCommands(scripts).bind(commands);
@@ -19,7 +30,7 @@ public record ScriptCommands(ScriptExecutor scripts) {
     commands.add("script|exists", this::exists);
     commands.add("script|flush", this::flush);
     commands.add("script|kill", this::kill);
-    commands.add("script|load", call -> call.reply().bulk(scripts.load(call.arg(2))));
+    commands.add("script|load", call -> call.reply().bulk(shared.load(call, call.arg(2), true)));
   }
 
   /** Returns the index of the first argument after the keys. */
@@ -36,19 +47,23 @@ public record ScriptCommands(ScriptExecutor scripts) {
 
   void eval(Call call) {
     int firstArgument = firstArgument(call, RedisError.NOT_INTEGER);
-    String sha = scripts.load(call.arg(1));
-    scripts.run(call, sha, firstArgument, call.command().has(Flag.READONLY));
+    synchronized (scripts) { // no flush may come between the two
+      String sha = shared.load(call, call.arg(1), false);
+      scripts.run(call, sha, firstArgument, call.command().has(Flag.READONLY));
+    }
   }
 
   void evalsha(Call call) {
     int firstArgument = firstArgument(call, RedisError.NOT_INTEGER);
-    scripts.run(call, digest(call.args()), firstArgument, call.command().has(Flag.READONLY));
+    String sha = digest(call.args());
+    shared.compile(sha);
+    scripts.run(call, sha, firstArgument, call.command().has(Flag.READONLY));
   }
 
   void exists(Call call) {
     call.reply().array(call.count() - 2);
     for (int i = 2; i < call.count(); i++) {
-      call.reply().integer(scripts.isCached(call.text(i).toLowerCase(Locale.ROOT)) ? 1 : 0);
+      call.reply().integer(shared.exists(call.text(i).toLowerCase(Locale.ROOT)) ? 1 : 0);
     }
   }
 
@@ -56,7 +71,7 @@ public record ScriptCommands(ScriptExecutor scripts) {
     if (call.count() > 3 || call.count() == 3 && !call.is(2, "SYNC") && !call.is(2, "ASYNC")) {
       throw new RedisError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    scripts.flush();
+    shared.flush(call);
     call.reply().ok();
   }
 

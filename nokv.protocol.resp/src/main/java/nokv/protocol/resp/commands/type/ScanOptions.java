@@ -54,7 +54,7 @@ public record ScanOptions(@Nullable Glob pattern, @Nullable String type, long co
   /** Replies a page; {@code rest} is the position to continue at, or null at the end. */
   public static void reply(Call call, byte @Nullable [] rest, List<byte[]> found) {
     call.reply().array(2);
-    call.reply().bulk(rest == null ? "0" : Long.toString(call.context.scans().number(rest)));
+    call.reply().bulk(rest == null ? "0" : Long.toString(call.context.scans().number(call, rest)));
     call.reply().bulks(found);
   }
 

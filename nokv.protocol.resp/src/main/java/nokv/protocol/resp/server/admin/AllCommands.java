@@ -41,7 +41,8 @@ public final class AllCommands {
     for (Metadata.Type type : Metadata.Type.values()) RedisType.of(type).handlers.accept(commands);
     HyperLogLogCommands.bind(commands);
     GeoCommands.bind(commands);
-    new ScriptCommands(server.scripts()).bind(commands);
+    new ScriptCommands(server.scripts(), server.links().isActive() ? server.links().caches().scripts : null)
+        .bind(commands);
     ModuleCommands.addTo(commands, server.modules(), config, server.context().environment());
     CommandTable table = commands.build();
     ModuleCommands.checkSyntax(table);

@@ -269,7 +269,7 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
     try (var keys = call.keys.keyIterator(KeyRange.from(start))) {
       while (keys.next()) {
         if (examined-- == 0 || found.size() == count) {
-          next = call.context.scans().number(keys.encodedKey());
+          next = call.context.scans().number(call, keys.encodedKey());
           break;
         }
         boolean inSlot = slot < 0 || HashSlots.of(keys.key()) == slot;

@@ -93,7 +93,8 @@ record ServerCommands(ServerComponents server) {
     ServerSettings settings = call.context.settings();
     int events = settings.keyspaceEvents();
     settings.set(changes);
-    server.links().announceEvents(settings.ownKeyspaceEvents());
+    server.links().announceEvents(settings::ownKeyspaceEvents);
+    server.sharedSettings().onChanged(call.client());
     if ((settings.keyspaceEvents() & ~events & KeyspaceEventFlags.EXPIRED) != 0) server.expiries().scanStore();
     server.tracking().enforceLimits();
     if (password != null) {

@@ -4,11 +4,15 @@ import java.util.Collection;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.ServerSettings;
 
 /** The open client connections: as many as {@code maxclients} and the limit of open files allow. Thread-safe. */
 public final class Connections {
+  /** Lua prints numbers with 14 digits. */
+  private static final long MAX_FIRST_ID = 1L << 46;
+
   public final SentinelClients sentinelClients = new SentinelClients();
   private final ServerSettings settings;
   private final FileDescriptorLimit descriptors;
@@ -16,7 +20,10 @@ public final class Connections {
   private final Set<Connection> open = ConcurrentHashMap.newKeySet();
   private final AtomicLong clientIds = new AtomicLong();
 
-  public Connections(ServerSettings settings, FileDescriptorLimit descriptors, ServerMetrics metrics) {
+  public Connections(ServerSettings settings, FileDescriptorLimit descriptors, ServerMetrics metrics,
+      LongSupplier random) {
+    // An ID of another gateway, as in CLIENT KILL or UNBLOCK, must not name a client of this one.
+    if (settings.sharedStore) clientIds.set(Math.floorMod(random.getAsLong(), MAX_FIRST_ID));
     this.settings = settings;
     this.descriptors = descriptors;
     this.metrics = metrics;

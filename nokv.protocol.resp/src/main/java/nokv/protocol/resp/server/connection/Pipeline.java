@@ -59,6 +59,8 @@ public final class Pipeline {
   boolean memoryWaitTimedOut;
   /** The connection is closed after these replies. */
   public boolean closesConnection;
+  /** True while it may write, and CLIENT PAUSE has to wait for it. */
+  public boolean delaysPause;
   /** Start of the reply to the command that is being executed. */
   private long commandMark;
   private @Nullable Request command;
@@ -219,6 +221,16 @@ public final class Pipeline {
     if (!connection.memoryUsage.canFitReply(bytes)) return false;
     missingReplyBytes = bytes;
     return true;
+  }
+
+  /** Drops the remaining requests and closes the connection. Called by the thread that owns the pipeline. */
+  public void abandon() {
+    if (prepared != null) prepared.close();
+    prepared = null;
+    next = requests.size();
+    unanswered = true;
+    connection.closeNow();
+    connection.onExecuted(this);
   }
 
   public boolean isFinished() {

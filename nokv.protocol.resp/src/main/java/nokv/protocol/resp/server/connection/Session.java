@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server.connection;
 
 import java.util.Objects;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import nokv.protocol.resp.commands.acl.Acl;
 import nokv.protocol.resp.commands.acl.AclDenial;
@@ -190,6 +191,11 @@ public final class Session extends Principal {
   /** Returns the server's access control. */
   public Acl acl() {
     return acl;
+  }
+
+  @Override
+  public void delayReply(CompletionStage<?> stage) {
+    if (executing instanceof Pipeline pipeline) pipeline.await(stage);
   }
 
   @Override

@@ -153,7 +153,7 @@ public final class PubSub {
     publishHere(shard, channel, message, origin == null ? null : origin.connection);
     gateways.publish(shard, channel, message);
     // So that publishers are not faster than the other gateways
-    if (origin != null && gateways.isBusy() && !origin.isAwaiting()) origin.await(gateways.processed());
+    if (origin != null && gateways.isBusy() && !origin.isAwaiting()) origin.await(gateways.drained());
   }
 
   /** @param except gets no message; null = all subscribers get it */

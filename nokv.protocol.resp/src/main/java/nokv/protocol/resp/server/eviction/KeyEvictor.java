@@ -9,15 +9,14 @@ import nokv.api.ClosedException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.call.AccessSketch;
-import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.ChangeSet;
+import nokv.protocol.resp.commands.data.ChangesName;
 import nokv.protocol.resp.commands.data.CommitListener;
 import nokv.protocol.resp.commands.data.DataSize;
 import nokv.protocol.resp.commands.data.KeyScan;
 import nokv.protocol.resp.commands.data.KeyScan.ScannedKey;
 import nokv.protocol.resp.server.gateways.DataReport;
 import nokv.protocol.resp.server.gateways.GatewayLinks;
-import nokv.protocol.resp.server.gateways.SharedSetting;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
 import nokv.protocol.resp.settings.EvictionPolicy;
 import nokv.protocol.resp.settings.ServerSettings;
@@ -61,7 +60,6 @@ public final class KeyEvictor implements CommitListener {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final ServerSettings settings;
-  private final SharedSettings shared;
   private final DataSize size;
   private final DataLimit limit;
   private final AccessSketch accesses;
@@ -93,7 +91,6 @@ public final class KeyEvictor implements CommitListener {
   public KeyEvictor(KvStore store, ServerSettings settings, DataSize size, AccessSketch accesses, KeyDeleter deleter,
       GatewayLinks links, ServerMetrics metrics, Environment environment) {
     this.settings = settings;
-    this.shared = new SharedSettings(settings, links, store, environment);
     this.size = size;
     this.limit = new DataLimit(settings, size, links, environment.timer(), metrics);
     this.accesses = accesses;
@@ -111,10 +108,7 @@ public final class KeyEvictor implements CommitListener {
 
   /** Starts to enforce the limit. */
   public void start() {
-    settings.enforceMaxMemory(this::refusesData, () -> {
-      applySettings();
-      shared.onChanged();
-    });
+    settings.enforceMaxMemory(this::refusesData, this::applySettings);
     applySettings();
   }
 
@@ -182,10 +176,6 @@ public final class KeyEvictor implements CommitListener {
   /** Another gateway evicts keys. */
   public void onDataReported(DataReport report) {
     limit.onReported(report);
-  }
-
-  public void onSettingsShared(List<SharedSetting> changed) {
-    shared.onShared(changed);
   }
 
   /** Returns the accesses of keys by the clients here, see {@link CandidateScores}. */

@@ -295,6 +295,7 @@ final class BatchRun {
   private void serveWaitersOf(ByteString key, KeyTurns.Turn turn) {
     for (int conflicts = 0; conflicts < MAX_ATTEMPTS; conflicts++) {
       if (!executor.blocked.beginRetry(key)) return;
+      if (executor.gate.isClosed() && executor.blocked.hasWriters(key)) break; // until CLIENT PAUSE ends
       try {
         commands.executeWaitersOf(key);
         commit();

@@ -451,6 +451,12 @@ public final class BlockedClients {
     retryBlocked.accept(key);
   }
 
+  /** Returns true if serving the waiters of a key may change data. */
+  synchronized boolean hasWriters(ByteString key) {
+    var waiting = waiters.get(key);
+    return waiting != null && waiting.stream().anyMatch(waiter -> waiter.command().has(Flag.WRITE));
+  }
+
   /** Executes the waiters of a key again after a pause, because the last attempt failed. */
   void retryLater(ByteString key) {
     environment.timer().schedule(Duration.ofMillis(RETRY_MILLIS), () -> retryOnce(key));

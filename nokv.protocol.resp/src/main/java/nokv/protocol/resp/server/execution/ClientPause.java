@@ -4,7 +4,10 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
@@ -12,6 +15,9 @@ import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.commands.script.Shebang;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.protocol.resp.server.connection.Session;
+import nokv.protocol.resp.server.gateways.Pause;
+import nokv.protocol.resp.server.gateways.SharedPause;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.spi.Environment;
@@ -21,37 +27,51 @@ import org.jspecify.annotations.Nullable;
 /**
  * Implements CLIENT PAUSE: holds pipelines with a paused command until the pause ends, in order of arrival. A pipeline
  * is all that a client has sent at once, so the requests of a client stay in order. Commands that concern only the
- * connection, including CLIENT UNPAUSE, are never paused. Thread-safe.
+ * connection, including CLIENT UNPAUSE, are never paused. Pipelines that have begun to write go on, and CLIENT PAUSE
+ * replies after them. Thread-safe.
  */
 public final class ClientPause {
   private final ScriptExecutor scripts;
+  private final WriteExecutor writes;
+  /** Closed during a pause. Opened and closed under the lock of this object. */
+  private final WriteGate gate;
+  private final @Nullable SharedPause gateways;
   private final Environment environment;
   private final Consumer<Pipeline> resume;
   private final List<Pipeline> heldPipelines = new ArrayList<>();
-  private volatile boolean active;
+  private volatile boolean closed;
+  private CompletableFuture<Boolean> drained = CompletableFuture.completedFuture(true);
   private boolean writesOnly;
   private long untilMillis;
   private Timer.@Nullable Cancellable timer;
 
-  /** @param resume executes a pipeline that was held */
-  public ClientPause(ScriptExecutor scripts, Environment environment, Consumer<Pipeline> resume) {
+  /**
+   * @param gateways null = this server is no gateway
+   * @param resume executes a pipeline that was held
+   */
+  public ClientPause(ScriptExecutor scripts, WriteExecutor writes, @Nullable SharedPause gateways,
+      Environment environment, Consumer<Pipeline> resume) {
     this.scripts = scripts;
+    this.writes = writes;
+    this.gate = writes.gate;
+    this.gateways = gateways;
     this.environment = environment;
     this.resume = resume;
   }
 
-  /** Holds the pipeline and returns true if one of its commands is paused. */
+  /** Holds the pipeline and returns true if one of its commands is paused. Otherwise it must be executed. */
   boolean hold(Pipeline pipeline) {
-    if (!active) return false;
+    if (passes(pipeline)) return false;
     synchronized (this) {
-      if (!active) return false;
-      for (int i = pipeline.next; i < pipeline.requests.size(); i++) {
-        if (!isPaused(pipeline.requests.get(i))) continue;
-        heldPipelines.add(pipeline);
-        return true;
-      }
-      return false;
+      if (passes(pipeline) || pipeline.requests.stream().skip(pipeline.next).noneMatch(this::isPaused)) return false;
+      if (!closed) return heldPipelines.add(pipeline);
     }
+    pipeline.abandon();
+    return true;
+  }
+
+  private boolean passes(Pipeline pipeline) {
+    return pipeline.access().compareTo(Access.READ) > 0 ? gate.enter(pipeline) : !gate.isClosed();
   }
 
   private boolean isPaused(Request request) {
@@ -78,28 +98,59 @@ public final class ClientPause {
     return heldPipelines.size();
   }
 
-  /** Starts a pause, or extends the current one; never shortens or narrows it. */
-  private synchronized void begin(long millis, boolean writes) {
-    long until = environment.clock().millis() + millis;
-    writesOnly = writes && (writesOnly || !active);
-    untilMillis = active ? Math.max(untilMillis, until) : until;
-    active = true;
+  /**
+   * Starts a pause at this server, or extends the current one; never shortens or narrows it.
+   *
+   * @return completes when no earlier write can commit any more, or the pause has ended
+   */
+  public synchronized CompletionStage<?> begin(Pause pause) {
+    boolean active = gate.isClosed();
+    long now = environment.clock().millis();
+    long until = Math.max(active ? untilMillis : now, now + pause.millis());
+    writesOnly = pause.writesOnly() && (writesOnly || !active);
+    untilMillis = until;
     if (timer != null) timer.cancel();
-    timer = environment.timer().schedule(
-        Duration.ofMillis(Math.max(0, untilMillis - environment.clock().millis())), this::end);
+    if (!closed) timer = environment.timer().schedule(Duration.ofMillis(until - now), () -> endIfDue(until));
+    if (!active) {
+      var done = new CompletableFuture<Boolean>();
+      drained = done;
+      // Blocked commands that are being served have not passed the gate.
+      gate.close(() -> writes.runAlone(() -> done.complete(true)));
+    }
+    return drained;
   }
 
-  /** Ends the pause and resumes the held pipelines. */
+  /** Returns the rest of the current pause; null = none. */
+  public synchronized @Nullable Pause remaining() {
+    return gate.isClosed() ? new Pause(Math.max(0, untilMillis - environment.clock().millis()), writesOnly) : null;
+  }
+
+  /** Ends the pause at this server and resumes the held pipelines. */
   public void end() {
+    endIfDue(Long.MAX_VALUE);
+  }
+
+  /** Disconnects the held clients. Their writes must not commit, because the pause goes on for the data. */
+  public void close() {
+    closed = true;
+    end();
+  }
+
+  private void endIfDue(long millis) {
     List<Pipeline> released;
+    CompletableFuture<Boolean> awaited;
+    boolean resumes = !closed;
     synchronized (this) {
-      active = false;
+      if (untilMillis > millis) return; // extended while its timer fired
+      if (resumes) gate.open();
       if (timer != null) timer.cancel();
       timer = null;
+      awaited = drained;
       released = List.copyOf(heldPipelines);
       heldPipelines.clear();
     }
-    for (Pipeline pipeline : released) resume.accept(pipeline);
+    if (resumes) awaited.complete(false);
+    released.forEach(resumes ? resume : Pipeline::abandon);
   }
 
   public void pause(Call call) {
@@ -110,14 +161,19 @@ public final class ClientPause {
     if (call.count() > 4 || call.count() == 4 && !call.is(3, "WRITE") && !call.is(3, "ALL")) {
       throw new RedisError("ERR CLIENT PAUSE mode must be WRITE or ALL");
     }
-    boolean writes = call.count() == 4 && call.is(3, "WRITE");
+    var pause = new Pause(millis, call.count() == 4 && call.is(3, "WRITE"));
+    Pipeline pipeline = call.client() instanceof Session session ? session.executing : null;
     // after the commit, so that a transaction does not pause itself
-    call.changes.afterCommit(() -> begin(millis, writes));
+    call.changes.afterCommit(() -> {
+      CompletionStage<?> effective = gateways == null ? begin(pause) : gateways.begin(pause);
+      if (pipeline != null) pipeline.await(effective);
+    });
     call.reply().ok();
   }
 
   public void unpause(Call call) {
-    end();
+    if (gateways == null) end();
+    else gateways.end();
     call.reply().ok();
   }
 }

@@ -59,6 +59,7 @@ public final class WriteExecutor {
   final BlockedClients blocked;
   final KeyTurns turns;
   final WriteQueue queue;
+  final WriteGate gate = new WriteGate();
   private final Executor io;
   private final Clock clock;
   private final Supplier<CommandBatch> batches;
@@ -90,8 +91,12 @@ public final class WriteExecutor {
    * blocks.
    */
   public void submit(Pipeline pipeline) {
-    if (pipeline.isStopped()) pipeline.connection.onExecuted(pipeline);
-    else add(new WriteJob(pipeline, location, null, clock.nanos()));
+    if (pipeline.isStopped()) {
+      gate.leave(pipeline);
+      pipeline.connection.onExecuted(pipeline);
+    } else {
+      add(new WriteJob(pipeline, location, null, clock.nanos()));
+    }
   }
 
   /** Executes the commands that wait for a key again, because the key may have been written. */
@@ -219,6 +224,7 @@ public final class WriteExecutor {
       slice.pipeline.next = slice.to;
       if (slice.pipeline.prepared != null) slice.pipeline.prepared.close();
       slice.pipeline.prepared = null;
+      if (slice.waiter != null || slice.pipeline.isStopped() || slice.preparation != null) gate.leave(slice.pipeline);
       if (slice.waiter != null) {
         blocked.startWait(slice.waiter);
       } else if (slice.pipeline.isStopped()) {

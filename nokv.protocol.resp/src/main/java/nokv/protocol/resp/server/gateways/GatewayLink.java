@@ -10,6 +10,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -41,6 +42,8 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   private static final String CHALLENGE = "CHALLENGE";
   private static final String PROOF = "PROOF";
   private static final long HANDSHAKE_SECONDS = 5;
+  /** Clients wait at most this long for a confirmation. */
+  private static final long STALL_MILLIS = 1000;
   private static final int BUFFER_BYTES = 1 << 20;
   private static final int FIRST_BYTES = 512;
   private static final byte[] NO_REPLY = {};
@@ -60,6 +63,8 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   private final Queue<CompletableFuture<byte[]>> syncs = new ArrayDeque<>();
   private @Nullable ChannelHandlerContext context;
   private volatile long lastReadNanos;
+  /** True while a confirmation is overdue. Written on the event loop. */
+  private volatile boolean stalled;
   private boolean open;
   private boolean closed;
 
@@ -192,6 +197,33 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   /** Completes when the other end has processed everything sent so far, or the link is closed. */
   CompletionStage<byte[]> sync() {
     return send(LinkMessage.of(LinkMessage.Type.SYNC), new CompletableFuture<>());
+  }
+
+  /** Like {@link #sync}, but gives up after {@link #STALL_MILLIS}, and at once while an earlier one is overdue. */
+  CompletableFuture<?> syncUnlessStalled() {
+    if (stalled) return CompletableFuture.completedFuture(NO_REPLY);
+    CompletableFuture<byte[]> reply = sync().toCompletableFuture();
+    CompletableFuture<byte[]> wait = reply.copy();
+    execute(() -> {
+      Future<?> limit = context().executor().schedule(() -> {
+        stallUntil(reply);
+        wait.complete(NO_REPLY);
+      }, STALL_MILLIS, TimeUnit.MILLISECONDS);
+      reply.thenRun(() -> limit.cancel(false));
+    });
+    return wait;
+  }
+
+  private void stallUntil(CompletionStage<?> overdue) {
+    if (stalled) return;
+    stalled = true;
+    overdue.thenRun(() -> {
+      stalled = false;
+      // Clients have read keys before the other end had their subscriptions.
+      sync().thenRun(() -> {
+        if (!closed) links.interrupted();
+      });
+    });
   }
 
   /**

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.IntSupplier;
 import nokv.protocol.resp.commands.data.ChangeListener;
 import nokv.protocol.resp.commands.data.ChangeSet;
 import nokv.protocol.resp.server.connection.SocketTransport;
@@ -36,6 +37,11 @@ import org.jspecify.annotations.Nullable;
  * lost or established, the listener checks all keys again. Both ends close a link that has received nothing for some
  * seconds.
  *
+ * A gateway that owes a confirmation for a second is stalled, and clients stop waiting for it. Its link stays open, so
+ * it loses no message. When it has caught up, the listener checks all keys again.
+ *
+ * `SharedCaches`, `SharedPause` and `SharedSettings` copy the state that a client expects on all its connections.
+ *
  * Links use the port for Redis clients. `LinkManager` opens and checks them, `GatewayLink` describes the handshake, and
  * `LinkMessage` the messages.
  *
@@ -52,6 +58,8 @@ public final class GatewayLinks implements ChangeListener {
   private final boolean sharedStore;
   private final LinkManager manager;
   private final KeyTurns turns;
+  private final SharedCaches caches;
+  private final SharedPause pause;
   /** The fields below are guarded by this object. */
   private final LocalSubscriptions local = new LocalSubscriptions();
   private CompletionStage<Void> confirmation = CONFIRMED;
@@ -62,8 +70,18 @@ public final class GatewayLinks implements ChangeListener {
   public GatewayLinks(GatewayRegistry registry, Environment environment, RespOptions options, boolean shared) {
     this.registry = registry;
     this.sharedStore = shared;
-    this.manager = new LinkManager(this::greet, this::received, registry, environment, options, shared);
+    this.manager = new LinkManager(this::greet, this::received, this::lost, registry, environment, options, shared);
     this.turns = new KeyTurns(environment, this::report);
+    this.caches = new SharedCaches(manager);
+    this.pause = new SharedPause(manager, registry);
+  }
+
+  public SharedCaches caches() {
+    return caches;
+  }
+
+  public SharedPause pause() {
+    return pause;
   }
 
   /** Opens links to all other gateways, now and whenever one appears. */
@@ -99,9 +117,9 @@ public final class GatewayLinks implements ChangeListener {
     if (sharedStore) announce(local.subscriptions(kind, name, count));
   }
 
-  /** Announces the keyspace events that are switched on here. */
-  public synchronized void announceEvents(int flags) {
-    if (sharedStore) announce(local.keyspaceEvents(flags));
+  /** Announces the keyspace events that are switched on here. Reads them under the lock, so the last change wins. */
+  public synchronized void announceEvents(IntSupplier flags) {
+    if (sharedStore) announce(local.keyspaceEvents(flags.getAsInt()));
   }
 
   /** Announces whether this gateway has replicas, to which the messages of all clients are sent. */
@@ -139,7 +157,7 @@ public final class GatewayLinks implements ChangeListener {
     announcing = true;
   }
 
-  /** Completes when all linked gateways have confirmed the subscriptions announced so far. */
+  /** Completes when each linked gateway has confirmed the subscriptions announced so far, or is stalled. */
   public CompletionStage<Void> confirmed() {
     if (!sharedStore) return CONFIRMED;
     synchronized (this) {
@@ -151,13 +169,15 @@ public final class GatewayLinks implements ChangeListener {
     }
   }
 
-  /** Completes when all linked gateways have processed the messages so far. */
+  /** Completes when each linked gateway has processed the messages so far, or is stalled. */
   public CompletionStage<Void> processed() {
-    var all = new ArrayList<CompletableFuture<?>>();
-    for (Peer peer : manager.connected()) {
-      if (peer.outgoing instanceof GatewayLink link) all.add(link.sync().toCompletableFuture());
-    }
-    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+    return manager.processed();
+  }
+
+  /** Like {@link #processed}, but also waits for a stalled gateway if further messages could overflow its link. */
+  public CompletionStage<Void> drained() {
+    return manager.onAll(
+        link -> link.unsentBytes() > manager.maxUnsentBytes() / 3 ? link.sync() : link.syncUnlessStalled());
   }
 
   /** Returns true if messages are sent faster than another gateway processes them. */
@@ -234,7 +254,7 @@ public final class GatewayLinks implements ChangeListener {
   }
 
   private void report(LinkMessage message) {
-    for (Peer peer : manager.connected()) if (peer.outgoing instanceof GatewayLink link) link.send(message);
+    manager.sendToAll(message);
   }
 
   // Eviction of keys
@@ -283,7 +303,7 @@ public final class GatewayLinks implements ChangeListener {
   }
 
   /** Announces parameters that were changed for all gateways, also to those that are linked later. */
-  public void announceSettings(List<SharedSetting> changed) {
+  void announceSettings(List<SharedSetting> changed) {
     var words = new ArrayList<Object>();
     for (SharedSetting each : changed) words.addAll(List.of(each.name(), each.value(), each.changedMillis()));
     synchronized (this) {
@@ -367,10 +387,16 @@ public final class GatewayLinks implements ChangeListener {
   private synchronized CompletionStage<byte[]> greet(GatewayLink link) {
     manager.addOutgoing(link);
     if (settings != null) link.send(settings);
+    pause.greet(link);
+    caches.greet(link);
     // All writes from now on are sent
-    link.send(LinkMessage.of(LinkMessage.Type.READY, 1));
+    link.send(LinkMessage.of(LinkMessage.Type.READY, 1, 1));
     for (LinkMessage each : local.all()) link.send(each);
     return link.sync();
+  }
+
+  private void lost(long gateway) {
+    pause.onLinkLost(gateway);
   }
 
   /** Processes a message of another gateway. */
@@ -381,7 +407,7 @@ public final class GatewayLinks implements ChangeListener {
     if (type == null) return; // sent by a newer build
     GatewayListener receiver = manager.listener();
     switch (type) {
-      case READY -> manager.onReady(link, message.count() > 1);
+      case READY -> manager.onReady(link, message.count() > 1, message.count() > 2);
       case SUBSCRIPTIONS -> subscriptions.setSubscriptions(
           SubscriptionKind.valueOf(message.text(1)), new ByteString(message.bytes(2)), message.integer(3));
       case PREFIX -> subscriptions.setPrefix(new ByteString(message.bytes(1)), message.integer(2) == 1);
@@ -424,6 +450,11 @@ public final class GatewayLinks implements ChangeListener {
       case REPLICATE -> receiver.onReplicated(message.integer(1) == 1, message.bytes(2), message.bytes(3));
       case CLAIM -> turns.onClaim(message);
       case ASKED -> receiver.onAskedForPrimary(message.text(1));
+      case CACHED -> caches.onCached(message);
+      case CLEARED -> caches.onCleared(message);
+      case PAUSE -> pause.onPause(link.peer, message);
+      case PAUSED -> pause.onConfirmed(link.peer, message.number(1));
+      case UNPAUSE -> pause.onUnpause(message.number(1));
       case SYNC, SYNCED -> {}
     }
   }

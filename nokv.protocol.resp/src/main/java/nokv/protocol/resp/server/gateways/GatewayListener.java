@@ -1,7 +1,9 @@
 package nokv.protocol.resp.server.gateways;
 
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import nokv.protocol.resp.commands.data.ChangeSet;
+import org.jspecify.annotations.Nullable;
 
 /** Receives the writes, messages and settings of other gateways. Called on event loops, so it must not block. */
 public interface GatewayListener {
@@ -52,9 +54,19 @@ public interface GatewayListener {
   /** A client on this host has asked another gateway, as a sentinel, for the primary. */
   void onAskedForPrimary(String host);
 
+  /** Pauses the clients here. Completes when no earlier write can commit any more, or the pause has ended. */
+  CompletionStage<?> onPaused(Pause pause);
+
+  /** Resumes the clients here. */
+  void onUnpaused();
+
+  /** Returns the pause of the clients here; null = none. */
+  @Nullable
+  Pause pause();
+
   /** ACL users were changed. */
   void onUsersChanged();
 
-  /** A link was lost or opened: writes before this call may have been missed. */
+  /** A link was lost, opened or stalled: writes before this call may have been missed. */
   void onInterrupted();
 }

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import nokv.protocol.resp.server.connection.SocketTransport;
 import nokv.protocol.resp.settings.RespOptions;
@@ -53,6 +54,8 @@ final class LinkManager {
     private boolean reporting;
     /** True if it also reports how it changes the size of the data, and can evict keys. */
     private boolean evicts;
+    /** True if it also confirms pauses. */
+    private boolean pauses;
 
     private boolean isLinked() {
       return confirmed && reporting;
@@ -65,6 +68,7 @@ final class LinkManager {
 
   private final Function<GatewayLink, CompletionStage<?>> greeter;
   private final BiConsumer<GatewayLink, LinkMessage> onMessage;
+  private final LongConsumer onLost;
   private final GatewayRegistry registry;
   private final Environment environment;
   private final RespOptions options;
@@ -84,11 +88,15 @@ final class LinkManager {
   private volatile boolean growthComplete = true;
   private volatile boolean closed;
 
-  /** @param greeter sends the first messages over a new outgoing link, and completes when they are confirmed */
+  /**
+   * @param greeter sends the first messages over a new outgoing link, and completes when they are confirmed
+   * @param onLost receives the number of a gateway after a link with it was closed
+   */
   LinkManager(Function<GatewayLink, CompletionStage<?>> greeter, BiConsumer<GatewayLink, LinkMessage> onMessage,
-      GatewayRegistry registry, Environment environment, RespOptions options, boolean shared) {
+      LongConsumer onLost, GatewayRegistry registry, Environment environment, RespOptions options, boolean shared) {
     this.greeter = greeter;
     this.onMessage = onMessage;
+    this.onLost = onLost;
     this.registry = registry;
     this.environment = environment;
     this.options = options;
@@ -125,6 +133,33 @@ final class LinkManager {
   /** Returns the gateways with an outgoing link. */
   List<Peer> connected() {
     return connected;
+  }
+
+  void sendToAll(LinkMessage message) {
+    for (Peer peer : connected) if (peer.outgoing instanceof GatewayLink link) link.send(message);
+  }
+
+  /** Sends a message to one gateway, if the link to it is open. */
+  void sendTo(long gateway, LinkMessage message) {
+    for (Peer peer : connected) if (peer.outgoing instanceof GatewayLink link && link.peer == gateway) link.send(message);
+  }
+
+  /** Completes when each connected gateway has processed the messages so far, or is stalled. */
+  CompletionStage<Void> processed() {
+    return onAll(GatewayLink::syncUnlessStalled);
+  }
+
+  /** Completes when a request has completed on all outgoing links. */
+  CompletionStage<Void> onAll(Function<GatewayLink, CompletionStage<?>> request) {
+    var all = new ArrayList<CompletableFuture<?>>();
+    for (Peer peer : connected) {
+      if (peer.outgoing instanceof GatewayLink link) all.add(request.apply(link).toCompletableFuture());
+    }
+    return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+  }
+
+  synchronized boolean confirmsPauses(long gateway) {
+    return peers.get(gateway) instanceof Peer peer && peer.outgoing != null && peer.reporting && peer.pauses;
   }
 
   /** Returns the gateway that evicts keys; null = this one. */
@@ -223,11 +258,12 @@ final class LinkManager {
   }
 
   /** The other gateway has sent READY over a link. */
-  void onReady(GatewayLink link, boolean evicts) {
+  void onReady(GatewayLink link, boolean evicts, boolean pauses) {
     synchronized (this) {
       if (peers.get(link.peer) instanceof Peer peer && peer.incoming == link) {
         peer.reporting = true;
         peer.evicts = evicts;
+        peer.pauses = pauses;
       }
     }
     interrupted();
@@ -254,14 +290,15 @@ final class LinkManager {
       }
       if (peer.outgoing == null && peer.incoming == null && !peer.connecting) peers.remove(link.peer);
     }
+    onLost.accept(link.peer);
     if (closed || !wasLinked) return;
     registry.suspect(link.peer);
     interrupted();
     updateEvents();
   }
 
-  /** Handles a lost or new link, before which writes may have been missed. */
-  private void interrupted() {
+  /** Handles a lost, new or stalled link, before which writes may have been missed. */
+  void interrupted() {
     var _ = update();
     listener().onInterrupted();
   }

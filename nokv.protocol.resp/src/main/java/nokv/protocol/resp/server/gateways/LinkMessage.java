@@ -30,7 +30,10 @@ record LinkMessage(byte[][] words) {
      * keys, SYNCED contains the accesses by the receiver's clients, see {@code AccessSketch}.
      */
     SYNC, SYNCED,
-    /** The sender sends all writes from now on. With 1: also {@link #GREW}, and it can evict keys. */
+    /**
+     * The sender sends all writes from now on. With 1: also {@link #GREW}, and it can evict keys. With a second 1: it
+     * confirms {@link #PAUSE}.
+     */
     READY,
     /** The number of bytes that the sender's commands have added to the data. For the gateway that evicts keys. */
     GREW,
@@ -59,7 +62,17 @@ record LinkMessage(byte[][] words) {
     /** ID, milliseconds, hashes of keys: begins or renews a claim, see {@link KeyTurns}. No hashes = it ends. */
     CLAIM,
     /** The host of a client that has asked the sender, as a sentinel, for the primary. */
-    ASKED;
+    ASKED,
+    /** Name of a cache, identifier, value: an entry for {@link SharedCaches}. */
+    CACHED,
+    /** Name of a cache whose entries were all removed. */
+    CLEARED,
+    /** Version, milliseconds, 1 = only writes, 1 = it is new and requests PAUSED: see {@link SharedPause}. */
+    PAUSE,
+    /** Version: the sender has finished the writes that began before this pause. */
+    PAUSED,
+    /** Version: this pause and all earlier ones have ended. */
+    UNPAUSE;
 
     private final byte[] word = name().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.US_ASCII);
   }
