@@ -38,7 +38,7 @@ final class ClusterCommand extends AbstractNodeCommand {
   private static final String GATEWAY_JVM = "-Xmx1g";
   private static final String ADMIN = "metrics.listen_addr";
   /** The options of a frontend that differ between the processes of one machine. */
-  private static final List<String> OWN_ADDRESSES = List.of("listen_addr", "advertise_addr");
+  private static final List<String> OWN_ADDRESSES = List.of("listen_addr", "advertise_addr", "sentinel_addr");
 
   /** @param addresses by the keys of their options */
   private record Child(String name, Kind kind, String jvmOptions, Map<String, String> addresses,

@@ -235,6 +235,42 @@ final class SentinelTest {
   }
 
   @Test
+  void withAlwaysMasterEveryStoreIsAMasterButSentinelsNameThePrimary() throws IOException {
+    startCluster("always_master", "true");
+    for (int i = 0; i < 2; i++) {
+      assertTrue(call(i, "INFO replication").contains("role:master\r\nconnected_slaves:2"));
+      assertTrue(call(i, "ROLE").contains("master"));
+      assertTrue(call(i, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster").contains(String.valueOf(port(0))));
+    }
+    assertTrue(call(2, "INFO replication").contains("role:slave"), "the default");
+  }
+
+  @Test
+  void theSentinelPortActsOnlyAsASentinel() throws IOException {
+    int[] ports = {FreePorts.free(), FreePorts.free()};
+    for (int i = 0; i < 2; i++) {
+      servers.add(TestServer.gateway(new FakeStore(i), "sentinel_addr", "127.0.0.1:" + ports[i], "requirepass", "pw"));
+    }
+    try (var client = new RawClient(new InetSocketAddress("127.0.0.1", ports[1]));
+        var data = servers.get(1).client()) {
+      assertTrue(client.call("SENTINEL MASTERS").startsWith("-NOAUTH"));
+      assertTrue(client.call("HELLO 2 AUTH default pw").contains("mode\r\n$8\r\nsentinel"));
+      assertTrue(data.call("HELLO 2 AUTH default pw").contains("standalone"));
+      data.call("CLIENT PAUSE 600000 ALL");
+      String info = client.call("INFO");
+      assertTrue(info.contains("redis_mode:sentinel") && info.contains("master0:") && !info.contains("role:"), info);
+      assertEquals("*2\r\n$8\r\nsentinel\r\n*1\r\n$8\r\nmymaster\r\n", client.call("ROLE"));
+      assertTrue(client.call("SET k v").startsWith("-ERR unknown command 'set'"));
+      assertTrue(client.call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster").endsWith(port(0) + "\r\n"));
+      Await.until("the other Sentinel port is listed",
+          () -> client.call("SENTINEL SENTINELS mymaster").contains("\n" + ports[0] + "\r"));
+      client.call("SUBSCRIBE +switch-master");
+      new FakePrimary(0).handOver();
+      assertTrue(client.reply().endsWith(port(1) + "\r\n"));
+    }
+  }
+
+  @Test
   void aPrimaryThatIsCutOffClosesAClientWhoseCommandCannotFinish() throws IOException {
     var cut = new AtomicBoolean();
     servers.add(TestServer.gateway(new InterceptedStore(new FakeStore(0), (target, method, family, key) -> {

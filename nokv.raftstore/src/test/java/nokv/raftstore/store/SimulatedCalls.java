@@ -47,7 +47,7 @@ public final class SimulatedCalls {
 
   public static Channel listen(SocketTransport transport, String source, FileDescriptorLimit descriptors,
       ConnectionContext context) {
-    return LOOP.get().sockets.listen(LOOP.get(), () -> new Connection(context));
+    return LOOP.get().sockets.listen(LOOP.get(), () -> new Connection(context, false));
   }
 
   public static Class<?> clientChannel(SocketTransport transport) {

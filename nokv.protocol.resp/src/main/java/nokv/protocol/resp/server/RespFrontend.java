@@ -121,6 +121,8 @@ public final class RespFrontend implements ProtocolFrontend {
   private final SocketTransport sockets;
   /** Null = this server only imports data. */
   private final @Nullable Channel listening;
+  /** Null = there is no Sentinel port. */
+  private final @Nullable Channel sentinel;
   private final Timer.Cancellable certificateRenewal;
   private final PeriodicTask idleClients;
   private final ScriptWatchdog scriptWatchdog;
@@ -171,11 +173,14 @@ public final class RespFrontend implements ProtocolFrontend {
     this.sockets = SocketTransport.open(options.ioThreads());
     if (standby == null) replication.resume();
     else beginAsStandby(standby);
-    this.listening = listens ? sockets.listen(config.source(), clients.descriptors, newConnectionContext()) : null;
+    ConnectionContext connections = newConnectionContext();
+    this.listening = listens ? sockets.listen(config.source(), clients.descriptors, connections) : null;
+    this.sentinel = listens ? sockets.listenAsSentinel(config.source(), clients.descriptors, connections) : null;
     // A gateway knows its role only after some reads. Clients wait for those, unless the cluster does not answer.
     if (!acl.loaded().toCompletableFuture().isDone()) acceptClients();
     startBackgroundWork(config);
     acceptClients();
+    if (sentinel != null) sentinel.config().setAutoRead(true);
     this.certificateRenewal = options.tlsOptions().watch(environment);
     this.scriptWatchdog = new ScriptWatchdog(execution.scripts, gateways.ownStore(), environment);
     this.idleClients = IdleClientReaper.start(clients.connections, clients.memory, clients.descriptors,
@@ -308,7 +313,7 @@ public final class RespFrontend implements ProtocolFrontend {
   private void startBackgroundWork(NodeConfig config) {
     var remote = new RemoteChanges(components, acl, execution.evictor);
     links.announceEvents(clients.settings::ownKeyspaceEvents);
-    links.start(remote, sockets);
+    links.start(remote, sockets, sentinel == null ? 0 : ((InetSocketAddress) sentinel.localAddress()).getPort());
     gateways.onRead(gatewayModules::check);
     gateways.onRenewal(gatewayModules::addTo);
     gateways.start(listening == null ? null : listening.localAddress());
@@ -421,6 +426,7 @@ public final class RespFrontend implements ProtocolFrontend {
   public void close() {
     gateways.close();
     if (listening != null) listening.close().awaitUninterruptibly();
+    if (sentinel != null) sentinel.close().awaitUninterruptibly();
     acl.close();
     certificateRenewal.cancel();
     execution.pause.close();

@@ -16,7 +16,7 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
     long outputLimitBytes, Duration idleTimeout, Duration closeTimeout, String password, List<String> users,
     String keyEvents, long maxMemoryBytes, String maxMemoryPolicy, ClusterMode cluster, String advertisedAddress,
     String primaryUser, String primaryPassword, TlsOptions tlsOptions, boolean encryptsReplication,
-    String masterName) {
+    String masterName, boolean alwaysMaster, String sentinelAddress) {
   public static final String DEFAULT_MASTER_NAME = "mymaster";
   public static final List<Option> DECLARED = Stream.concat(Stream.of(
       Option.of("listen_addr", Option.Type.ADDRESS, "127.0.0.1:6380",
@@ -70,7 +70,7 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
           .asSecret(),
       Option.of("notify_keyspace_events", Option.Type.TEXT, "",
           "Keyspace events that are published to subscribers, in Redis's letters, such as `KEA` or `Ex`; none without "
-              + "`K` or `E`. CONFIG SET changes it until the server stops."),
+              + "`K` or `E`. CONFIG SET changes it until the server stops, in a cluster until all gateways have."),
       Option.of("maxmemory", Option.Type.SIZE, "0B",
           "Maximum size of all Redis data: the bytes of keys, elements and values, in memory or on disk. 0B = "
               + "no limit. Beyond it, keys are evicted or commands that add data are refused, see `maxmemory_policy`. "
@@ -93,6 +93,14 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       Option.of("master_name", Option.Type.TEXT, DEFAULT_MASTER_NAME,
           "Name that SENTINEL MASTERS always lists. Set it to the one that your Sentinel clients use: some, such as "
               + "redis-py, look for it there. Other names are answered too."),
+      Option.of("always_master", Option.Type.BOOLEAN, "false",
+          "INFO and ROLE report `master` at every store of a cluster, not only at the primary. Set it if clients reach "
+              + "the stores through one address: some, such as StackExchange.Redis, do not write to a replica. A "
+              + "standby, and a cluster that follows a Redis, still report `slave`."),
+      Option.of("sentinel_addr", Option.Type.ADDRESS, "",
+          "A second address, such as `0.0.0.0:26379`, at which this server acts only as a Redis Sentinel, with the "
+              + "same users and TLS. Unset = none; `listen_addr` answers SENTINEL too. Set it for clients that demand "
+              + "`redis_mode:sentinel`, such as StackExchange.Redis."),
       Option.of("masteruser", Option.Type.TEXT, "",
           "User as which this server logs in to the Redis that it follows with REPLICAOF. Unset = `default`."),
       Option.of("masterauth", Option.Type.TEXT, "",
@@ -114,7 +122,8 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
         options.duration("idle_timeout"), options.duration("close_timeout"), optional(options, "requirepass"),
         readUsers(options), keyEvents(options), options.size("maxmemory"), options.text("maxmemory_policy"),
         ClusterMode.of(options.text("cluster")), optional(options, "advertise_addr"), optional(options, "masteruser"),
-        optional(options, "masterauth"), new TlsOptions(options), options.bool("tls_replication"), masterName(options));
+        optional(options, "masterauth"), new TlsOptions(options), options.bool("tls_replication"), masterName(options),
+        options.bool("always_master"), optional(options, "sentinel_addr"));
   }
 
   private static String optional(Options options, String name) {

@@ -176,6 +176,8 @@ public final class ServerSettings {
   private volatile @Nullable StandbyStore standby;
   /** True if other gateways write to the store too; false on a node, whose store is in its process. */
   public final boolean sharedStore;
+  /** The option {@code resp.always_master}. */
+  public final boolean alwaysMaster;
   private final ClusterMode clusterMode;
   private final boolean clusterNode;
   private volatile boolean loading;
@@ -190,6 +192,7 @@ public final class ServerSettings {
    */
   public ServerSettings(RespOptions options, long maxClients, boolean sharedStore) {
     this.sharedStore = sharedStore;
+    this.alwaysMaster = options.alwaysMaster();
     this.clusterMode = options.cluster().on(sharedStore);
     this.clusterNode = sharedStore && clusterMode == ClusterMode.YES;
     Map<String, String> own = new HashMap<>(Map.of("port", String.valueOf(options.port()), "bind", options.host(),

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SharedCache {
   /** Memory of an entry besides its value, also as a message to another gateway. */
-  private static final int ENTRY_BYTES = 224;
+  private static final long ENTRY_BYTES = 224;
 
   private final long maxBytes;
   private final BiFunction<String, byte[], @Nullable CompletionStage<?>> sendEntry;

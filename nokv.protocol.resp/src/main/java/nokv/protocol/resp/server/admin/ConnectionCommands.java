@@ -121,13 +121,14 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     session.resp3 = resp3;
     ReplyWriter reply = call.reply();
     reply.setResp3(resp3);
-    reply.map(7);
+    boolean sentinel = session.connection.atSentinelPort;
+    reply.map(sentinel ? 6 : 7);
     reply.field("server").bulk("redis");
     reply.field("version").bulk(CommandTable.REDIS_VERSION);
     reply.field("proto").integer(resp3 ? 3 : 2);
     reply.field("id").integer(session.id);
-    reply.field("mode").bulk(call.context.settings().clusterMode().redisName());
-    reply.field("role").bulk(call.context.settings().isReplica() ? "replica" : "master");
+    reply.field("mode").bulk(sentinel ? "sentinel" : call.context.settings().clusterMode().redisName());
+    if (!sentinel) reply.field("role").bulk(call.context.settings().isReplica() ? "replica" : "master");
     reply.bulk("modules");
     ModuleCommands.list(call);
   }

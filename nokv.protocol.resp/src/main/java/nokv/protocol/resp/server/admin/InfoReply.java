@@ -16,6 +16,7 @@ import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.script.ScriptUsage;
 import nokv.protocol.resp.server.ServerComponents;
+import nokv.protocol.resp.server.connection.SentinelPort;
 import nokv.protocol.resp.server.statistics.CommandStats;
 import nokv.protocol.resp.server.statistics.KeyCountCache;
 import nokv.protocol.resp.server.statistics.LoadSampler;
@@ -33,6 +34,7 @@ final class InfoReply {
   private static final Set<String> DEFAULT = Set.of("server", "clients", "memory", "persistence", "stats",
       "replication", "cpu", "modules", "errorstats", "cluster",
       "keyspace");
+  private static final Set<String> OF_SENTINEL = Set.of("server", "clients", "stats", "cpu", "sentinel");
   /** A monitor needs its reply most when the cluster does not answer. */
   private static final Duration READ_LIMIT = Duration.ofSeconds(1);
   private final ServerComponents server;
@@ -80,6 +82,10 @@ final class InfoReply {
     boolean all = sections.contains("all") || sections.contains("everything");
     if (all && server.gateways().primary() != null) sections.add("sentinel");
     if (call.count() == 1) sections.addAll(DEFAULT);
+    if (SentinelPort.serves(call)) {
+      if (sections.containsAll(DEFAULT)) sections.add("sentinel");
+      sections.retainAll(OF_SENTINEL);
+    }
     var page = new InfoReply(server, call, sections);
     page.write();
     return page.text.toString();
@@ -114,7 +120,7 @@ final class InfoReply {
     long up = (now - server.startedMillis()) / 1000;
     long process = ProcessHandle.current().pid();
     field("redis_version", CommandTable.REDIS_VERSION);
-    field("redis_mode", settings.clusterMode().redisName());
+    field("redis_mode", SentinelPort.serves(call) ? "sentinel" : settings.clusterMode().redisName());
     field("nokv_version", BuildVersion.VERSION);
     field("nokv_commit", BuildVersion.COMMIT);
     field("os", System.getProperty("os.name") + " " + System.getProperty("os.version") + " "
@@ -260,7 +266,7 @@ final class InfoReply {
   private void replication() {
     // Proxies choose the server for writes by its role.
     if (!settings.isStandby()) {
-      new Roles(server.replication(), server.gateways()).info().forEach(this::field);
+      new Roles(server.replication(), server.gateways(), settings.alwaysMaster).info().forEach(this::field);
       return;
     }
     server.replication().info().forEach((name, value) -> field(name, name.equals("role") ? "slave" : value));

@@ -16,8 +16,10 @@ import nokv.spi.health.StoreHealth;
 /**
  * ROLE and INFO replication. If the cluster has a primary, they show the other stores as its replicas, unless it
  * follows a Redis itself. Offsets count log entries, except while a Redis follows this gateway and compares its own.
+ *
+ * @param alwaysMaster true if each gateway shows itself as the master of the others
  */
-record Roles(Replication replication, GatewayRegistry gateways) {
+record Roles(Replication replication, GatewayRegistry gateways, boolean alwaysMaster) {
   private static final Pattern ONLINE = Pattern.compile("ip=(.*),port=(\\d+),state=online,offset=(-?\\d+),.*");
 
   Map<String, Object> info() {
@@ -31,12 +33,12 @@ record Roles(Replication replication, GatewayRegistry gateways) {
         ? bytes.longValue()
         : health.cluster().committedEntries();
     boolean deposed = gateways.isDeposed();
-    if (primary.hasAddressOf(gateways.self()) && !deposed) {
+    if (alwaysMaster || primary.hasAddressOf(gateways.self()) && !deposed) {
       int count = ((Number) own.getOrDefault("connected_slaves", 0)).intValue();
       fields.put("role", "master");
       fields.put("connected_slaves", count);
       for (int i = 0; i < count; i++) fields.put("slave" + i, own.getOrDefault("slave" + i, ""));
-      for (Gateway each : followers(primary, health)) {
+      for (Gateway each : followers(gateways.self(), health)) {
         long lagSeconds = health.storeOf(each) instanceof StoreHealth store ? store.lagMillis() / 1000 : 0;
         fields.put("slave" + count++, "ip=" + each.host() + ",port=" + each.port() + ",state=online,offset="
             + health.offset(each, offset) + ",lag=" + lagSeconds);

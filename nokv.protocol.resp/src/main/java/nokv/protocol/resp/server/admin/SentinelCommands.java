@@ -14,6 +14,7 @@ import nokv.protocol.resp.commands.call.HelpReply;
 import nokv.protocol.resp.server.ServerComponents;
 import nokv.protocol.resp.server.connection.Connection;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.protocol.resp.server.connection.SentinelPort;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.connection.SubscriptionKind;
 import nokv.protocol.resp.server.gateways.Gateway;
@@ -241,12 +242,18 @@ final class SentinelCommands {
   }
 
   void sentinels(Call call) {
-    List<Gateway> others = gateways.except(gateways.self());
+    var others = new LinkedHashMap<Gateway, Integer>();
+    for (Gateway each : gateways.except(gateways.self())) {
+      int port = SentinelPort.serves(call) ? server.links().sentinelPortOf(each) : each.port();
+      if (port != 0) others.put(each, port);
+    }
     call.reply().array(others.size());
     GatewayHealth health = gateways.health();
-    for (Gateway each : others) {
-      write(call, fields(each.nodeId(), each, health, health.isDown(each) ? "s_down,sentinel" : "sentinel"));
-    }
+    others.forEach((each, port) -> {
+      var fields = fields(each.nodeId(), each, health, health.isDown(each) ? "s_down,sentinel" : "sentinel");
+      fields.put("port", port);
+      write(call, fields);
+    });
   }
 
   private static Map<String, Object> fields(String name, Gateway gateway, GatewayHealth health, String flags) {

@@ -13,6 +13,7 @@ import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.server.ServerComponents;
+import nokv.protocol.resp.server.connection.SentinelPort;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
 import nokv.protocol.resp.settings.ServerSettings;
@@ -161,8 +162,15 @@ record ServerCommands(ServerComponents server) {
   }
 
   private void role(Call call) {
+    if (SentinelPort.serves(call)) {
+      call.reply().array(2);
+      call.reply().bulk("sentinel");
+      call.reply().array(1);
+      call.reply().bulk(server.gateways().masterName());
+      return;
+    }
     if (!call.context.settings().isStandby()) {
-      new Roles(server.replication(), server.gateways()).role(call.reply());
+      new Roles(server.replication(), server.gateways(), call.context.settings().alwaysMaster).role(call.reply());
       return;
     }
     // The address of the source's Redis front is not known here.

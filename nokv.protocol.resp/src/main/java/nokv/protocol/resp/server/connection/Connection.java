@@ -61,6 +61,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   final RequestReader reader;
   final PipelineDispatcher dispatcher;
   final PushQueue pushes;
+  /** True if the client has connected to the {@link SentinelPort}. */
+  public final boolean atSentinelPort;
   private final ConnectionContext server;
   private final ReplyWriter.Memory replyMemory;
   private @Nullable ChannelHandlerContext channelContext;
@@ -82,7 +84,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   /** The blocked request of this connection. */
   public volatile @Nullable BlockedRequest blockedRequest;
 
-  public Connection(ConnectionContext server) {
+  public Connection(ConnectionContext server, boolean atSentinelPort) {
+    this.atSentinelPort = atSentinelPort;
     this.server = server;
     this.memoryUsage = server.memory().new ClientUsage();
     this.replyMemory = server.memory()::reserveForReply;
@@ -132,7 +135,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     }
     session = new Session(this, server.connections().nextClientId(), server.acl(), server.clock(),
         addressText(ctx.channel().remoteAddress()), addressText(ctx.channel().localAddress()));
-    session.cameBySentinel = server.connections().sentinelClients.isExpected(session.host(), server.clock().nanos());
+    session.cameBySentinel = !atSentinelPort
+        && server.connections().sentinelClients.isExpected(session.host(), server.clock().nanos());
   }
 
   private static String addressText(SocketAddress address) {

@@ -69,6 +69,20 @@ public record SocketTransport(EventLoopGroup loops, Class<? extends ServerSocket
    * @throws ConfigException if the address cannot be bound; the event loops are stopped then
    */
   public Channel listen(String source, FileDescriptorLimit descriptors, ConnectionContext context) {
+    return listen(source, descriptors, context, context.options().host(), context.options().port(), false);
+  }
+
+  /** Like {@link #listen}, for {@code resp.sentinel_addr}. Returns null if that is unset. */
+  public @Nullable Channel listenAsSentinel(String source, FileDescriptorLimit descriptors, ConnectionContext context) {
+    String address = context.options().sentinelAddress();
+    if (address.isEmpty()) return null;
+    int colon = address.lastIndexOf(':');
+    int port = Integer.parseInt(address.substring(colon + 1));
+    return listen(source, descriptors, context, address.substring(0, colon), port, true);
+  }
+
+  private Channel listen(String source, FileDescriptorLimit descriptors, ConnectionContext context, String host,
+      int port, boolean sentinel) {
     RespOptions options = context.options();
     var handshakes = new ConcurrentHashMap<EventLoop, HandshakeQueue>();
     var bootstrap = new ServerBootstrap().group(loops).channel(channel)
@@ -89,15 +103,17 @@ public record SocketTransport(EventLoopGroup loops, Class<? extends ServerSocket
                   loop -> new HandshakeQueue(loop, context.clock()));
               accepted.pipeline().addLast(queue.newGate(), handler);
             }
-            accepted.pipeline().addLast(new Connection(context));
+            accepted.pipeline().addLast(new Connection(context, sentinel));
           }
         });
-    var bound = bootstrap.bind(new InetSocketAddress(options.host(), options.port())).awaitUninterruptibly();
+    var bound = bootstrap.bind(new InetSocketAddress(host, port)).awaitUninterruptibly();
     if (!bound.isSuccess()) {
       var _ = loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
-      throw new ConfigException(source + ": resp.listen_addr " + options.host() + ":" + options.port()
-          + " cannot be bound: " + bound.cause().getMessage()
-          + "; stop the process that uses it, or choose another address", bound.cause());
+      throw new ConfigException(
+          source + (sentinel ? ": resp.sentinel_addr " : ": resp.listen_addr ") + host + ":" + port
+              + " cannot be bound: " + bound.cause().getMessage()
+              + "; stop the process that uses it, or choose another address",
+          bound.cause());
     }
     return bound.channel();
   }

@@ -61,7 +61,7 @@ public final class ClientPause {
 
   /** Holds the pipeline and returns true if one of its commands is paused. Otherwise it must be executed. */
   boolean hold(Pipeline pipeline) {
-    if (passes(pipeline)) return false;
+    if (passes(pipeline) || pipeline.connection.atSentinelPort) return false;
     synchronized (this) {
       if (passes(pipeline) || pipeline.requests.stream().skip(pipeline.next).noneMatch(this::isPaused)) return false;
       if (!closed) return heldPipelines.add(pipeline);

@@ -21,6 +21,7 @@ import nokv.protocol.resp.commands.module.ServerCall;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.server.connection.Connection;
 import nokv.protocol.resp.server.connection.RequestFactory;
+import nokv.protocol.resp.server.connection.SentinelPort;
 import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.connection.TrackingOptions;
 import nokv.protocol.resp.server.events.AbsentKeyWatches;
@@ -105,9 +106,10 @@ public final class CommandPreprocessor implements RequestFactory {
     if (command == null && isHttp(args[0])) return refuseHttp(connection);
     try {
       command = commands.requireValid(command, args);
+      if (connection.atSentinelPort) SentinelPort.check(command);
       acl.checkCommand(session, command, args);
       RedisError busy = scripts.busyError();
-      if (busy != null && !command.has(Flag.ALLOW_BUSY)) throw busy;
+      if (busy != null && !connection.atSentinelPort && !command.has(Flag.ALLOW_BUSY)) throw busy;
       if (session.inMulti && command.has(Flag.WATCHES))
         return countAndRefuse("ERR WATCH inside MULTI is not allowed");
       if (command.has(Flag.DENYOOM)

@@ -39,7 +39,8 @@ final class WriteGate {
   }
 
   private void reportIfEmpty() {
-    if (onEmpty.get() instanceof Runnable action && inside.get() == 0 && onEmpty.compareAndSet(action, null)) action.run();
+    if (onEmpty.get() instanceof Runnable action && inside.get() == 0 && onEmpty.compareAndSet(action, null))
+      action.run();
   }
 
   void open() {

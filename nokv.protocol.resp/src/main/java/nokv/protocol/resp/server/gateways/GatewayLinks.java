@@ -60,6 +60,7 @@ public final class GatewayLinks implements ChangeListener {
   private final KeyTurns turns;
   private final SharedCaches caches;
   private final SharedPause pause;
+  private volatile int sentinelPort;
   /** The fields below are guarded by this object. */
   private final LocalSubscriptions local = new LocalSubscriptions();
   private CompletionStage<Void> confirmation = CONFIRMED;
@@ -84,8 +85,18 @@ public final class GatewayLinks implements ChangeListener {
     return pause;
   }
 
-  /** Opens links to all other gateways, now and whenever one appears. */
-  public void start(GatewayListener listener, SocketTransport transport) {
+  /** Returns the Sentinel port of another gateway; 0 = it has none, or is not linked. */
+  public int sentinelPortOf(Gateway other) {
+    return manager.sentinelPortOf(other.instance());
+  }
+
+  /**
+   * Opens links to all other gateways, now and whenever one appears.
+   *
+   * @param ownSentinelPort 0 = none
+   */
+  public void start(GatewayListener listener, SocketTransport transport, int ownSentinelPort) {
+    sentinelPort = ownSentinelPort;
     manager.start(listener, transport);
   }
 
@@ -390,7 +401,7 @@ public final class GatewayLinks implements ChangeListener {
     pause.greet(link);
     caches.greet(link);
     // All writes from now on are sent
-    link.send(LinkMessage.of(LinkMessage.Type.READY, 1, 1));
+    link.send(LinkMessage.of(LinkMessage.Type.READY, 1, 1, sentinelPort));
     for (LinkMessage each : local.all()) link.send(each);
     return link.sync();
   }
@@ -407,7 +418,7 @@ public final class GatewayLinks implements ChangeListener {
     if (type == null) return; // sent by a newer build
     GatewayListener receiver = manager.listener();
     switch (type) {
-      case READY -> manager.onReady(link, message.count() > 1, message.count() > 2);
+      case READY -> manager.onReady(link, message);
       case SUBSCRIPTIONS -> subscriptions.setSubscriptions(
           SubscriptionKind.valueOf(message.text(1)), new ByteString(message.bytes(2)), message.integer(3));
       case PREFIX -> subscriptions.setPrefix(new ByteString(message.bytes(1)), message.integer(2) == 1);

@@ -56,6 +56,8 @@ final class LinkManager {
     private boolean evicts;
     /** True if it also confirms pauses. */
     private boolean pauses;
+    /** 0 = none. */
+    private int sentinelPort;
 
     private boolean isLinked() {
       return confirmed && reporting;
@@ -141,7 +143,8 @@ final class LinkManager {
 
   /** Sends a message to one gateway, if the link to it is open. */
   void sendTo(long gateway, LinkMessage message) {
-    for (Peer peer : connected) if (peer.outgoing instanceof GatewayLink link && link.peer == gateway) link.send(message);
+    for (Peer peer : connected)
+      if (peer.outgoing instanceof GatewayLink link && link.peer == gateway) link.send(message);
   }
 
   /** Completes when each connected gateway has processed the messages so far, or is stalled. */
@@ -156,6 +159,10 @@ final class LinkManager {
       if (peer.outgoing instanceof GatewayLink link) all.add(request.apply(link).toCompletableFuture());
     }
     return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new));
+  }
+
+  synchronized int sentinelPortOf(long gateway) {
+    return peers.get(gateway) instanceof Peer peer ? peer.sentinelPort : 0;
   }
 
   synchronized boolean confirmsPauses(long gateway) {
@@ -258,12 +265,13 @@ final class LinkManager {
   }
 
   /** The other gateway has sent READY over a link. */
-  void onReady(GatewayLink link, boolean evicts, boolean pauses) {
+  void onReady(GatewayLink link, LinkMessage message) {
     synchronized (this) {
       if (peers.get(link.peer) instanceof Peer peer && peer.incoming == link) {
         peer.reporting = true;
-        peer.evicts = evicts;
-        peer.pauses = pauses;
+        peer.evicts = message.count() > 1;
+        peer.pauses = message.count() > 2;
+        peer.sentinelPort = message.count() > 3 ? message.integer(3) : 0;
       }
     }
     interrupted();

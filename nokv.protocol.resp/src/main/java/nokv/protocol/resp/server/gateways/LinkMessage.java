@@ -32,7 +32,7 @@ record LinkMessage(byte[][] words) {
     SYNC, SYNCED,
     /**
      * The sender sends all writes from now on. With 1: also {@link #GREW}, and it can evict keys. With a second 1: it
-     * confirms {@link #PAUSE}.
+     * confirms {@link #PAUSE}. Then its Sentinel port, or 0.
      */
     READY,
     /** The number of bytes that the sender's commands have added to the data. For the gateway that evicts keys. */

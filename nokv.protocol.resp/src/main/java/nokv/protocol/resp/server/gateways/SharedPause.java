@@ -93,7 +93,8 @@ public final class SharedPause {
   }
 
   void onConfirmed(long gateway, long version) {
-    if (unconfirmed.get(new Request(gateway, version)) instanceof CompletableFuture<Boolean> reply) reply.complete(true);
+    if (unconfirmed.get(new Request(gateway, version)) instanceof CompletableFuture<Boolean> reply)
+      reply.complete(true);
   }
 
   void onLinkLost(long gateway) {
