@@ -63,6 +63,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   final PushQueue pushes;
   /** True if the client has connected to the {@link SentinelPort}. */
   public final boolean atSentinelPort;
+  final long id;
   private final ConnectionContext server;
   private final ReplyWriter.Memory replyMemory;
   private @Nullable ChannelHandlerContext channelContext;
@@ -85,6 +86,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   public volatile @Nullable BlockedRequest blockedRequest;
 
   public Connection(ConnectionContext server, boolean atSentinelPort) {
+    this.id = server.connections().nextClientId();
     this.atSentinelPort = atSentinelPort;
     this.server = server;
     this.memoryUsage = server.memory().new ClientUsage();
@@ -133,7 +135,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
       ctx.writeAndFlush(Unpooled.wrappedBuffer(refusal)).addListener(ChannelFutureListener.CLOSE);
       return;
     }
-    session = new Session(this, server.connections().nextClientId(), server.acl(), server.clock(),
+    session = new Session(this, id, server.acl(), server.clock(),
         addressText(ctx.channel().remoteAddress()), addressText(ctx.channel().localAddress()));
     session.cameBySentinel = !atSentinelPort
         && server.connections().sentinelClients.isExpected(session.host(), server.clock().nanos());

@@ -1,8 +1,9 @@
 package nokv.protocol.resp.server.connection;
 
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import nokv.protocol.resp.server.statistics.ServerMetrics;
@@ -17,7 +18,8 @@ public final class Connections {
   private final ServerSettings settings;
   private final FileDescriptorLimit descriptors;
   private final ServerMetrics metrics;
-  private final Set<Connection> open = ConcurrentHashMap.newKeySet();
+  /** Ordered, so that a simulation visits them alike in each run. */
+  private final Set<Connection> open = new ConcurrentSkipListSet<>(Comparator.comparingLong(each -> each.id));
   private final AtomicLong clientIds = new AtomicLong();
 
   public Connections(ServerSettings settings, FileDescriptorLimit descriptors, ServerMetrics metrics,
@@ -57,7 +59,7 @@ public final class Connections {
     return open.size();
   }
 
-  /** A live view, without order. */
+  /** A live view, ordered by ID. */
   public Collection<Connection> all() {
     return open;
   }
