@@ -1,4 +1,5 @@
 # Sourced by the scripts that run Java: exports JAVA_HOME, the home of a Java 25 or newer, or ends with one line that says what is missing.
+# nokv_version is then its major version.
 # A runtime (JRE) is enough for the distribution. A build sets nokv_tool=javac first and gets a JDK.
 # Order: JAVA_HOME if it is new enough, then the PATH, then where Linux distributions, SDKMAN and macOS install Java.
 

@@ -21,6 +21,8 @@ import nokv.spi.PeriodicTask;
 final class HeapGrowth {
   private static final Duration INTERVAL = Duration.ofSeconds(1);
   private static final String OPTION = "MinHeapFreeRatio";
+  /** The JDK whose collector the start script tunes. */
+  private static final int TUNED_JDK = 25;
 
   private final HotSpotDiagnosticMXBean jvm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
   private final VMOption initial = jvm.getVMOption(OPTION);
@@ -36,10 +38,11 @@ final class HeapGrowth {
   }
 
   /**
-   * Limits the growth until the environment is closed. Does nothing with another collector, or if the user has set the
-   * ratio. Begins after a delay, because finding the beans would slow the start.
+   * Limits the growth until the environment is closed. Does nothing with another collector or JDK, or if the user has
+   * set the ratio. Begins after a delay, because finding the beans would slow the start.
    */
   static void limit(Environment environment) {
+    if (Runtime.version().feature() != TUNED_JDK) return;
     environment.timer().schedule(INTERVAL,
         () -> find().ifPresent(growth -> PeriodicTask.start(environment, "heap growth", INTERVAL, growth::adjust)));
   }

@@ -10,11 +10,13 @@ import java.util.List;
 import nokv.testkit.ManualClock;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnJre;
 
 /**
  * Goal: G1 may grow the heap only for live objects. Method: a JVM that marks only on request prints its ratio after
  * each step. {@code MemoryIT} measures the effect on a server.
  */
+@EnabledOnJre(versions = 25)
 final class HeapGrowthTest {
   @Test
   void theRatioAppliesOnlyWhileObjectsThatSurvivedAMarkingFillTheHeap() throws Exception {

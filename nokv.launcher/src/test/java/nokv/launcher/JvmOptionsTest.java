@@ -17,6 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class JvmOptionsTest {
   @TempDir
   Path home;
+  private String jdk = "25.0.1";
 
   @ParameterizedTest
   @CsvSource({"serve, NOKV_OPTS, '', -XX:+UseG1GC", "serve, NOKV_OPTS, -XX:MaxGCPauseMillis=9, -XX:+UseG1GC",
@@ -28,6 +29,15 @@ final class JvmOptionsTest {
     List<String> options = options(command, variable, value);
     assertEquals(collector, String.join(" ", options.stream().filter(each -> each.matches("-XX:.Use\\w+GC")).toList()));
     assertTrue(options.contains("-XX:-AOTAdapterCaching"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"25.0.1, true", "26, false", "27-ea, false"})
+  void onlyAJdkOnWhichTheTuningWasMeasuredGetsIt(String version, boolean tuned) throws Exception {
+    jdk = version;
+    List<String> options = options("serve", "NOKV_OPTS", "");
+    assertEquals(tuned, options.stream().anyMatch(each -> each.matches("-XX:-?(G1|GCTime|Initiating|Trim).*")));
+    assertTrue(options.contains("-XX:+ExitOnOutOfMemoryError"));
   }
 
   @Test
@@ -43,11 +53,13 @@ final class JvmOptionsTest {
   private List<String> options(String command, String variable, String value) throws Exception {
     Path bin = Files.createDirectories(home.resolve("bin"));
     Files.copy(Path.of("src/main/dist/bin/nokv-launcher"), bin.resolve("nokv-launcher"));
-    Files.writeString(bin.resolve("find-jdk.sh"), "JAVA_HOME=$home");
+    Files.copy(Path.of("../.mvn/find-jdk.sh"), bin.resolve("find-jdk.sh"));
+    Files.writeString(home.resolve("release"), "JAVA_VERSION=\"" + jdk + "\"\n");
     assertTrue(Files.writeString(bin.resolve("java"), "#!/bin/sh\nprintf '%s\\n' \"$@\"").toFile().setExecutable(true));
     Files.writeString(home.resolve("options"), "# mine\n-XX:+UseZGC\n");
     var builder = new ProcessBuilder("/bin/sh", "bin/nokv-launcher", command).directory(home.toFile());
     builder.environment().keySet().retainAll(List.of("PATH"));
+    builder.environment().put("JAVA_HOME", home.toString());
     builder.environment().put("NOKV_AOT", "");
     builder.environment().put(variable, value);
     return Program.run(builder).successfulOutput().lines().toList();
