@@ -7,6 +7,7 @@ import java.util.List;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.api.Snapshot;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.call.KeyAccessLog;
@@ -19,6 +20,7 @@ import nokv.protocol.resp.commands.data.Preparation;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.commands.data.StagedCopy;
+import nokv.protocol.resp.commands.data.StoreView;
 import nokv.protocol.resp.commands.data.SwapCheck;
 import nokv.protocol.resp.commands.string.StringSplitter;
 import nokv.protocol.resp.commands.type.ExpireOption;
@@ -28,6 +30,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
+import nokv.spi.EventLog;
 import org.jspecify.annotations.Nullable;
 
 /** Commands on keys of any type. */
@@ -287,8 +290,20 @@ public final class KeyCommands {
   /** Executes FLUSHDB, or with database -1 FLUSHALL. */
   public static void flush(Call call, int db) {
     if (call.count() > 2 || call.count() == 2 && !call.is(1, "ASYNC") && !call.is(1, "SYNC")) throw RedisError.SYNTAX;
+    long before = currentVersion(call.keys.view);
     DatabaseOperations.flush(call.keys, db);
+    EventLog events = call.context.environment().events();
+    call.changes.afterCommit(() -> events.report(EventLog.Level.INFO, "keys-flushed",
+        (db < 0 ? "FLUSHALL has deleted all keys" : "FLUSHDB has deleted the keys of database " + db)
+            + ". To get them back, restore a later incremental backup with --at " + before));
     call.reply().ok();
+  }
+
+  private static long currentVersion(StoreView view) {
+    if (view.isTransaction()) return view.startVersion();
+    try (Snapshot snapshot = view.store.snapshot()) {
+      return snapshot.timestamp();
+    }
   }
 
   private static void scan(Call call) {
