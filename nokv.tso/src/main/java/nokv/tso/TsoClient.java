@@ -53,6 +53,9 @@ import org.jspecify.annotations.Nullable;
  * TCP detects that only after a quarter of an hour. The client therefore closes such a connection, and the next attempt
  * opens a new one. Pings detect dead connections while there are no requests.
  *
+ * A connection can also lead to the wrong server, if a name was out of date and another store had its former address.
+ * During a long outage, the client therefore replaces old connections, which looks their names up again.
+ *
  * The active server may be unreachable only from here. If an outage lasts longer than a takeover, requests name the
  * servers that gave no answer in the last round, and the others ask them for this client (`RelayedRequest`).
  *
@@ -80,6 +83,8 @@ final class TsoClient implements Oracle {
   /** Attempt timeouts of an outage after which requests are relayed, and until the direct way is tried again. */
   private static final int RELAY_AFTER_TIMEOUTS = 3;
   private static final int RELAY_TIMEOUTS = 20;
+  /** Attempt timeouts after which a stream counts as old. */
+  private static final int OLD_STREAM_TIMEOUTS = 10;
   /** So many addresses fit a request. */
   private static final int MAX_UNREACHABLE = 3;
   private static final int PING_SECONDS = 10;
@@ -159,7 +164,7 @@ final class TsoClient implements Oracle {
 
   /** Creates a channel without proxy support, regardless of {@code https.proxyHost}. */
   private ManagedChannel channel(String address) {
-    return HostResolver.channel(address, credentials, environment.io())
+    return HostResolver.channel(address, credentials, environment.syncs())
         .keepAliveTime(PING_SECONDS, TimeUnit.SECONDS).keepAliveTimeout(PING_TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .disableRetry().directExecutor().offloadExecutor(environment.io()).build();
   }
@@ -314,12 +319,16 @@ final class TsoClient implements Oracle {
     String where;
     List<String> asked;
     TimestampStream abandoned;
+    boolean reconnects;
     synchronized (this) {
       if (number != attempt || inFlight.isEmpty()) return;
       asked = addresses;
       where = asked.get(serverIndex);
       if (failure != Failure.NOT_SERVING && missedInRound.size() < MAX_UNREACHABLE) missedInRound.add(where);
-      abandoned = failure == Failure.NOT_SERVING && stream != null ? idleStreams.put(where, stream) : stream;
+      reconnects = failure == Failure.SILENT || failure == Failure.NOT_SERVING && mayBeWrongServer();
+      abandoned = failure == Failure.NOT_SERVING && !reconnects && stream != null
+          ? idleStreams.put(where, stream)
+          : stream;
       stream = null;
       serverIndex = (serverIndex + 1) % addresses.size();
       moves.inc();
@@ -333,7 +342,7 @@ final class TsoClient implements Oracle {
       else if (!waiting.isEmpty()) sendRequest();
     }
     if (abandoned != null) abandoned.end();
-    if (failure == Failure.SILENT && abandoned != null) abandoned.channel.enterIdle();
+    if (reconnects && abandoned != null) abandoned.channel.enterIdle();
     for (WaitingCaller caller : expired) {
       caller.result.completeExceptionally(
           new UnavailableException(
@@ -341,6 +350,11 @@ final class TsoClient implements Oracle {
                   .toMillis() + " ms from " + String.join(", ", asked)
                   + " (" + where + ": " + why + "); is the timestamp service or a majority of the stores running?"));
     }
+  }
+
+  private boolean mayBeWrongServer() {
+    return stream != null && requestedNanos - stream.openedNanos >= OLD_STREAM_TIMEOUTS * attemptTimeout.toNanos()
+        && requestedNanos - inFlight.getFirst().sinceNanos >= RELAY_AFTER_TIMEOUTS * attemptTimeout.toNanos();
   }
 
   private void pauseBeforeNextRound(long now) {
@@ -368,6 +382,7 @@ final class TsoClient implements Oracle {
   private final class TimestampStream implements ClientResponseObserver<TimestampRequest, TimestampResponse> {
     private final ManagedChannel channel;
     private final ClientCallStreamObserver<TimestampRequest> requests;
+    private final long openedNanos = environment.clock().nanos();
     private volatile long number;
     /** The reason why the stream has ended; null = it is open. */
     private volatile @Nullable String endReason;

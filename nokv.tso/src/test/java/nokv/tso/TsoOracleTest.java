@@ -35,6 +35,7 @@ import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
 import nokv.tso.proto.TimestampRequest;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -367,5 +368,22 @@ final class TsoOracleTest {
     waiting.start();
     Await.until("the server serves", waiting::serving);
     assertTrue(next(client) > 0);
+  }
+
+  /** Only the old connection still leads to the standby, as after a change of its name's address. */
+  @Tag("slow")
+  @Test
+  void aConnectionToAServerThatNeverServesIsReplaced() throws Exception {
+    var standby = new TimestampServer(threads.environment(), clock(), registers, OPTIONS, "standby");
+    var service = new TimestampService("address", "127.0.0.1:0", OPEN, standby, relay());
+    opened.add(new Running(standby, service));
+    try (var link = new FaultyProxy(service.port())) {
+      var client = client(Duration.ofSeconds(1), link.port());
+      Await.Operation<String, RuntimeException> failure = () -> client.next().handle((none, e) -> e.getMessage())
+          .toCompletableFuture().join();
+      Await.result("the standby answers", failure, text -> text.contains("does not serve"));
+      link.refuseNew();
+      Await.result("a new connection", failure, text -> !text.contains("does not serve"));
+    }
   }
 }

@@ -49,7 +49,7 @@ public final class GrpcServer implements AutoCloseable {
     } catch (IOException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new ConfigException(
-          "listen_addr " + listenAddr + " of the store cannot be bound: " + cause.getMessage()
+          "the address " + listenAddr + " of the store cannot be bound: " + cause.getMessage()
               + "; stop the process that uses it, or choose another address",
           e);
     }

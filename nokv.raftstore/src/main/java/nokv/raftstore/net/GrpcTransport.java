@@ -152,7 +152,7 @@ public final class GrpcTransport implements Executor, AutoCloseable {
    * external connections, while the stores of a cluster reach each other directly.
    */
   private NettyChannelBuilder builder(String address, EventLoop loop) {
-    return HostResolver.channel(address, certificates.credentials.channelCredentials(), environment.io())
+    return HostResolver.channel(address, certificates.credentials.channelCredentials(), environment.syncs())
         .eventLoopGroup(loop).channelType(NioSocketChannel.class).directExecutor()
         .offloadExecutor(environment.io()).withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
         .withOption(ChannelOption.TCP_NODELAY, true)

@@ -115,7 +115,7 @@ final class KvService implements BindableService {
 
     private void writeAnswers(List<Answer> frame, long bytes) {
       answers.release(bytes);
-      var out = ResponseFrame.newBuilder();
+      var out = ResponseFrame.newBuilder().setStoreId(receiver.storeId());
       for (var answer : frame) {
         requestBytes -= answer.requestBytes;
         out.addResponses(answer.one);

@@ -413,6 +413,11 @@ final class StoreConnection {
       else latencies.record(lastReceivedNanos - call.startNanos);
       call.answer.complete(one.getResponse());
     }
+    // The name was out of date, and its former address is another store's now. A new connection looks it up again.
+    if (frame.getStoreId() != 0 && frame.getStoreId() != storeId) {
+      onConnectionLost(connectionNumber,
+          Status.UNAVAILABLE.withDescription("store " + frame.getStoreId() + " answers there").asRuntimeException());
+    }
   }
 
   private void tickLater() {

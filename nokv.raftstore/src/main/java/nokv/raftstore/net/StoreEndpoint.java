@@ -42,4 +42,9 @@ public interface StoreEndpoint {
     /** The stream broke before the end of the snapshot: discard it. */
     void aborted();
   }
+
+  /** Returns the id of the store, by which a caller notices that it has reached another one; 0 = not stated. */
+  default long storeId() {
+    return 0;
+  }
 }

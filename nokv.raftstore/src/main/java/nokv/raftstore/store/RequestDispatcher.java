@@ -81,4 +81,9 @@ record RequestDispatcher(long storeId, StoreLoop loop, Network network, StoreGre
   private static Response failure(RegionException error) {
     return Response.newBuilder().setRegionError(error.error()).build();
   }
+
+  @Override
+  public long storeId() {
+    return storeId;
+  }
 }

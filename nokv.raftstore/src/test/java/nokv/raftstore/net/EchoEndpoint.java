@@ -27,6 +27,12 @@ final class EchoEndpoint implements StoreEndpoint {
   final CompletableFuture<Void> aborted = new CompletableFuture<>();
   /** Processes a chunk. */
   volatile Function<SnapshotChunk, CompletionStage<Void>> take = chunk -> CompletableFuture.completedFuture(null);
+  volatile long storeId;
+
+  @Override
+  public long storeId() {
+    return storeId;
+  }
 
   static Request get(String key) {
     return Request.newBuilder()

@@ -32,6 +32,7 @@ import nokv.raftstore.proto.KvGrpc;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Response;
 import nokv.spi.Environment;
+import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
@@ -290,5 +291,24 @@ class GrpcNetworkTest extends LinkedStores<EchoEndpoint> {
     var failure = assertThrows(ConfigException.class,
         () -> new GrpcServer(transport, "127.0.0.1:" + server.port(), store));
     assertTrue(failure.getMessage().contains("cannot be bound"), failure.getMessage());
+  }
+
+  @Test
+  void aConnectionThatHasReachedAnotherStoreLooksForItsOwnAgain() throws Exception {
+    var other = new EchoEndpoint();
+    other.storeId = 2;
+    store.storeId = 1;
+    var addresses = new ConcurrentHashMap<Long, String>();
+    try (var successor = new GrpcServer(transport, "127.0.0.1:0", other);
+        var network = new GrpcNetwork(transport, 3, addresses::get)) {
+      addresses.put(1L, "127.0.0.1:" + successor.port());
+      get(network.call(1, EchoEndpoint.get("a"), LONG));
+      addresses.put(1L, wire.address());
+      Await.until("a message reaches store 1", () -> {
+        network.call(1, EchoEndpoint.get("a"), LONG);
+        network.send(1, message(1));
+        return !store.messages.isEmpty();
+      });
+    }
   }
 }

@@ -34,7 +34,11 @@ public final class HostResolver extends NameResolver {
     this.io = io;
   }
 
-  /** Returns the builder of a direct channel to {@code host:port}, whatever {@code https.proxyHost} says. */
+  /**
+   * Returns the builder of a direct channel to {@code host:port}, whatever {@code https.proxyHost} says.
+   *
+   * @param io runs the lookups; on a virtual thread, a silent name server would hold the carrier for seconds
+   */
   @SuppressWarnings("deprecation") // The other way is a registry for the whole JVM.
   public static NettyChannelBuilder channel(String address, ChannelCredentials credentials, Executor io) {
     return NettyChannelBuilder.forTarget("host:///peer", credentials).nameResolverFactory(new Factory() {
@@ -80,8 +84,8 @@ public final class HostResolver extends NameResolver {
           Arrays.stream(InetAddress.getAllByName(colon < 0 ? address : address.substring(0, colon)))
               .map(host -> new EquivalentAddressGroup(new InetSocketAddress(host, port))).toList()));
     } catch (UnknownHostException | IllegalArgumentException e) {
-      result.setAddressesOrError(
-          StatusOr.fromStatus(Status.UNAVAILABLE.withDescription("cannot resolve " + address).withCause(e)));
+      // Without the cause: gRPC logs the status, with its stack trace.
+      result.setAddressesOrError(StatusOr.fromStatus(Status.UNAVAILABLE.withDescription("cannot resolve " + address)));
     }
     resolving.set(false);
     if (listener instanceof Listener2 waiting) waiting.onResult(result.build());

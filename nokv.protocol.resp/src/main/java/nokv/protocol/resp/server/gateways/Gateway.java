@@ -41,15 +41,16 @@ public record Gateway(long instance, String host, int port, String linkHost, int
 
   /** Returns the address of this machine on the network of the stores. */
   private static String localHost(Topology topology) {
-    if (topology.embedded()) return InetAddress.getLoopbackAddress().getHostAddress();
-    String store = topology.stores().getFirst().addr();
-    // Connecting a datagram socket sends nothing; it selects the route and with it the local address.
-    try (var socket = new DatagramSocket()) {
-      socket.connect(new InetSocketAddress(hostOf(store), portOf(store)));
-      return socket.getLocalAddress().getHostAddress();
-    } catch (SocketException | IllegalArgumentException | java.io.UncheckedIOException e) {
-      return InetAddress.getLoopbackAddress().getHostAddress();
+    for (Topology.Store store : topology.stores()) {
+      // Connecting a datagram socket sends nothing; it selects the route and with it the local address.
+      try (var socket = new DatagramSocket()) {
+        socket.connect(new InetSocketAddress(hostOf(store.addr()), portOf(store.addr())));
+        return socket.getLocalAddress().getHostAddress();
+      } catch (SocketException | IllegalArgumentException | java.io.UncheckedIOException e) {
+        // The name of a store that is down or new may not resolve.
+      }
     }
+    return InetAddress.getLoopbackAddress().getHostAddress();
   }
 
   static Gateway of(long instance, String address, String linkAddress) {
