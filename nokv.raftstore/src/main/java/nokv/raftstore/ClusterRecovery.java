@@ -66,7 +66,7 @@ public final class ClusterRecovery {
       }
       if (config.topology().embedded()) {
         throw new ConfigException(config.source()
-            + ": lists no stores; set --config FILE to the config of the cluster to which " + directory
+            + ": lists no stores; give the --members or --config of the cluster to which " + directory
             + " belongs");
       }
       if (store == null) {

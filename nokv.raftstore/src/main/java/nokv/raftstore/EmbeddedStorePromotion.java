@@ -9,6 +9,7 @@ import nokv.api.ConfigException;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
+import nokv.raftstore.proto.Region;
 import nokv.raftstore.store.Bootstrap;
 import nokv.raftstore.store.RegionState;
 import nokv.raftstore.store.SafePoint;
@@ -35,17 +36,18 @@ import nokv.spi.txn.Stages;
  *   processes, whose clocks may lag.
  *
  * The store starts as the only peer of its regions, so it forms the majority on its own; other peers receive everything
- * as a snapshot. The config file must therefore list no other peers yet: a store that is listed as a peer starts with
- * an empty region.
+ * as a snapshot. The topology may list two other peers, as that of --members does: their stores cannot start the region
+ * without this store's answer, which makes them join as new ones (see StoreIdentities). More of them could.
  */
 /** Turns the directory of an embedded store into the first replica of a cluster. */
 public final class EmbeddedStorePromotion {
   /** Register with the newest version of a directory at its promotion; 0 if none was promoted. */
   static final String NEWEST_VERSION_REGISTER = "promoted.newest_version";
+  private static final int MAX_LISTED_PEERS = 3;
 
   static final List<Command> COMMANDS = List.of(new Command("promote",
       "Turns the directory of a stopped embedded store "
-          + "into the first replica of a cluster, as the store --store-id of --config.",
+          + "into the first replica of a cluster, as the store --store-id of --members or --config.",
       false,
       List.of(), context -> run(context.node(),
           Node.assemble(context.node(), context.environment(), context.plugins())))
@@ -78,17 +80,18 @@ public final class EmbeddedStorePromotion {
   private static long check(NodeConfig config) {
     Long store = config.storeId();
     if (config.topology().embedded()) {
-      throw new ConfigException(config.source() + ": lists no stores; set --config FILE to the config of the cluster");
+      throw new ConfigException(config.source() + ": lists no stores; name the cluster with --members or --config");
     }
     if (store == null) {
       throw new ConfigException("--store-id is missing, expected one of "
           + config.topology().stores().stream().map(Topology.Store::storeId).toList());
     }
     for (Topology.Region region : config.topology().regions()) {
-      if (region.peers().size() == 1 && region.peers().getFirst().storeId() == store) continue;
-      throw new ConfigException(config.source() + ": region " + region.id() + " lists peers on "
-          + region.peers().stream().map(Topology.Peer::storeId).toList() + ", expected one, on store " + store
-          + ", which has all the data at first; with raft.replicas = 3 the cluster adds the other peers itself");
+      List<Long> stores = region.peers().stream().map(Topology.Peer::storeId).toList();
+      if (region.peers().size() <= MAX_LISTED_PEERS && stores.contains(store)) continue;
+      throw new ConfigException(config.source() + ": region " + region.id() + " starts on the stores " + stores
+          + ", expected at most three, including --store-id " + store
+          + ", which has all the data at first; the cluster adds further peers itself, up to raft.replicas");
     }
     return store;
   }
@@ -110,13 +113,23 @@ public final class EmbeddedStorePromotion {
     long store = check(config);
     requireEmbedded(engine, config, store);
     long newest = engine.maxVersion();
-    var states = Bootstrap.initialStates(config, store);
+    var states = Bootstrap.initialStates(config, store).stream().map(EmbeddedStorePromotion::alone).toList();
     return new SafePoint(engine).raise(oldestKept(engine)).thenCompose(raised -> {
       var batch = new EngineBatch();
       states.forEach(state -> state.addTo(batch));
       batch.add(RegisterActions.initialEntry(NEWEST_VERSION_REGISTER, newest));
       return engine.writeAsync(batch);
     }).thenCompose(written -> engine.flush()).thenApply(durable -> states.size());
+  }
+
+  /** Removes the other peers. The epoch grows, so that clients replace the region that they have from the topology. */
+  private static RegionState alone(RegionState state) {
+    Region listed = state.region();
+    var region = listed.toBuilder().clearPeers();
+    listed.getPeersList().stream().filter(peer -> peer.getPeerId() == state.peerId()).forEach(region::addPeers);
+    region.setEpoch(
+        listed.getEpoch().toBuilder().setConfVersion(listed.getEpoch().getConfVersion() + listed.getPeersCount() - 1));
+    return RegionState.initial(region.build(), state.peerId());
   }
 
   /** Returns the version from which the embedded store has kept all others: its feeds continue in the cluster. */

@@ -29,7 +29,7 @@ final class RegionCommands {
   private static final Option REGION = Option.of("region", Option.Type.INTEGER, "",
       "The region's id, as shown by the command regions.");
   private static final Option STORE = Option.of("store", Option.Type.INTEGER, "",
-      "The store's id, as in the config file.");
+      "The store's id, as `store list` shows it.");
   static final Option FROM_KEY = Option.of("key", Option.Type.TEXT, "",
       "Begin with the region that contains this key: text, hex:… or base64:….");
   private static final Option LIMIT = Option.of("limit", Option.Type.INTEGER, "0",
@@ -97,7 +97,7 @@ final class RegionCommands {
       Function<RaftReplicator, Map<String, Object>> action) {
     if (context.node().topology().embedded()) {
       throw new ConfigException(context.node().source()
-          + ": lists no stores; set --config FILE to the config of the cluster");
+          + ": lists no stores; name the cluster with --members or --config");
     }
     if (context.node().storeId() != null) {
       throw new ConfigException(

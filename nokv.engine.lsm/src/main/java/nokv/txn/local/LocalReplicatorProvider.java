@@ -85,7 +85,8 @@ public final class LocalReplicatorProvider implements ReplicatorProvider {
     }
     throw new ConfigException(directory + " holds a store of a cluster, not an embedded store. Start it with: "
         + "nokv-launcher serve --workdir " + directory
-        + " --store-id N --config FILE. If the other stores are lost, nokv-launcher recover turns it into a new "
+        + " --store-id N and the cluster's --members or --config. If the other stores are lost, "
+        + "nokv-launcher recover turns it into a new "
         + "cluster, and nokv-launcher export exports its data");
   }
 

@@ -75,10 +75,11 @@ final class StoreRegistry {
 
   /**
    * Returns true if a report comes from a store of this cluster that was not removed. A store whose directory is
-   * recorded and that sends no identity was put back to an earlier release, and must not receive peers.
+   * recorded and that sends no identity was put back to an earlier release, and must not receive peers. A process
+   * with another directory is not the store before it has answered at the store's address.
    */
   boolean accepts(StoreReport report) {
-    if (!report.hasIdentity() && identities.hasRecord(report.getStoreId())) return false;
+    if (identities.hasRecord(report.getStoreId()) && !identities.isRecorded(report.getIdentity())) return false;
     long cluster = report.getIdentity().getClusterId();
     long own = identities.own().getClusterId();
     return (cluster == 0 || own == 0 || cluster == own) && !stores.isRemoved(report.getStoreId());

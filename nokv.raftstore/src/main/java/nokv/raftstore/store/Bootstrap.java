@@ -93,7 +93,7 @@ public final class Bootstrap {
     if (engine.maxVersion() < FIRST_TIMESTAMP) return;
     throw new ConfigException(config.directory() + " contains the data of an embedded store; turn it into a store of a "
         + "cluster first: nokv-launcher promote --workdir "
-        + config.directory() + " --store-id " + storeId + " --config FILE");
+        + config.directory() + " --store-id " + storeId + ", with the same --members or --config");
   }
 
   /** Returns the initial region states of a store. */

@@ -61,6 +61,7 @@ final class RegionMonitor {
   private final StoreOptions options;
   private final PeerRegistry peers;
   private final MessageReceiver receiver;
+  private final StoreIdentities identities;
   private final EventLog events;
   private final SequencedSet<Long> changed = new LinkedHashSet<>();
   private final Map<Long, Health> health = new ConcurrentHashMap<>();
@@ -75,6 +76,8 @@ final class RegionMonitor {
   private final Set<Long> justLost = new TreeSet<>();
   private final Set<Long> recovered = new TreeSet<>();
   private final Set<Long> unreachable = new TreeSet<>();
+  /** The stores whose peers of those regions were in a former directory. */
+  private final Set<Long> emptied = new TreeSet<>();
   private long nextReportTick;
   /** Tick of the last check; negative before the first one. */
   private long lastCheck = -1;
@@ -88,10 +91,11 @@ final class RegionMonitor {
   private volatile int sleepingPeers;
 
   RegionMonitor(StoreOptions options, PeerRegistry peers, MessageReceiver receiver,
-      EventLog events, OwnMetrics metrics) {
+      StoreIdentities identities, EventLog events, OwnMetrics metrics) {
     this.options = options;
     this.peers = peers;
     this.receiver = receiver;
+    this.identities = identities;
     this.events = events;
     peers.listen(changed::add);
     metrics.gauge("region.leaders", leaderCount::get);
@@ -174,7 +178,10 @@ final class RegionMonitor {
       }
       lost.add(region);
       if (!recovered.remove(region)) justLost.add(region);
-      for (Peer other : peer.region().getPeersList()) if (isSilent(other)) unreachable.add(other.getStoreId());
+      for (Peer other : peer.region().getPeersList()) {
+        if (isSilent(other)) unreachable.add(other.getStoreId());
+        else if (identities.mayBeLost(other)) emptied.add(other.getStoreId());
+      }
     }
   }
 
@@ -202,7 +209,7 @@ final class RegionMonitor {
         "store " + leader + " is the new leader of " + names(regions)));
     if (!justLost.isEmpty()) {
       events.report(Level.ERROR, "majority-lost", "store " + peers.storeId + " finds no leader for " + names(justLost)
-          + ". The keys can be neither read nor written here. " + cause(unreachable, now <= busyUntil));
+          + ". The keys can be neither read nor written here. " + cause(now <= busyUntil));
     }
     if (!recovered.isEmpty()) {
       events.report(Level.INFO, "majority-restored", "there is a leader again for " + names(recovered));
@@ -211,18 +218,21 @@ final class RegionMonitor {
     justLost.clear();
     recovered.clear();
     unreachable.clear();
+    emptied.clear();
     if (health.size() > FEW_REGIONS) nextReportTick = now + (long) GATHERED_ELECTIONS * options.electionTicks();
   }
 
   /** A missing store comes first: the lack of processor time may be over, and would only delay a leader. */
-  private static String cause(Set<Long> unreachable, boolean busy) {
+  private String cause(boolean busy) {
     String processor = "This store gets too little processor time: take other load from its machine";
+    String recover = "Only if the disks of a majority are gone, stop this store and run nokv-launcher recover";
     if (unreachable.isEmpty()) {
+      if (!emptied.isEmpty()) return "Stores " + emptied + " run without their former directories. " + recover;
       return busy ? processor : "Its stores elect no leader: check the network and the load of their machines";
     }
     String stores = unreachable.stream().map(String::valueOf).collect(Collectors.joining(", "));
     return "It does not reach " + (unreachable.size() == 1 ? "store " : "stores ") + stores
-        + ": start what is missing, or check the network and the load of the machines"
+        + ": start what is missing, or check the network and the load of the machines. " + recover
         + (busy ? ". " + processor : "");
   }
 

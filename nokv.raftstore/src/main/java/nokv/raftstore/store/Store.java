@@ -109,14 +109,14 @@ public final class Store implements AutoCloseable {
     stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
-    greeter = new StoreGreeter(loop, options, config, stores, network, identities, peers, events);
+    greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, events);
     regionAccess = new LocalRegionAccess(loop, peers, disk);
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
     admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,
         environment.io());
     metrics = new OwnMetrics(environment.metrics());
-    monitor = new RegionMonitor(options, peers, messages, events, metrics);
+    monitor = new RegionMonitor(options, peers, messages, identities, events, metrics);
     metrics.gauge("region.count", peers::regionCount);
     metrics.gauge("region.missing_replica", () -> replicas.incompleteRegions);
     metrics.gauge("region.mailbox_bytes", loop::pendingBytes);

@@ -60,6 +60,7 @@ final class StoreGreeter {
   private final KnownStores stores;
   private final Network network;
   private final StoreIdentities identities;
+  private final StoreLiveness liveness;
   private final PeerRegistry peers;
   private final EventLog events;
   private final long storeId;
@@ -71,6 +72,10 @@ final class StoreGreeter {
   private final Set<List<Long>> initialGroups;
   private final Set<String> loggedWarnings = new HashSet<>();
   private boolean originDecided;
+  /** Says that the others look for this store at another address; empty = they do not, or they reach it there. */
+  private volatile String addressMismatch = "";
+  /** True while that keeps an empty store from receiving its data. */
+  private volatile boolean unreached;
   private volatile String startupObstacle = "";
   /** Completes when another store has answered and has not refused this one. */
   final CompletableFuture<Void> admitted = new CompletableFuture<>();
@@ -78,13 +83,14 @@ final class StoreGreeter {
   final CompletableFuture<ConfigException> refused = new CompletableFuture<>();
 
   StoreGreeter(StoreLoop loop, StoreOptions options, NodeConfig config, KnownStores stores, Network network,
-      StoreIdentities identities, PeerRegistry peers, EventLog events) {
+      StoreIdentities identities, StoreLiveness liveness, PeerRegistry peers, EventLog events) {
     this.loop = loop;
     this.options = options;
     this.config = config;
     this.stores = stores;
     this.network = network;
     this.identities = identities;
+    this.liveness = liveness;
     this.peers = peers;
     this.events = events;
     storeId = identities.own().getStoreId();
@@ -95,7 +101,7 @@ final class StoreGreeter {
 
   /** Returns the reason why this store does not take part yet; empty if it does. */
   String startupObstacle() {
-    return startupObstacle;
+    return unreached ? addressMismatch : startupObstacle;
   }
 
   private boolean isUndecided() {
@@ -117,7 +123,7 @@ final class StoreGreeter {
   private void stopRemoved() {
     stop(
         "store " + storeId + " was removed from the cluster of " + config.source() + " with `store remove`, and its id "
-            + "is not used again. To add this machine, start it with a new store_id and an empty directory");
+            + "is not used again. To add this machine, start it with a new id and an empty directory");
   }
 
   /** Starts to take part in the cluster. */
@@ -137,6 +143,31 @@ final class StoreGreeter {
       if (!attempt.inFlight && attempt.dueTick <= now) greet(other, attempt);
     }
     if (now > REPORT_AFTER_TICKS && isUndecided() && !originDecided) reportMissingAnswers(now);
+    checkAddress();
+  }
+
+  private void compareAddress(long other, String knownAddress) {
+    String own = stores.address(storeId);
+    if (knownAddress.isEmpty() || knownAddress.equals(own)) return;
+    addressMismatch = "store " + storeId + " runs at " + own + ", but store " + other + " looks for it at "
+        + knownAddress + ", so it receives no data. Give this machine that address or name. Or add it to the list as "
+        + "a new store, with a new id and an empty directory, and run `store replace --store " + storeId + "`";
+    checkAddress();
+  }
+
+  /** Different addresses can lead to the same store, as with a port mapping. So they matter only until one works. */
+  private void checkAddress() {
+    if (addressMismatch.isEmpty()) return;
+    if (liveness.hasHeardAny()) {
+      unreached = false;
+      addressMismatch = "";
+      events.solved("own address", "store-reachable", "the other stores reach store " + storeId + " now");
+      return;
+    }
+    unreached = peers.regionCount() == 0;
+    if (loop.ticks() > REPORT_AFTER_TICKS) {
+      events.problem("own address", EventLog.Level.WARNING, "address-differs", addressMismatch);
+    }
   }
 
   private Attempt attempt(long other) {
@@ -183,7 +214,7 @@ final class StoreGreeter {
     identities.onAnswer(other, true);
     if (identity.getStoreId() != other) {
       warnOnce("at the address of store " + other + " store " + identity.getStoreId()
-          + " answers; correct stores[].addr in " + config.source());
+          + " answers; list the stores with the same ids, or in the same order, on all machines");
       return;
     }
     if (answer.getRemoved()) {
@@ -194,6 +225,7 @@ final class StoreGreeter {
       refuse(other, identity, answer.getServing());
       return;
     }
+    if (answer.getServing()) compareAddress(other, answer.getKnownAddr());
     if (isUndecided()) {
       admitted.complete(null);
       if (!answer.getMayBeFirst()) {
@@ -265,6 +297,7 @@ final class StoreGreeter {
     var done = new CompletableFuture<Response>();
     boolean accepted = loop.offer(GREETING_COST_BYTES, () -> {
       var answer = StoreGreetingResult.newBuilder().setIdentity(identities.own()).setServing(peers.isServing());
+      if (stores.address(id) instanceof String address) answer.setKnownAddr(address);
       boolean same = identities.isOnlyDirectory(other);
       boolean mayBeFirst = same && isInitialVoter(id) && (identities.hasRecord(id) || hasCompleteRecords());
       CompletionStage<Void> remembered = CompletableFuture.completedFuture(null);
@@ -341,9 +374,7 @@ final class StoreGreeter {
     var missing = missingAnswers();
     if (missing.isEmpty()) return;
     startupObstacle = "store " + storeId + " has an empty directory and does not take part yet: stores " + missing
-        + " have not confirmed that it had no earlier one; start them, or look in the log why they cannot be reached."
-        + " If this is a new cluster that should start without them, remove them from regions[].peers in "
-        + config.source();
+        + " have not confirmed that it had no earlier one; start them, or look in the log why they cannot be reached";
     if (now > WARN_AFTER_TICKS) warnOnce(startupObstacle);
   }
 

@@ -203,6 +203,11 @@ final class StoreLiveness {
     return store == storeId ? present : contact(store).state == State.PRESENT;
   }
 
+  /** Returns true if any other store has reached this one since the start. */
+  boolean hasHeardAny() {
+    return contacts.values().stream().anyMatch(contact -> contact.heard != NEVER);
+  }
+
   /** Returns true if another store is not present, or has not been for so many ticks yet. */
   boolean wasAnyAway(long ticks) {
     for (var each : contacts.entrySet()) {

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,6 +17,7 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.spi.EngineBatch;
+import nokv.spi.Topology;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -420,5 +422,35 @@ class IdentityTest {
     assertEquals(Origin.JOINED, store.store.identities.own().getOrigin());
     write(cluster, 5);
     cluster.healAndAwaitEqualReplicas();
+  }
+
+  @Test
+  void aReplacementAtAnotherAddressSaysSoUntilTheOthersReachIt() {
+    var cluster = started(1, 5);
+    SimulatedStore moved = cluster.stores.getLast();
+    moved.crash();
+    moved.loseDisk();
+    write(cluster, 5);
+    var listed = new ArrayList<>(cluster.topology.stores());
+    listed.set(2, new Topology.Store(3, "new:1", "new:1", "new:1", "new:1"));
+    moved.configure(new Topology(8, null, listed, cluster.topology.regions()));
+    moved.start();
+    cluster.await("the obstacle", PATIENCE, () -> moved.store.startupObstacle().contains("looks for it at h:1"));
+    cluster.await("its data", PATIENCE, () -> haveAll(cluster, 3));
+    assertEquals("", moved.store.startupObstacle(), "both addresses lead to the store");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 20})
+  void theLastStoreWithDataNamesRecover(int secondsUntilRestart) {
+    var cluster = started(1, 5);
+    cluster.pass(Duration.ofSeconds(5));
+    List<SimulatedStore> emptied = cluster.stores.subList(1, 3);
+    emptied.forEach(SimulatedStore::crash);
+    emptied.forEach(SimulatedStore::loseDisk);
+    cluster.pass(Duration.ofSeconds(secondsUntilRestart));
+    emptied.forEach(SimulatedStore::start);
+    cluster.await("the advice", PATIENCE, () -> cluster.stores.getFirst().environment.events().after(0).stream()
+        .anyMatch(event -> event.text().contains("nokv-launcher recover")));
   }
 }

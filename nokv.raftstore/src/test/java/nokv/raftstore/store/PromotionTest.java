@@ -26,6 +26,8 @@ import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Goal: all data of an embedded store are available in a cluster of three stores after its promotion. Method: fill a
@@ -40,7 +42,7 @@ final class PromotionTest {
       Duration.ofSeconds(60), Duration.ZERO, Duration.ofHours(72), Duration.ofSeconds(1),
       Duration.ofMinutes(10), 3);
 
-  private final SimulatedCluster cluster = new SimulatedCluster(3, SimulatedCluster.topology(3, 1, "key-100"), Map.of(),
+  private SimulatedCluster cluster = new SimulatedCluster(3, SimulatedCluster.topology(3, 1, "key-100"), Map.of(),
       PLACEMENT);
 
   private <T> T get(CompletionStage<T> stage) {
@@ -76,13 +78,19 @@ final class PromotionTest {
     return version;
   }
 
-  @Test
-  void allDataOfAnEmbeddedStoreAreInTheClusterItIsPromotedTo() {
-    SimulatedStore first = cluster.stores.getFirst();
+  /** The empty stores start first, and must not begin without the data. */
+  @ParameterizedTest
+  @CsvSource({"1, 1, spread", "3, 1, together", "3, 3, together"})
+  void allDataOfAnEmbeddedStoreAreInTheClusterItIsPromotedTo(int listedPeers, int promoted, String leaders) {
+    cluster = new SimulatedCluster(3, SimulatedCluster.topology(3, listedPeers, "key-100"), Map.of("leaders", leaders),
+        PLACEMENT);
+    SimulatedStore first = cluster.stores.get(promoted - 1);
     long newest = fill(first);
     assertEquals(2, get(EmbeddedStorePromotion.promote(first.engine, first.config())));
     first.crash();
-    cluster.start();
+    for (SimulatedStore other : cluster.stores) if (other.id != promoted) other.start();
+    cluster.pass(Duration.ofSeconds(15));
+    first.start();
     var client = cluster.world.start();
     var router = new Router(client.environment(), cluster.network.of(99), cluster.topology,
         Router.Settings.of(cluster.topology));
@@ -120,9 +128,9 @@ final class PromotionTest {
     first.crash();
     get(EmbeddedStorePromotion.promote(first.openWithoutStore(), first.config()));
     assertThrows(ConfigException.class, () -> EmbeddedStorePromotion.promote(first.engine, first.config()));
-    var three = first.config().withTopology(SimulatedCluster.topology(3, 3));
+    var five = first.config().withTopology(SimulatedCluster.topology(5, 5));
     assertTrue(
-        assertThrows(ConfigException.class, () -> EmbeddedStorePromotion.promote(first.engine, three)).getMessage()
-            .contains("raft.replicas = 3"));
+        assertThrows(ConfigException.class, () -> EmbeddedStorePromotion.promote(first.engine, five)).getMessage()
+            .contains("at most three"));
   }
 }

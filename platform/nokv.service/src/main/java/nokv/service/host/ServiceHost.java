@@ -20,6 +20,7 @@ import nokv.api.ClosedException;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.api.UnavailableException;
 import nokv.service.Failures;
 import nokv.service.Health;
 import nokv.service.Service;
@@ -153,6 +154,10 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
       requireNotStopping();
       try {
         node.guardAsGateway();
+        // The cluster also answers a store that takes no part in it.
+        if (node.stats().get("identity") instanceof Map<?, ?> own && own.get("waits_for") instanceof String obstacle) {
+          throw new UnavailableException(obstacle);
+        }
         store = node.store();
         waitsFor = null;
         return;
