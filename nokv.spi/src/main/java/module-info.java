@@ -11,7 +11,7 @@ module nokv.spi {
   exports nokv.spi.commit to nokv.protocol.resp, nokv.raftstore;
   exports nokv.spi.feed;
   exports nokv.spi.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
-  exports nokv.spi.health to nokv.protocol.resp, nokv.raftstore;
+  exports nokv.spi.health to nokv.launcher, nokv.protocol.resp, nokv.raftstore;
   exports nokv.spi.history to nokv.launcher, nokv.protocol.resp, nokv.service;
   exports nokv.spi.lease to nokv.raftstore, nokv.service, nokv.tso;
   exports nokv.spi.metrics;

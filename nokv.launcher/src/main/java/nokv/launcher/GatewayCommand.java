@@ -45,6 +45,7 @@ final class GatewayCommand extends AbstractNodeCommand {
   public Integer call() {
     Logging.toStandardOutput();
     NodeConfig config = config();
+    HostNames.awaitOwn(config, HostNames.blocks(config.plugins().frontends(), plugins));
     return ServiceLifecycle.run(service -> NodeServices.openNode(service, config, plugins, config.plugins().frontends(),
         GatewayCommand::awaitCluster));
   }
@@ -53,7 +54,8 @@ final class GatewayCommand extends AbstractNodeCommand {
     NodeConfig config = options.read(plugins);
     Topology topology = config.topology();
     if (topology.embedded()) {
-      throw new ConfigException(config.source() + ": lists no stores; pass the file of a cluster with --config FILE");
+      throw new ConfigException(config.source() + ": lists no stores; pass the file of a cluster with --config FILE, "
+          + "or its --members");
     }
     if (config.storeId() != null) throw new ConfigException("--store-id does not apply to a gateway; remove it");
     if (address != null) {

@@ -29,6 +29,7 @@ public final class Main {
     if (!System.getenv().getOrDefault(ProcessSupervisor.EXIT_WITH_PARENT_VARIABLE, "").isEmpty()) {
       Thread.ofPlatform().name("nokv-parent").daemon().start(Main::exitWithParent);
     }
+    HostNames.cacheBriefly();
     var out = new PrintWriter(System.out, true, StandardCharsets.UTF_8);
     var err = new PrintWriter(System.err, true, StandardCharsets.UTF_8);
     int code;

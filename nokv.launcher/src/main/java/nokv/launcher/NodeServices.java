@@ -1,11 +1,14 @@
 package nokv.launcher;
 
 import com.codahale.metrics.MetricRegistry;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import nokv.admin.AdminService;
 import nokv.admin.NodeDescription;
+import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.service.host.ClusterProbe;
@@ -15,30 +18,43 @@ import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Role;
+import nokv.spi.health.ClusterMonitor;
+import nokv.spi.txn.Stages;
 
 /** Opens the parts of a process that serves: its threads, and its services with a node or a role. */
 final class NodeServices {
   private NodeServices() {}
 
+  /** Opens a node that stops without delay. */
+  static String openNode(ServiceLifecycle process, NodeConfig config, PluginRegistry plugins, List<String> frontends,
+      Consumer<KvStore> awaitStore) {
+    return openNode(process, config, plugins, frontends, awaitStore, Duration.ZERO);
+  }
+
   /**
    * Opens a node and its frontends.
    *
    * @param awaitStore waits until the store can be used; may be called several times
+   * @param stopWait the longest time for which a store delays its stop to keep the quorum
    * @return description of the listen addresses
    */
   static String openNode(ServiceLifecycle process, NodeConfig config, PluginRegistry plugins, List<String> frontends,
-      Consumer<KvStore> awaitStore) {
+      Consumer<KvStore> awaitStore, Duration stopWait) {
     ServiceHost host = host(process, config, plugins);
     Node node = host.node();
     boolean both = node.isStoreAndGateway();
     if (both) {
       // The store takes part in the cluster while its frontends wait.
       host.openStore();
+      guardQuorum(process, node, stopWait);
       process.onStoreOpen();
       process.exitOnFailure(node.failure());
     }
     host.openNode(frontends, awaitStore);
-    if (!both) process.exitOnFailure(node.failure());
+    if (!both) {
+      guardQuorum(process, node, stopWait);
+      process.exitOnFailure(node.failure());
+    }
     var listening = new ArrayList<String>();
     if (config.storeId() != null) listening.add("store " + config.storeId());
     if (both || config.storeId() == null && !config.topology().embedded()) {
@@ -47,6 +63,15 @@ final class NodeServices {
     NodeDescription.addresses(host)
         .forEach((name, address) -> listening.add(address.isEmpty() ? name : name + " on " + address));
     return describe(listening, host);
+  }
+
+  private static void guardQuorum(ServiceLifecycle process, Node node, Duration limit) {
+    if (limit.isZero()) return;
+    ClusterMonitor monitor = node.store().unwrap(ClusterMonitor.class).orElseThrow(
+        () -> new ConfigException("--stop-wait requires the replicator raft; remove it"));
+    var guard = new QuorumGuard(node.environment(), Objects.requireNonNull(node.config().storeId()), monitor,
+        node.register(QuorumGuard.REGISTER), node.oracle()::next);
+    process.delayTermination(() -> Stages.await(guard.awaitTurn(limit)));
   }
 
   /** Starts a role, and returns a description of the listen addresses. */

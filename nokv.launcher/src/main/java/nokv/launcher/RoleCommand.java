@@ -1,5 +1,6 @@
 package nokv.launcher;
 
+import java.util.List;
 import java.util.concurrent.Callable;
 import nokv.launcher.cli.Logging;
 import nokv.launcher.cli.NodeOptions;
@@ -24,6 +25,7 @@ final class RoleCommand {
   private static int run(Role role, NodeOptions options, PluginRegistry plugins) {
     Logging.toStandardOutput();
     var config = options.read(plugins);
+    HostNames.awaitOwn(config, List.of(role.name()));
     return ServiceLifecycle.run(process -> NodeServices.openRole(process, config, plugins, role));
   }
 }

@@ -1,5 +1,6 @@
 package nokv.launcher;
 
+import java.time.Duration;
 import java.util.concurrent.Callable;
 import nokv.api.ConfigException;
 import nokv.launcher.cli.Logging;
@@ -8,6 +9,7 @@ import nokv.launcher.cli.NodeOptions;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -22,6 +24,14 @@ final class ServeCommand implements Callable<Integer> {
       description = "With --members: allows network ports without a password or mutual TLS. Every machine that "
           + "reaches such a port can read and write all data.")
   private boolean trustedNetwork;
+  @Option(names = "--bind", paramLabel = "HOST",
+      description = "With --members: listens on this address, such as 0.0.0.0, instead of the store's host in the "
+          + "list. Other stores and clients still use that host.")
+  private @Nullable String bind;
+  @Option(names = "--stop-wait", paramLabel = "SECONDS",
+      description = "With --store-id: after SIGTERM, keeps serving for at most this time while the stop would break "
+          + "the quorum. Default: 0.")
+  private int stopWaitSeconds;
 
   ServeCommand(PluginRegistry plugins, NodeOptions options) {
     this.plugins = plugins;
@@ -31,7 +41,19 @@ final class ServeCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     Logging.toStandardOutput();
-    NodeConfig config = options.read(plugins);
+    NodeConfig config = options.read(plugins, bind);
+    checkFlags(config);
+    var frontends = config.storeId() == null ? config.plugins().frontends() : Node.frontendsInStores(config, plugins);
+    HostNames.awaitOwn(config, HostNames.blocks(frontends, plugins));
+    if (options.members != null && config.storeId() instanceof Long id) {
+      new Members(options.members).checkPorts(config, id, trustedNetwork, plugins);
+    }
+    StartCheck.beforeNewStore(config, plugins, frontends);
+    return ServiceLifecycle.run(service -> NodeServices.openNode(service, config, plugins, frontends, store -> {},
+        Duration.ofSeconds(stopWaitSeconds)) + ", data in " + config.directory());
+  }
+
+  private void checkFlags(NodeConfig config) {
     if (!config.topology().embedded() && config.storeId() == null) {
       boolean byFile = options.members == null;
       throw new ConfigException((byFile ? config.source() + ":" : "--members")
@@ -40,14 +62,13 @@ final class ServeCommand implements Callable<Integer> {
           + ", or start all of them with nokv-launcher cluster "
           + (byFile ? "--config " + options.config : "--members " + options.members));
     }
-    if (options.members != null && config.storeId() instanceof Long id) {
-      new Members(options.members).checkPorts(config, id, trustedNetwork, plugins);
-    } else if (trustedNetwork) {
-      throw new ConfigException("--trusted-network applies only with --members; remove it");
+    if (options.members == null && (trustedNetwork || bind != null)) {
+      throw new ConfigException(
+          (trustedNetwork ? "--trusted-network" : "--bind") + " applies only with --members; remove it");
     }
-    var frontends = config.storeId() == null ? config.plugins().frontends() : Node.frontendsInStores(config, plugins);
-    StartCheck.beforeNewStore(config, plugins, frontends);
-    return ServiceLifecycle.run(service -> NodeServices.openNode(service, config, plugins, frontends, store -> {})
-        + ", data in " + config.directory());
+    if (stopWaitSeconds < 0) throw new ConfigException("--stop-wait is " + stopWaitSeconds + ", expected 0 or more");
+    if (stopWaitSeconds > 0 && config.storeId() == null) {
+      throw new ConfigException("--stop-wait applies only to a store of a cluster; remove it");
+    }
   }
 }

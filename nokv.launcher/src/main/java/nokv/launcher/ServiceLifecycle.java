@@ -26,6 +26,7 @@ final class ServiceLifecycle {
   private boolean handlesStop;
   private volatile boolean stopping;
   private volatile boolean failed;
+  private volatile Runnable terminationDelay = () -> {};
 
   <T extends AutoCloseable> T register(T part) {
     parts.push(part);
@@ -47,6 +48,11 @@ final class ServiceLifecycle {
       service.close();
       throw e;
     }
+  }
+
+  /** Makes SIGTERM wait for this action, while all parts still run. Other causes of a stop do not wait. */
+  void delayTermination(Runnable delay) {
+    terminationDelay = delay;
   }
 
   /** Lets a stop close the parts in order from now on, although the start goes on. */
@@ -77,7 +83,7 @@ final class ServiceLifecycle {
       stopped.countDown();
       if (!inOrder) Runtime.getRuntime().halt(ExitCode.FAILED);
     }, "nokv-stop"));
-    StopSignals.exitWith(ExitCode.OK);
+    StopSignals.exitWith(ExitCode.OK, () -> terminationDelay.run());
   }
 
   private int awaitStop() {

@@ -14,13 +14,22 @@ final class StopSignals {
    * where the JVM has no signal handlers, such as with {@code -Xrs}.
    */
   static void exitWith(int code) {
+    exitWith(code, () -> {});
+  }
+
+  /** @param beforeTermination runs first on SIGTERM; it may block, because each signal has its own thread */
+  static void exitWith(int code, Runnable beforeTermination) {
     try {
       // By reflection: javac has a warning for this class that no annotation suppresses.
       Class<?> signal = Class.forName("sun.misc.Signal");
       Class<?> handler = Class.forName("sun.misc.SignalHandler");
       Object exit = Proxy.newProxyInstance(StopSignals.class.getClassLoader(), new Class<?>[] {handler},
           (proxy, method, arguments) -> {
-            System.exit(code);
+            try {
+              if (arguments[0].toString().equals("SIGTERM")) beforeTermination.run();
+            } finally {
+              System.exit(code);
+            }
             return null;
           });
       for (String name : new String[] {"TERM", "INT"}) {

@@ -109,7 +109,8 @@ final class CliTest {
     assertUsageError(
         "nokv: options: lists no stores; pass a file with stores, such as --config raft_config.example.json\n",
         "cluster");
-    assertUsageError("nokv: options: lists no stores; pass the file of a cluster with --config FILE\n", "gateway");
+    assertUsageError("nokv: options: lists no stores; pass the file of a cluster with --config FILE, or its "
+        + "--members\n", "gateway");
     assertUsageError("nokv: options: tso is missing, expected a block with listen_addr, such as 127.0.0.1:20160\n",
         "tso",
         "-Dmetrics.listen_addr=127.0.0.1:0");

@@ -51,6 +51,9 @@ public final class Logging {
     LineHandler(PrintStream stream) {
       this.stream = stream;
       setFormatter(new LineFormatter());
+      // gRPC warns at each attempt to connect. The event store-unreachable says the same once.
+      setFilter(record -> !(String.valueOf(record.getLoggerName()).startsWith("io.grpc.")
+          && String.valueOf(record.getMessage()).contains("Failed to resolve name")));
     }
 
     @Override

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -21,10 +22,12 @@ import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Security;
+import nokv.spi.Topology;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The value of {@code --members}: a cluster of equal processes without a config file. The ID of a store is its position
- * in the list, from 1. A store listens only on its own host of the list, never on all interfaces: an operator who
+ * in the list, from 1. Without {@code --bind}, a store listens only on its own host of the list: an operator who
  * trusts that network has said nothing about the others.
  */
 public final class Members {
@@ -32,6 +35,7 @@ public final class Members {
   private static final int FEWEST = 3;
   private static final int HIGHEST_PORT = 65_535;
   private static final String LISTEN = "listen_addr";
+  private static final String ADVERTISE = "advertise_addr";
   private static final Pattern MEMBER = Pattern
       .compile("(?<host>\\[[0-9a-fA-F:.]+]|\\w[\\w.-]*)(:(?<port>[1-9]\\d{0,4}))?");
   private static final Pattern LOOPBACK = Pattern.compile("localhost|127(\\.\\d+){3}|\\[::1]");
@@ -74,27 +78,51 @@ public final class Members {
    * machine follow each other.
    *
    * @param hasWorkdir true if {@code --workdir} was given
+   * @param bind the value of {@code --bind}, or null
    */
-  NodeConfig withDefaults(NodeConfig store, long id, boolean hasWorkdir, PluginRegistry plugins) {
+  NodeConfig withDefaults(NodeConfig store, long id, boolean hasWorkdir, @Nullable String bind,
+      PluginRegistry plugins) {
     String own = addresses.get((int) id - 1);
     int before = (int) addresses.stream().limit(id - 1).filter(other -> machine(other).equals(machine(own))).count();
-    NodeConfig config = store;
+    String listenHost = bind == null ? host(own) : parseBind(bind);
+    NodeConfig config = withListenAddress(store, id, withHost(listenHost, own));
     if (!hasWorkdir && config.directory().equals(HoconTopologyReader.DEFAULT_DIRECTORY)) {
       config = config.withDirectory(Path.of(config.directory(), "store-" + id).toString());
     }
-    config = withAddress(config, MetricsOptions.BLOCK, shiftPort(MetricsOptions.of(config).text(LISTEN), before));
+    config = withDefault(config, MetricsOptions.BLOCK, LISTEN,
+        shiftPort(MetricsOptions.of(config).text(LISTEN), before));
     for (ProtocolFrontendProvider frontend : listeningFrontends(config, plugins)) {
       String usual = config.options(frontend).text(LISTEN);
-      config = withAddress(config, frontend.block(), shiftPort(host(own) + usual.substring(host(usual).length()),
-          before));
+      config = withDefault(config, frontend.block(), LISTEN, shiftPort(withHost(listenHost, usual), before));
+      String listen = config.options(frontend).text(LISTEN);
+      if (bind != null && !listen.endsWith(":0")
+          && frontend.options().stream().anyMatch(option -> option.name().equals(ADVERTISE))) {
+        config = withDefault(config, frontend.block(), ADVERTISE, withHost(host(own), listen));
+      }
     }
     return config;
   }
 
-  private static NodeConfig withAddress(NodeConfig config, String block, String address) {
-    return config.blocks().getOrDefault(block, Map.of()).containsKey(LISTEN)
+  /** Accepts an IPv6 address without brackets too, which is how an orchestrator passes it. */
+  private static String parseBind(String bind) {
+    String host = bind.matches("[^\\[]*:.*:.*") ? "[" + bind + "]" : bind;
+    Matcher parts = MEMBER.matcher(host);
+    if (parts.matches() && parts.group("port") == null) return host;
+    throw new ConfigException("--bind is \"" + bind + "\", expected a host without a port, such as 0.0.0.0");
+  }
+
+  private static NodeConfig withListenAddress(NodeConfig config, long id, String address) {
+    Topology topology = config.topology();
+    var stores = new ArrayList<>(topology.stores());
+    Topology.Store own = stores.get((int) id - 1);
+    stores.set((int) id - 1, new Topology.Store(id, address, own.addr(), address, own.dockerAddr(), own.zone()));
+    return config.withTopology(new Topology(topology.maxRetries(), topology.tso(), stores, topology.regions()));
+  }
+
+  private static NodeConfig withDefault(NodeConfig config, String block, String name, String address) {
+    return config.blocks().getOrDefault(block, Map.of()).containsKey(name)
         ? config
-        : config.with(block, LISTEN, address);
+        : config.with(block, name, address);
   }
 
   private static List<ProtocolFrontendProvider> listeningFrontends(NodeConfig config, PluginRegistry plugins) {
@@ -111,11 +139,12 @@ public final class Members {
    * @param trusted true if the operator accepts open ports
    */
   public void checkPorts(NodeConfig config, long id, boolean trusted, PluginRegistry plugins) {
-    String own = addresses.get((int) id - 1);
+    String own = config.topology().stores().get((int) id - 1).listenAddr();
     boolean local = isLoopback(own);
-    if (local && !addresses.stream().allMatch(Members::isLoopback)) {
-      throw new ConfigException("--members has " + host(own) + " for this store, which is a loopback address here, so "
-          + "other machines cannot reach it; list IP addresses of their network, or correct /etc/hosts");
+    if (local && addresses.stream().flatMap(each -> resolve(each).stream()).anyMatch(ip -> !ip.isLoopbackAddress())) {
+      throw new ConfigException((addresses.contains(own) ? "--members" : "--bind") + " has " + host(own)
+          + " for this store, which is a loopback address here, so "
+          + "other machines cannot reach it; use IP addresses of their network, or correct /etc/hosts");
     }
     var open = new ArrayList<String>();
     for (ProtocolFrontendProvider frontend : listeningFrontends(config, plugins)) {
@@ -142,10 +171,14 @@ public final class Members {
 
   /** A name that cannot be resolved counts as another machine. */
   private static boolean isLoopback(String address) {
+    return resolve(address).filter(InetAddress::isLoopbackAddress).isPresent();
+  }
+
+  private static Optional<InetAddress> resolve(String address) {
     try {
-      return InetAddress.getByName(host(address)).isLoopbackAddress();
+      return Optional.of(InetAddress.getByName(host(address)));
     } catch (UnknownHostException e) {
-      return false;
+      return Optional.empty();
     }
   }
 
@@ -156,6 +189,10 @@ public final class Members {
 
   private static String host(String address) {
     return address.substring(0, address.lastIndexOf(':'));
+  }
+
+  private static String withHost(String host, String address) {
+    return host + address.substring(address.lastIndexOf(':'));
   }
 
   /** Returns the address with its port increased; port 0 (any free port) is kept. */

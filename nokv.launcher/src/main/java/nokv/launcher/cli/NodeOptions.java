@@ -86,6 +86,15 @@ public final class NodeOptions {
    * @throws ConfigException with the first error, as one line
    */
   public NodeConfig read(PluginRegistry plugins) {
+    return read(plugins, null);
+  }
+
+  /**
+   * Reads the configuration of a server.
+   *
+   * @param bind the host on which a store of {@code --members} listens; null = its host in the list
+   */
+  public NodeConfig read(PluginRegistry plugins, @Nullable String bind) {
     var reader = new HoconTopologyReader();
     if (members != null && config != null && !reader.read(config, ownOverrides(), plugins).topology().embedded()) {
       throw new ConfigException(config + ": lists stores, and so does --members; remove one of the two");
@@ -100,7 +109,7 @@ public final class NodeOptions {
           + (members == null ? node.source() : "--members") + ", expected one of " + ids);
     }
     node = node.withStoreId(storeId);
-    return members == null ? node : new Members(members).withDefaults(node, storeId, workdir != null, plugins);
+    return members == null ? node : new Members(members).withDefaults(node, storeId, workdir != null, bind, plugins);
   }
 
   /** Returns the overrides, including --members and --workdir, which {@code ${workdir}} in the file stands for. */

@@ -120,4 +120,37 @@ final class MembersTest {
     assertEquals("0.0.0.0:7", value(config, "resp", "listen_addr"));
     assertThrows(ConfigException.class, () -> read(MACHINES, "--config ../raft_config.example.json"));
   }
+
+  private static NodeConfig bound(String members, String bind) {
+    return Objects.requireNonNull(NodeOptions.parsePlain(List.of("--members", members, "--store-id", "2")))
+        .read(PLUGINS, bind);
+  }
+
+  @Test
+  void aStoreListensOnItsBindAddressAndAnnouncesItsName() {
+    NodeConfig config = bound("a,b,c", "fd00::2");
+    assertEquals("[fd00::2]:20170", config.topology().stores().get(1).listenAddr());
+    assertEquals("b:20170", config.topology().stores().get(1).addr());
+    assertEquals("[fd00::2]:6380", value(config, "resp", "listen_addr"));
+    assertEquals("b:6380", value(config, "resp", "advertise_addr"));
+    assertEquals("127.0.0.1:9100", value(config, "metrics", "listen_addr"));
+    for (String bind : List.of("", "a:1", "[::1]:1")) assertThrows(ConfigException.class, () -> bound("a,b,c", bind));
+  }
+
+  @Test
+  void theBindAddressDecidesWhichPortsAreOpen() {
+    assertTrue(assertThrows(ConfigException.class,
+        () -> new Members(LOCAL).checkPorts(bound(LOCAL, "0.0.0.0"), 2, false, PLUGINS)).getMessage()
+        .contains("0.0.0.0:7002"));
+    assertTrue(assertThrows(ConfigException.class,
+        () -> new Members(MACHINES).checkPorts(bound(MACHINES, "127.0.0.1"), 2, true, PLUGINS)).getMessage()
+        .startsWith("--bind has 127.0.0.1"));
+  }
+
+  @Test
+  void aSingleServerRefusesTheFlagsOfAStore() {
+    assertTrue(InProcessLauncher.fail(2, "serve", "--bind=127.0.0.1").contains("only with --members"));
+    assertTrue(InProcessLauncher.fail(2, "serve", "--stop-wait=1").contains("only to a store"));
+    assertTrue(InProcessLauncher.fail(2, "serve", "--stop-wait=-1").contains("0 or more"));
+  }
 }

@@ -28,8 +28,10 @@ final class FlushEventIT {
     String full = directory.resolve("full").toString();
     String later = directory.resolve("later").toString();
     List<String> versions;
-    try (var server = ServerProcess.start(directory.resolve("node")); var client = client(server)) {
+    try (var server = ServerProcess.start(directory.resolve("node"), "-Dtxn.keep_versions=1h");
+        var client = client(server)) {
       String node = "-Dmetrics.listen_addr=127.0.0.1:" + server.port("admin");
+      client.call("SET k first");
       InProcessLauncher.run("backup", "--to", full, node);
       for (int i = 0; i < FLUSHES.size(); i++) {
         client.call("SET k " + i);

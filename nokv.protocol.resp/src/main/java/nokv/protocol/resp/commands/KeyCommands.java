@@ -295,7 +295,7 @@ public final class KeyCommands {
     EventLog events = call.context.environment().events();
     call.changes.afterCommit(() -> events.report(EventLog.Level.INFO, "keys-flushed",
         (db < 0 ? "FLUSHALL has deleted all keys" : "FLUSHDB has deleted the keys of database " + db)
-            + ". To get them back, restore a later incremental backup with --at " + before));
+            + ". If a backup series runs, get them back with restore --at " + before));
     call.reply().ok();
   }
 
