@@ -9,9 +9,14 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.UnavailableException;
 import nokv.protocol.resp.TestServer;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.txn.Stages;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
@@ -88,6 +93,35 @@ final class GatewayLoopTest {
       assertEquals(0, stalled.socket().getInputStream().available());
       cluster.leader.complete(null);
       assertFalse(stalled.reply().startsWith("-CLUSTERDOWN"));
+    }
+  }
+
+  @Test
+  void timeDoesNotWaitForTheTimestampService() throws Exception {
+    var cutOff = new AtomicBoolean();
+    try (var other = gateway.startAnother(inner -> new ForwardingKvStore(inner) {
+      @Override
+      public long now() {
+        if (cutOff.get()) Stages.await(cluster.leader);
+        return super.now();
+      }
+    }); RawClient client = other.client()) {
+      client.call("PING");
+      cutOff.set(true);
+      try {
+        assertTrue(client.call("TIME").startsWith("*2"));
+      } finally {
+        cluster.leader.complete(null);
+      }
+    }
+  }
+
+  @Test
+  void aGetReportsTheErrorOfAWrapperThatThrowsInsteadOfFailingItsStage() throws Exception {
+    try (var other = gateway.startAnother(inner -> new InterceptedStore(inner, (target, method, family, key) -> {
+      if (ColumnFamily.REDIS.equals(family) && method.startsWith("get")) throw new UnavailableException("no leader");
+    })); RawClient client = other.client()) {
+      assertTrue(client.call("GET a").startsWith("-CLUSTERDOWN"));
     }
   }
 

@@ -3,6 +3,7 @@ package nokv.protocol.resp.server.admin;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import nokv.api.UnavailableException;
 import nokv.protocol.resp.commands.KeyCommands;
 import nokv.protocol.resp.commands.acl.AclSelector;
 import nokv.protocol.resp.commands.acl.AclUser;
@@ -21,6 +22,8 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.Glob;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,10 +59,12 @@ record ServerCommands(ServerComponents server) {
   }
 
   private void time(Call call) {
-    // The store's time would hold the event loop while it waits for a timestamp.
-    long millis = server.gateways().health().isAvailable()
-        ? call.now() - call.view.clockOffsetMillis()
-        : call.context.clock().millis();
+    long millis;
+    try {
+      millis = MemoryOnly.call(() -> call.now() - call.view.clockOffsetMillis());
+    } catch (MissException | UnavailableException e) { // the event loop must not wait for a timestamp
+      millis = call.context.clock().millis();
+    }
     call.reply().array(2);
     call.reply().bulk(Long.toString(millis / 1000));
     call.reply().bulk(Long.toString(millis % 1000 * 1000));

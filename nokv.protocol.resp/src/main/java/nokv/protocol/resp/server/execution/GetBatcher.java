@@ -4,6 +4,7 @@ import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -73,7 +74,13 @@ final class GetBatcher {
       Request get = pipeline.requests.getFirst();
       keys.add(RedisKey.metadata(get.args()[1], get.db()));
     }
-    var records = call.keys.fetch(keys);
+    List<CompletionStage<byte @Nullable []>> records;
+    try {
+      records = call.keys.fetch(keys);
+    } catch (RuntimeException e) { // each GET finds out its own error
+      pipelines.forEach(fallback);
+      return;
+    }
     for (int i = 0; i < pipelines.size(); i++) replyWhenDone(pipelines, i, records.get(i).toCompletableFuture());
   }
 
