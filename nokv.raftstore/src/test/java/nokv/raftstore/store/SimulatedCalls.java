@@ -19,7 +19,8 @@ import nokv.raftstore.store.DefectInjector.CallSite;
 
 /**
  * Replacements for the calls with which the Redis front would leave a simulation: those that open sockets, wait for a
- * future, or draw a secret. They are inserted like {@link InjectedDefects}, so the product needs no switch for them.
+ * future, draw a secret, or ask for the ID of a thread. They are inserted like {@link InjectedDefects}, so the product
+ * needs no switch for them.
  */
 public final class SimulatedCalls {
   /** The event loop for the front that this thread opens. */
@@ -38,6 +39,7 @@ public final class SimulatedCalls {
         new CallSite(server + "gateways.GatewayAuthentication", "randomBytes", "nextBytes", "nextBytes"),
         new CallSite("protocol.resp.commands.acl.Acl", "refresh", "execute", "skip"),
         new CallSite(data + "ElementReader", "await", "get", "get"),
+        new CallSite("engine.lsm.read.SuperVersion", "stripe", "threadId", "threadId"),
         new CallSite("spi.txn.Stages", "await", "join", "join")));
   }
 
@@ -60,6 +62,14 @@ public final class SimulatedCalls {
 
   /** Leaves the reading of the users to their poll. A second reader would wait for its monitor. */
   public static void skip(Executor executor, Runnable task) {}
+
+  /**
+   * Puts all threads into one stripe. The engine samples scans by stripe and starts jobs for the samples, and the
+   * {@link SimulatedThreads} have other IDs in each run.
+   */
+  public static long threadId(Thread thread) {
+    return 0;
+  }
 
   public static Object join(CompletableFuture<?> future) {
     SimulatedThreads.await(future, null);
