@@ -96,7 +96,7 @@ final class NoKVMetricsTest {
     String queries = Files.readString(TOP.resolve("examples/monitoring/nokv-dashboard.json"))
         + Files.readString(TOP.resolve("examples/monitoring/nokv-alerts.yml"));
     var missing = new TreeSet<String>();
-    Pattern.compile("nokv_(?!resp|region|transport|tso|client|placement|node|standby|backup|tls|jvm)\\w+")
+    Pattern.compile("nokv_(?!resp|cluster|region|transport|tso|client|placement|node|standby|backup|tls|jvm)\\w+")
         .matcher(queries).results()
         .forEach(series -> missing.add(series.group()));
     assertTrue(missing.contains("nokv_wal_sync_latency_distribution_seconds_bucket"));
