@@ -73,6 +73,8 @@ public final class Wal implements AutoCloseable {
   /** Allocated at once. A new segment begins with less, since opening a small store writes and reads all of it. */
   private static final long ALLOCATION_BYTES = 1 << 20;
   private static final long FIRST_ALLOCATION_BYTES = 64 << 10;
+  /** A group of this size extends the file itself: zeros would double its cost, and spare it no sync of metadata. */
+  private static final long UNALLOCATED_BYTES = 2 * ALLOCATION_BYTES;
   /** The part of a segment that is allocated at once if its size is limited. */
   private static final int PART_ALLOCATED = 4;
   /** The lowest limit for the size of segments. */
@@ -239,8 +241,9 @@ public final class Wal implements AutoCloseable {
     int bytes = staged.bytes();
     if (bytes == 0) return;
     try {
-      allocate(file, end.offset() + bytes);
+      if (bytes < UNALLOCATED_BYTES) allocate(file, end.offset() + bytes);
       file.write(end.offset(), staged.seal());
+      allocated = Math.max(allocated, end.offset() + bytes);
     } catch (VfsException e) {
       tornWrite = true;
       if (e.kind() == VfsException.Cause.NO_SPACE)

@@ -81,6 +81,27 @@ final class WalTest {
       assertEquals(numbers.get(i - 1) + 1, numbers.get(i), where + ": " + numbers);
   }
 
+  @Test
+  void aLargeGroupIsWrittenOnceAndSurvivesAPowerLossWithTheGroupsAroundIt() {
+    var disk = MemVfs.strict(1);
+    disk.createDirectories(DIRECTORY);
+    disk.syncDirectory(".");
+    try (Wal wal = Wal.open(test.environment, disk, DIRECTORY, 64 << 20, 0, (_, _, _, _) -> true)) {
+      for (int number = 1; number <= 4; number++) {
+        stage(wal, number, number % 2 == 0 ? 3 << 20 : 10);
+        wal.write();
+        wal.sync();
+      }
+      String segment = DIRECTORY + "/wal/" + disk.list(DIRECTORY + "/wal").getFirst();
+      try (VfsFile file = disk.open(segment, Vfs.Mode.READ)) {
+        assertEquals(wal.position().offset(), file.size());
+      }
+      var recovered = new Run(disk.afterPowerLoss(0), 0, 1, 1);
+      recovered.wal.close();
+      assertEquals(List.of(1L, 2L, 3L, 4L), recovered.replayed);
+    }
+  }
+
   private static final class Progress {
     long acknowledged = 1;
     long next = 1;
