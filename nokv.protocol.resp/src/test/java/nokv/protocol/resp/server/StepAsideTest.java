@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -47,6 +48,7 @@ final class StepAsideTest {
   /** Gets the name of each key that is read; empty for a scan. */
   private volatile Consumer<String> onRead = key -> {};
   private final TestServer server = TestServer.on(new InterceptedStore(store, (target, method, family, key) -> {
+    assertFalse(method.equals("write") && MemoryOnly.isActive());
     if (ColumnFamily.REDIS.equals(family) && List.of("get", "getEntry", "multiGet", "scan").contains(method)) {
       onRead.accept(key.length == 0 ? "" : new String(RedisKey.userKey(key), StandardCharsets.UTF_8));
     }
@@ -161,6 +163,15 @@ final class StepAsideTest {
       assertEquals(":5000\r\n", tracking.call("LLEN big"));
       released.complete(true);
       assertTrue(tracking.reply().contains("invalidate"));
+    }
+  }
+
+  /** The blocking write of a cluster would throw there, after it has begun. */
+  @Test
+  void aScriptDoesNotWriteThePiecesOfALargeStringWhereItMustNotWait() throws IOException {
+    try (RawClient client = server.client()) {
+      client.call("EVAL \"redis.call('set', 'k', string.rep('x', 9000000))\" 0");
+      assertEquals(":9000001\r\n", client.call("EVAL \"return redis.call('append', 'k', 'y')\" 0"));
     }
   }
 

@@ -8,6 +8,7 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.RedisCollection;
+import nokv.spi.fetch.MemoryOnly;
 
 /*
  * How a large string is converted into pieces
@@ -27,8 +28,8 @@ import nokv.protocol.resp.commands.data.RedisCollection;
 public final class StringSplitter {
   /** Strings below this size are converted within the command's transaction. */
   static final int MIN_BYTES = 8 << 20;
-  /** Maximum size of one write. */
-  private static final int BATCH_BYTES = 4 << 20;
+  /** Maximum size of one write, for which other writers may wait. */
+  private static final int BATCH_BYTES = 1 << 20;
 
   private StringSplitter() {}
 
@@ -41,6 +42,14 @@ public final class StringSplitter {
   public static void splitIfLarge(Keyspace keys, byte[] key, Entry entry) {
     if (entry.value().length < MIN_BYTES || entry.version() == 0 || Metadata.hasElements(entry.value())) return;
     keys.limit.expect(entry.value().length / StringValue.PIECE_BYTES); // not on an event loop
+    // A script has no such limit, and its writes to the store must not be taken for reads that have missed.
+    throw MemoryOnly.callOutside(() -> {
+      split(keys, key, entry);
+      return new ConflictException("a large string was converted into pieces; execute the command again");
+    });
+  }
+
+  private static void split(Keyspace keys, byte[] key, Entry entry) {
     int length = Metadata.stringLength(entry.value());
     var pieces = new StringPieces(keys, key, length);
     var batch = new WriteBatch();
@@ -64,6 +73,5 @@ public final class StringSplitter {
         transaction.commit();
       }
     }
-    throw new ConflictException("a large string was converted into pieces; execute the command again");
   }
 }
