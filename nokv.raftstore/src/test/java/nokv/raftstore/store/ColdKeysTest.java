@@ -4,14 +4,18 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Direction;
+import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.api.TransactionOptions;
@@ -78,6 +82,28 @@ class ColdKeysTest {
     assertEquals(0, leader.diskReads);
     script.cluster.network.filter = null;
     assertArrayEquals(COLD, script.get(values.get(1)));
+  }
+
+  @Test
+  void slowReadsComeInShortPagesAndLackNothing() {
+    List<byte[]> keys = IntStream.range(0, 200).mapToObj(i -> new byte[] {'k', (byte) i}).toList();
+    var batch = new WriteBatch();
+    for (byte[] key : keys) batch.put(key, key);
+    script.get(script.client.writeAsync(batch));
+    leader.commandClockStepNanos = 300_000_000;
+    var pages = new AtomicInteger();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Request request && (request.hasScan() || request.hasBatchGet())) pages.incrementAndGet();
+      return false;
+    };
+    assertArrayEquals(keys.toArray(), script.get(script.client.multiGetAsync(FAMILY, keys)).toArray());
+    assertTrue(pages.getAndSet(0) > 5);
+    for (Direction direction : Direction.values()) {
+      var found = script.get(script.client.scanAsync(FAMILY, KeyRange.prefix(new byte[] {'k'}), direction, 500));
+      assertArrayEquals((direction == Direction.FORWARD ? keys : keys.reversed()).toArray(),
+          found.stream().map(Entry::value).toArray());
+      assertTrue(pages.getAndSet(0) > 5);
+    }
   }
 
   @Test

@@ -25,6 +25,7 @@ import nokv.raftstore.txn.client.RaftStore;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.raftstore.txn.server.RegionLoadStats;
 import nokv.raftstore.txn.server.TransactionScheduler;
+import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
@@ -70,6 +71,8 @@ final class SimulatedStore {
   Predicate<byte[]> isCold = key -> false;
   /** Reads of such keys that would have waited for the disk. */
   int diskReads;
+  /** Passes for commands whenever they look at the clock, as if they had waited for the disk in between. */
+  long commandClockStepNanos;
   private long stalledUntil;
   private @Nullable Runnable beforeLocalRead;
   private boolean faulty;
@@ -129,7 +132,7 @@ final class SimulatedStore {
     regions = store.regionAccess();
     regions.listen(listener);
     Executor reads = stallable(life);
-    commands = new TransactionScheduler(new Environment(clock, reads, environment.background(), life,
+    commands = new TransactionScheduler(new Environment(slowed(clock), reads, environment.background(), life,
         environment.random(), environment.memory(), environment.metrics()), reads, watched(engine), regions,
         store.safePoint(),
         store.recentWrites(), 1 << 20);
@@ -158,6 +161,23 @@ final class SimulatedStore {
     return task -> {
       if (stalledUntil > world.nanos()) process.schedule(Duration.ofNanos(stalledUntil - world.nanos()), task);
       else io.execute(task);
+    };
+  }
+
+  private Clock slowed(Clock real) {
+    return new Clock() {
+      private long aheadNanos;
+
+      @Override
+      public long millis() {
+        return real.millis();
+      }
+
+      @Override
+      public long nanos() {
+        aheadNanos += commandClockStepNanos;
+        return real.nanos() + aheadNanos;
+      }
     };
   }
 

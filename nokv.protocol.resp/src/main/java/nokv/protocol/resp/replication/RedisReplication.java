@@ -72,7 +72,7 @@ public final class RedisReplication extends ReplicationServer {
 
   @Override
   public @Nullable String problem() {
-    return follower.problem();
+    return follower.problem() instanceof String own ? own : super.problem();
   }
 
   @Override

@@ -157,7 +157,7 @@ final class ClusterReader {
         }
       }
       return error == null
-          ? multiGet(family, unread, version, operation, found)
+          ? multiGet(family, unread, version, unread.isEmpty() ? operation : operation.renewed(), found)
           : awaitLock(error, version, operation)
               .thenCompose(ignored -> multiGet(family, unread, version, operation, found));
     });

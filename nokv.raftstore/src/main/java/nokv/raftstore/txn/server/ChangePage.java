@@ -28,6 +28,7 @@ final class ChangePage {
   private final MvccRecords records;
   private final Scan scan;
   private final ScanResult.Builder result;
+  private final PageTimer timer;
   private long bytes;
   private int visited;
   /** The changes of the current key in the order of the page. They are found from new to old. */
@@ -36,7 +37,8 @@ final class ChangePage {
   /** Not 0 = the current key has too many versions; see {@link ScanResult#getUntil}. */
   private long until;
 
-  ChangePage(MvccRecords records, Scan scan, ScanResult.Builder result) {
+  ChangePage(MvccRecords records, Scan scan, ScanResult.Builder result, PageTimer timer) {
+    this.timer = timer;
     this.records = records;
     this.scan = scan;
     this.result = result;
@@ -45,7 +47,7 @@ final class ChangePage {
   /** Returns true if the page has no space for a key, with which the next one then begins. */
   private boolean isFull(byte[] key) {
     if (result.getEntriesCount() < scan.getLimit() && bytes < Math.max(1, scan.getMaxBytes())
-        && visited <= VISITED_VERSIONS) {
+        && visited <= VISITED_VERSIONS && !timer.isUp()) {
       return false;
     }
     result.setNextKey(RegionOrderedKey.bytes(key));
@@ -62,7 +64,8 @@ final class ChangePage {
       if (isChange(found.kind())) {
         addOlder(key, found.version(), found.kind(), found.startTimestamp(), found.expiryMillis(), found.value());
       }
-      found = records.newest(at, found.version() - 1);
+      // The older version is often on disk.
+      found = isWanted(found.version() - 1) ? records.newest(at, found.version() - 1) : null;
     }
     return finishKey(key);
   }

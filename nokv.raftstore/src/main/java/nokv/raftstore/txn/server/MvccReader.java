@@ -30,6 +30,7 @@ import nokv.raftstore.proto.ScanResult;
 import nokv.raftstore.store.RecentWrites;
 import nokv.raftstore.store.RegionErrors;
 import nokv.raftstore.store.SafePoint;
+import nokv.spi.Clock;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Version;
@@ -46,8 +47,9 @@ import org.jspecify.annotations.Nullable;
  * the version. May block on file reads. Thread-safe.
  */
 record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, MemoryLockTable memoryLocks,
-    SafePoint safePoint, RecentWrites recentWrites) {
+    SafePoint safePoint, RecentWrites recentWrites, Clock clock) {
   static final int ENTRY_OVERHEAD_BYTES = 32;
+  private static final int PREFETCHED_KEYS = 1024;
   private static final int FAMILIES = 256;
 
   /** Thrown if an entry may have expired, but the store's time has to be fetched from the oracle first. */
@@ -155,10 +157,17 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   BatchGetResult batchGet(BatchGet batch, long now, boolean lockFree) {
     var keys = new ArrayList<byte[]>(batch.getKeysCount());
     for (var key : batch.getKeysList()) keys.add(key.toByteArray());
-    records.engine.prefetch(batch.getFamily(), keys);
+    var timer = new PageTimer(clock);
     var result = BatchGetResult.newBuilder();
     long bytes = 0;
     for (int i = 0; i < batch.getKeysCount(); i++) {
+      if (batch.getMaxBytes() > 0 && timer.isUp()) {
+        result.setUnread(batch.getKeysCount() - i);
+        break;
+      }
+      if (i % PREFETCHED_KEYS == 0) {
+        records.engine.prefetch(batch.getFamily(), keys.subList(i, Math.min(keys.size(), i + PREFETCHED_KEYS)));
+      }
       var key = new RegionOrderedKey(batch.getFamily(), keys.get(i));
       Entry entry;
       try {
@@ -292,9 +301,10 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   private boolean addPage(Scan scan, KeyRange range, Direction direction, long region, ScanResult.Builder result) {
     if (scan.getSince() != 0) return addChanges(scan, range, region, result);
     long bytes = 0;
+    var timer = new PageTimer(clock);
     try (EngineCursor all = records.engine.scan(scan.getFamily(), range, direction, scan.getVersion(), null)) {
       EngineCursor cursor = scan.getGroups() == 0 ? all : all.narrow(scan.getGroups());
-      while (result.getEntriesCount() < scan.getLimit() && bytes < Math.max(1, scan.getMaxBytes())) {
+      while (result.getEntriesCount() < scan.getLimit() && bytes < Math.max(1, scan.getMaxBytes()) && !timer.isUp()) {
         if (!cursor.next()) return false;
         byte[] key = cursor.key();
         byte[] value = cursor.value();
@@ -310,7 +320,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
 
   /** Like {@link #addPage}, but adds only keys that were written or deleted since a version. */
   private boolean addChanges(Scan scan, KeyRange range, long region, ScanResult.Builder result) {
-    var page = new ChangePage(records, scan, result);
+    var page = new ChangePage(records, scan, result, new PageTimer(clock));
     List<RecentWrites.Span> written = recentWrites.since(region, scan.getFamily(), range, scan.getSince());
     if (written == null) return page.addRange(range);
     for (RecentWrites.Span span : written) {

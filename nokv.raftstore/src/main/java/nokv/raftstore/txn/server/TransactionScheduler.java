@@ -113,7 +113,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     regions.listen(maxReadTimestamp);
     lockFree = new LockFreeRegions(environment, records);
     regions.listen(lockFree);
-    mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, safePoint, recentWrites);
+    mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, safePoint, recentWrites, environment.clock());
     changeFinder = new ChangeFinder(environment.io(), regions, mvccReader);
     transactionActions = new TransactionActions(records, safePoint);
     registers = new RegisterActions(records);

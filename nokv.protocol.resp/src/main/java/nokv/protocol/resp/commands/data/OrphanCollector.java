@@ -117,7 +117,7 @@ public final class OrphanCollector implements CommitListener {
     deleted.inc(changes.orphanedCollections());
     store.writeAsync(changes.orphanDeletions()).whenComplete((version, failure) -> {
       if (failure != null) {
-        LOG.warn("cannot delete the elements of deleted collections; they take up space until FLUSHALL: {}",
+        LOG.warn("cannot delete the elements of deleted collections now; a later pass deletes them: {}",
             failure.getMessage());
       }
     });

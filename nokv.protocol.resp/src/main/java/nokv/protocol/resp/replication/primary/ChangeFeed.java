@@ -113,6 +113,8 @@ final class ChangeFeed {
   private boolean changing;
   /** True while the store is scanned for keys that did not fit into the queue. */
   private volatile boolean scanning;
+  /** Why the last step has failed; null = it has not. */
+  volatile @Nullable String problem;
 
   /**
    * @param maxKeyBytes maximum memory for the changes of one key; beyond it, all replicas get a new copy
@@ -170,6 +172,7 @@ final class ChangeFeed {
     Duration pause = Duration.ZERO;
     try {
       advance();
+      problem = null;
     } catch (ClosedException e) {
       close();
     } catch (SnapshotTooOldException e) {
@@ -180,6 +183,7 @@ final class ChangeFeed {
       restartReplicas(String.valueOf(e.getMessage()));
     } catch (NoKVException e) {
       LOG.warn("changes for replicas cannot be read, will retry: {}", e.getMessage());
+      problem = "Redis replicas lack the latest changes, whatever their offsets say: " + e.getMessage();
       pause = RETRY_INTERVAL;
     } catch (RuntimeException | Error e) {
       LOG.error("changes for replicas cannot be encoded", e);

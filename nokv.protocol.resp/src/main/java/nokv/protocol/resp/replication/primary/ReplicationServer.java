@@ -194,6 +194,11 @@ public class ReplicationServer implements Replication {
     return syncsWrites;
   }
 
+  @Override
+  public @Nullable String problem() {
+    return changes == null || replicas.isEmpty() ? null : changes.problem;
+  }
+
   String id() {
     return id;
   }

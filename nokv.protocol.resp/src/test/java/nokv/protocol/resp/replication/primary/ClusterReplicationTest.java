@@ -9,11 +9,18 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
+import nokv.api.Snapshot;
+import nokv.api.UnavailableException;
 import nokv.protocol.resp.TestServer;
+import nokv.spi.ForwardingKvStore;
+import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -47,6 +54,24 @@ final class ClusterReplicationTest {
     if (!TestReplica.text(commands.getLast()).equals("MULTI")) return commands;
     while (!TestReplica.text(commands.getLast()).equals("EXEC")) commands.add(replica.command());
     return commands;
+  }
+
+  @Test
+  void theHealthWarnsWhileChangesCannotBeRead() throws IOException {
+    var failing = new AtomicBoolean();
+    try (var source = gateway.startAnother(store -> new ForwardingKvStore(store) {
+      @Override
+      public CompletionStage<Snapshot> snapshotAsync() {
+        return failing.get() ? CompletableFuture.failedStage(new UnavailableException("slow")) : super.snapshotAsync();
+      }
+    }); var replica = new TestReplica(source); var client = gateway.client()) {
+      replica.synchronize();
+      failing.set(true);
+      client.call("SET k v");
+      Await.until("the warning", () -> source.frontend().stats().toString().contains("replicas lack"));
+      failing.set(false);
+      Await.until("its end", () -> !source.frontend().stats().toString().contains("replicas lack"));
+    }
   }
 
   private static String next(TestReplica replica) throws IOException {
