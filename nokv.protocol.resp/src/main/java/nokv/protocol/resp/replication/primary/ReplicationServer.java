@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
 /*
  * How a Redis follows this server
  *
- * A replica first receives an RDB file, then the replication stream: the effects of all commits, in order. All writes
+ * A replica first receives an RDB file, then the replication stream: the effects of all commits, in order. All commits
  * of an embedded node are serial, so between two of them there is a moment at which a snapshot of the store and the end
  * of the stream describe the same state. Both are taken there, and writes go on while the file is sent.
  *
