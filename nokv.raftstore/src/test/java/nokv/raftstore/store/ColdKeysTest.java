@@ -6,10 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
@@ -20,6 +23,9 @@ import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.raftstore.proto.Key;
+import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.fetch.MemoryOnly;
@@ -27,6 +33,8 @@ import nokv.spi.fetch.MissException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: only a task of the command that needs a key waits for its disk read. Method: one key is never in memory. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -104,6 +112,29 @@ class ColdKeysTest {
           found.stream().map(Entry::value).toArray());
       assertTrue(pages.getAndSet(0) > 5);
     }
+  }
+
+  /** The lock has expired, so a command that meets it asks for its status, and rolls it back. */
+  @ParameterizedTest
+  @CsvSource({"999, true", "1000, true", "1299, true", "1300, true", "999, false", "1000, false", "1299, false"})
+  void manyNeighboursNeedNoLookupOfTheirLocksUnlessOneIsAmongThem(int locked, boolean writes) {
+    Key key = Key.newBuilder().setFamily(FAMILY.id()).setKey(ByteString.copyFromUtf8("k" + locked)).build();
+    script.get(script.router.send(key.getKey().toByteArray(), Request.newBuilder().setPrewrite(Prewrite.newBuilder()
+        .addMutations(Mutation.newBuilder().setKey(key)).setPrimary(key).setLockTtlMillis(1)
+        .setStartVersion(script.get(script.cluster.oracle.next())))));
+    var met = new AtomicBoolean();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Request request && request.hasCheckTxnStatus()) met.set(true);
+      return false;
+    };
+    leader.isCold = each -> each.length > "k1000".length() && each[0] == 'k';
+    List<byte[]> keys = IntStream.range(1000, 1300).mapToObj(i -> ("k" + i).getBytes(StandardCharsets.UTF_8)).toList();
+    var batch = new WriteBatch();
+    for (byte[] each : keys) batch.put(each, each);
+    if (writes) script.get(script.client.writeAsync(batch));
+    else script.get(script.client.multiGetAsync(FAMILY, keys));
+    assertEquals(locked >= 1000 && locked < 1300, met.get());
+    assertEquals(met.get(), leader.diskReads > 0);
   }
 
   @Test

@@ -157,6 +157,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   BatchGetResult batchGet(BatchGet batch, long now, boolean lockFree) {
     var keys = new ArrayList<byte[]>(batch.getKeysCount());
     for (var key : batch.getKeysList()) keys.add(key.toByteArray());
+    boolean unlocked = lockFree || !hasIndependentKeys(batch) && records.areManyWithoutLockRecords(keys, key -> key);
     var timer = new PageTimer(clock);
     var result = BatchGetResult.newBuilder();
     long bytes = 0;
@@ -171,7 +172,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       var key = new RegionOrderedKey(batch.getFamily(), keys.get(i));
       Entry entry;
       try {
-        KeyError locked = lockFree ? null : blockingLock(key, batch.getVersion());
+        KeyError locked = unlocked ? null : blockingLock(key, batch.getVersion());
         if (locked != null) return BatchGetResult.newBuilder().setError(locked).build();
         entry = findEntry(key, batch.getVersion(), now);
       } catch (MissException miss) {

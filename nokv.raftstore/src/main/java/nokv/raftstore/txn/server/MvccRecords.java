@@ -1,6 +1,8 @@
 package nokv.raftstore.txn.server;
 
+import java.util.Arrays;
 import java.util.List;
+import java.util.function.Function;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -12,6 +14,7 @@ import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.spi.Version;
+import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +25,7 @@ final class MvccRecords {
   private static final int LOCK_FAMILY = ColumnFamily.LOCK.id();
   /** Locks and outcomes have no history: all are stored at this version, and the last write wins. */
   private static final long LOCK_VERSION = 1;
+  private static final int MANY_KEYS = 256;
   private static final byte[] NOTHING = {};
 
   final StorageEngine engine;
@@ -57,8 +61,27 @@ final class MvccRecords {
     return hasVersionsAbove(version) && engine.newestVersionAfter(version, key.family(), key.key()) != 0;
   }
 
+  /**
+   * Returns true if there are many keys, and no lock or outcome, not even a deleted one, from the first to the last of
+   * them. For neighbours such as the elements of a collection, this one seek replaces two lookups for each key.
+   */
+  <K> boolean areManyWithoutLockRecords(List<K> keys, Function<K, byte[]> userKey) {
+    if (keys.size() < MANY_KEYS) return false;
+    byte[] first = userKey.apply(keys.getFirst());
+    byte[] last = first;
+    for (K each : keys) {
+      byte[] key = userKey.apply(each);
+      if (Arrays.compareUnsigned(key, first) < 0) first = key;
+      else if (Arrays.compareUnsigned(key, last) > 0) last = key;
+    }
+    try (EngineCursor cursor = engine.versions(LOCK_FAMILY, LockKey.range(first, ReadSet.behind(last)), null)) {
+      return !cursor.next();
+    }
+  }
+
   /** Begins to load the locks of keys in parallel. Their outcome records are stored next to them. */
   void prefetchLocks(List<RegionOrderedKey> keys) {
+    if (areManyWithoutLockRecords(keys, RegionOrderedKey::key)) return;
     engine.prefetch(LOCK_FAMILY, keys.stream().map(LockKey::lock).toList());
   }
 

@@ -420,7 +420,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       };
       var done = evaluator.run(cost, prefetch,
           () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published)
-              .run(unlocked))
+              .run(unlocked || records.areManyWithoutLockRecords(keys, RegionOrderedKey::key)))
           .thenCompose(effect -> propose(context, lead, effect));
       return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
     }));
