@@ -1,6 +1,7 @@
 package nokv.protocol.resp;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -44,6 +45,14 @@ final class InfoTest {
 
   private static long number(Map<String, String> fields, String name) {
     return Long.parseLong(fields.getOrDefault(name, ""));
+  }
+
+  /** Redis's own suite tells a Sentinel from a server by this field. */
+  @Test
+  void noSectionHasTheTiltOfASentinel() throws IOException {
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      assertFalse(client.call("INFO everything sentinel").contains("sentinel_tilt"));
+    }
   }
 
   @Test

@@ -215,7 +215,6 @@ final class SentinelCommands {
     Gateway master = gateways.masterOf(gateways.masterName());
     var fields = new LinkedHashMap<String, Object>();
     fields.put("sentinel_masters", 1);
-    fields.put("sentinel_tilt", 0);
     fields.put("master0", "name=" + gateways.masterName() + ",status=" + (isDown(gateways, master) ? "odown" : "ok")
         + ",address=" + master.address() + ",slaves=" + replicasOf(gateways, master).size() + ",sentinels="
         + gateways.members().size());
