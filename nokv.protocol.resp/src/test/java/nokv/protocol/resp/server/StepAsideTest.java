@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -21,6 +22,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
@@ -137,6 +139,25 @@ final class StepAsideTest {
       assertEquals(":5001\r\n", other.call("EVAL \"return redis.call('rpush', 'big', ARGV[1])\" 0 " + ITEM));
       released.complete(true);
       assertEquals(":5001\r\n", slow.reply());
+    }
+  }
+
+  @Test
+  void aLongCommandThatFindsTheHeapFullBesideAnotherRunsAfterIt() throws IOException {
+    try (RawClient slow = server.client(); RawClient second = server.client()) {
+      second.call("RPUSH other" + " x".repeat(5000));
+      startLong(slow, "LREM big 0 " + ITEM);
+      var refused = new AtomicBoolean();
+      onRead = key -> {
+        if (key.equals("other") && !MemoryOnly.isActive() && !refused.getAndSet(true)) {
+          throw new HeapGuard.ExhaustedException("full");
+        }
+      };
+      send(second, "LREM other 0 x");
+      Await.until("it waits", () -> refused.get() && ((RespFrontend) server.frontend()).waitingWrites() == 1);
+      released.complete(true);
+      assertEquals(":5000\r\n", slow.reply());
+      assertEquals(":5000\r\n", second.reply());
     }
   }
 

@@ -14,6 +14,7 @@ import nokv.api.ConflictException;
 import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
+import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.server.execution.CommandBatch.Lane;
 import nokv.protocol.resp.server.execution.WriteQueue.Batch;
@@ -224,7 +225,7 @@ final class BatchRun {
   /**
    * Repeats a failed attempt as long as that may help, and otherwise replies the error.
    *
-   * @return false if several slices have failed together, without an effect or a reply
+   * @return false if the jobs go back to the queue, without an effect or a reply
    */
   private boolean recover(List<PipelineSlice> part, @Nullable Throwable first, KeyTurns.Turn turn) {
     Throwable failure = first;
@@ -264,6 +265,10 @@ final class BatchRun {
   private boolean giveUp(List<PipelineSlice> part, Throwable cause, KeyTurns.Turn turn) {
     boolean unknown = cause instanceof OutcomeUnknownException;
     if (part.size() > 1 && !unknown) return false;
+    if (cause instanceof HeapGuard.ExhaustedException && batch.crowded) {
+      batch.first().slots = WriteQueue.LARGE_SLOTS; // it may fit without the others
+      return false;
+    }
     NoKVException failure = runner.toFailure(cause);
     commands.onGivenUp(failure);
     if (!unknown && part.getFirst().requests().size() > 1) {

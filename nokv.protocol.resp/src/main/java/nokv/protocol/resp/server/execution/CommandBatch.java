@@ -277,7 +277,7 @@ public final class CommandBatch {
       Prefetch.announceRecords(pipeline.requests.subList(index, ahead), store);
     } catch (RerunException e) {
       if (lane == Lane.LOOP || !keys.limit.isExceeded()) throw e;
-      slice.defer(Deferral.alone(index));
+      slice.defer(Deferral.large(index));
     }
     values.endRequest();
     call.takeWait();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param index of the request in its pipeline
  * @param fetch the data that the request waits for; null = it runs alone, where it may wait and take long
- * @param cost of its attempts so far: one for each, and one for every {@link #COST_NANOS} that they took
+ * @param cost of its misses so far: one for each, and one for every {@link #COST_NANOS} that they took
  */
 record Deferral(int index, @Nullable CompletionStage<?> fetch, long cost) {
   private static final long COST_NANOS = 5_000_000;
@@ -18,7 +18,8 @@ record Deferral(int index, @Nullable CompletionStage<?> fetch, long cost) {
   /** Higher, because a script that waits holds other clients. */
   private static final int MAX_SCRIPT_COST = 64;
 
-  static Deferral alone(int index) {
+  /** Returns the deferral of a request that works on many elements. */
+  static Deferral large(int index) {
     return new Deferral(index, null, 0);
   }
 
@@ -31,7 +32,11 @@ record Deferral(int index, @Nullable CompletionStage<?> fetch, long cost) {
     long before = slice.deferral instanceof Deferral last && last.index == index ? last.cost : 0;
     long cost = before + 1 + nanos / COST_NANOS;
     boolean script = slice.pipeline.requests.get(index).runsScript();
-    return cost > (script ? MAX_SCRIPT_COST : MAX_COST) ? alone(index) : new Deferral(index, miss.fetch(), cost);
+    return new Deferral(index, cost > (script ? MAX_SCRIPT_COST : MAX_COST) ? null : miss.fetch(), cost);
+  }
+
+  boolean isLarge() {
+    return cost == 0;
   }
 
   /** Returns true if the request must not be executed in a shared batch now. */

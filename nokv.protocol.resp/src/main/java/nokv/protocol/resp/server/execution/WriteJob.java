@@ -55,6 +55,8 @@ final class WriteJob {
   boolean prompt;
   /** True for one request that may wait for reads and take any time. */
   boolean isLong;
+  /** The number of {@link WriteQueue#LARGE_SLOTS} that it occupies. */
+  int slots;
   /** The job joins the queue after this; null = at once. */
   @Nullable
   CompletionStage<?> fetch;
@@ -95,6 +97,9 @@ final class WriteJob {
     boolean deferred = deferral != null && deferral.index() == pipeline.next;
     fetch = deferred ? Objects.requireNonNull(deferral).fetch() : null;
     isLong = deferred && fetch == null || pipeline.prepared != null || isLarge(first, pipeline, location);
+    boolean hasManyElements = first.args().length > MAX_SHARED_ARGUMENTS
+        || deferred && Objects.requireNonNull(deferral).isLarge();
+    slots = hasManyElements && first.isConfined() ? 1 : 0;
     boolean alone = isLong || first.access().compareTo(Access.ALONE) >= 0;
     end = alone ? pipeline.next + 1 : sharedEnd(pipeline, location);
     prompt = !alone && location.isPrompt(pipeline);

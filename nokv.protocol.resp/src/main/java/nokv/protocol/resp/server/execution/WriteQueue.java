@@ -47,6 +47,8 @@ import org.jspecify.annotations.Nullable;
  */
 /** Decides which jobs run when, and which share a commit. Thread-safe. */
 final class WriteQueue {
+  /** Requests on many elements that run at a time. Each may take a sixteenth of the heap before its guard acts. */
+  static final int LARGE_SLOTS = 8;
   /** Far above the time of a commit: batches that overtake each other are smaller, which makes all of them slower. */
   private static final Duration GATHER = Duration.ofMillis(50);
   private static final long TIMER_SLACK_NANOS = 100_000;
@@ -62,6 +64,9 @@ final class WriteQueue {
     private @Nullable Object group;
     private long startNanos;
     private @Nullable Wave wave;
+    private int slots;
+    /** True if this large request has shared the heap with another. */
+    volatile boolean crowded;
 
     private Batch(@Nullable Set<ByteString> keys) {
       this.keys = keys;
@@ -86,6 +91,8 @@ final class WriteQueue {
   /** The last one; null = there was none. */
   private @Nullable Wave wave;
   private int running;
+  /** The running batches that occupy slots. */
+  private final List<Batch> large = new ArrayList<>();
   private boolean allOwned;
   /** The next look at the queue, and its time; null = none is planned. */
   private Timer.@Nullable Cancellable timer;
@@ -123,6 +130,7 @@ final class WriteQueue {
    */
   synchronized List<Batch> finish(Batch batch, List<WriteJob> unexecuted, List<WriteJob> following) {
     running--;
+    if (batch.slots > 0) large.remove(batch);
     if (batch.keys == null) allOwned = false;
     else batch.keys.forEach(owned::remove);
     if (batch.group != null) newest.remove(batch.group, batch);
@@ -176,6 +184,7 @@ final class WriteQueue {
     if (paused) startLater(ROOM_CHECK.toNanos());
     var started = new ArrayList<Batch>();
     boolean behindSweep = false;
+    boolean lacksSlots = false;
     for (int left = waiting.size(); left > 0; left--) {
       WriteJob job = waiting.remove();
       if (paused && job.pipeline != null) {
@@ -183,7 +192,8 @@ final class WriteQueue {
         waiting.add(job);
         continue;
       }
-      if (canStart(job, behindSweep)) started.add(begin(job));
+      lacksSlots |= job.slots > 0 && job.slots + large.stream().mapToInt(each -> each.slots).sum() > LARGE_SLOTS;
+      if (!(lacksSlots && job.slots > 0) && canStart(job, behindSweep)) started.add(begin(job));
       else keep(job);
       behindSweep |= job.keys == null && !job.isWriter;
     }
@@ -204,6 +214,11 @@ final class WriteQueue {
   private Batch begin(WriteJob job) {
     var batch = new Batch(job.keys == null ? null : new HashSet<>());
     running++;
+    batch.slots = job.slots;
+    if (job.slots > 0) {
+      large.add(batch);
+      if (large.size() > 1) large.forEach(each -> each.crowded = true);
+    }
     allOwned = job.keys == null;
     if (!allOwned && job.group != null) {
       batch.group = job.group;

@@ -145,6 +145,22 @@ final class WriteQueueTest {
   }
 
   @Test
+  void largeRequestsTakeTheirSlotsInOrderAndHoldNoSmallOne() {
+    for (int i = 0; i < WriteQueue.LARGE_SLOTS + 2; i++) {
+      var job = new WriteJob(() -> {}, Set.of());
+      job.slots = i == WriteQueue.LARGE_SLOTS ? WriteQueue.LARGE_SLOTS : 1;
+      running.addAll(queue.add(job));
+    }
+    assertEquals(WriteQueue.LARGE_SLOTS, running.stream().filter(batch -> batch.crowded).count());
+    assertEquals(add(null, 1), running.getLast().first());
+    running.forEach(this::finish);
+    assertEquals(List.of(WriteQueue.LARGE_SLOTS), running.stream().map(batch -> batch.first().slots).toList());
+    assertFalse(running.getFirst().crowded);
+    running.forEach(this::finish);
+    assertEquals(1, running.getFirst().first().slots);
+  }
+
+  @Test
   void aFewClientsDoNotWaitForEachOther() {
     for (int region = 0; region < 4; region++) {
       add(region, region);
