@@ -107,6 +107,23 @@ class ReadAheadTest {
     assertTrue(gets + scans <= 20, gets + " gets and " + scans + " scans");
   }
 
+  /** The bound of the regions lies among the jobs, and so does a lock on a key that is not read. */
+  @Test
+  void aBacklogThatIsReadFromItsEndTakesFewRequests() {
+    writeJobs(0, 3000);
+    var locked = Key.newBuilder().setKey(ByteString.copyFrom(key("1500:other")));
+    script.get(script.router.send(key(1500), Request.newBuilder().setPrewrite(Prewrite.newBuilder()
+        .addMutations(Mutation.newBuilder().setKey(locked)).setPrimary(locked).setLockTtlMillis(600_000)
+        .setStartVersion(script.get(script.cluster.oracle.next())))));
+    try (var transaction = begin()) {
+      for (int job = 2999; job >= 0; job--) {
+        assertArrayEquals(key(job), read(transaction, job));
+        assertNull(read(transaction, job + ":logs"));
+      }
+    }
+    assertTrue(gets + scans <= 600, gets + " gets and " + scans + " scans");
+  }
+
   @Test
   void aReaderOfScatteredKeysWastesTwoScans() {
     writeJobs(1000, 2000);

@@ -32,6 +32,7 @@ import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.feed.ChangeSource.Detail;
+import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.ReadSet;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -185,14 +186,18 @@ final class ClusterReader {
   /**
    * Reads the first entries of a range, up to the first lock. Unlike {@link #page}, it does not wait for that: the page
    * may then be empty, with the whole range as its rest.
+   *
+   * @param first the first key of the range in this direction
    */
-  CompletionStage<Page<Entry>> peek(int family, KeyRange range, int limit, int bytes, long version) {
-    var scan = Scan.newBuilder().setFamily(family).setLimit(limit).setMaxBytes(bytes).setVersion(version).build();
-    return send(scan, range, range.start(), parts.begin()).thenApply(answer -> {
+  CompletionStage<Page<Entry>> peek(FamilyKey first, KeyRange range, Direction direction, int limit, int bytes,
+      long version) {
+    var scan = Scan.newBuilder().setFamily(first.family()).setReverse(direction == Direction.REVERSE).setLimit(limit)
+        .setMaxBytes(bytes).setVersion(version).build();
+    return send(scan, range, first.key(), parts.begin()).thenApply(answer -> {
       ScanResult result = answer.response().getScan();
       if (result.hasError()) return new Page<>(List.of(), range, version);
       return new Page<>(result.getEntriesList().stream().map(ProtoConversions::entry).toList(),
-          remainingRange(range, RegionRange.clip(range, answer.region()), Direction.FORWARD, result), version);
+          remainingRange(range, RegionRange.clip(range, answer.region()), direction, result), version);
     });
   }
 
