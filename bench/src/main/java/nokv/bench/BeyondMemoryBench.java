@@ -21,6 +21,9 @@ import picocli.CommandLine.Option;
 final class BeyondMemoryBench implements Callable<Integer> {
   private static final List<String> ROWS = List.of("load", "get", "get-pipelined", "set", "set-pipelined");
   private static final int CLIENTS = 50;
+  private static final List<Integer> COLD_CLIENTS = List.of(1, CLIENTS);
+  /** The field of fio's terse output, version 3, with the reads per second. */
+  private static final int FIO_RATE_FIELD = 7;
   private static final int PIPELINE = 16;
   /** Parts in which a row is measured, so that one load of the data shows a spread. */
   private static final int SLICES = 3;
@@ -49,6 +52,10 @@ final class BeyondMemoryBench implements Callable<Integer> {
       description = "requests of a row, four times as many with pipelines (default: ${DEFAULT-VALUE})")
   private int requests;
 
+  @Option(names = "--cold", description = "measures only GETs, with caches of 32 MiB and the files kept out of the "
+      + "page cache; the engine fio then shows the limit of the disk")
+  private boolean cold;
+
   @Option(names = "--rounds", defaultValue = "1", description = "rounds (default: ${DEFAULT-VALUE})")
   private int rounds;
 
@@ -60,6 +67,10 @@ final class BeyondMemoryBench implements Callable<Integer> {
     return options.run(engines, (work, report) -> {
       for (int round = 0; round < rounds; round++) {
         for (String engine : engines) {
+          if (engine.equals("fio")) {
+            measureDisk(work, report);
+            continue;
+          }
           try (var server = new ServerProcesses(work)) {
             start(server, engine, work.resolve("data"));
             if (!engine.equals("nokv")) report.title(engine, Versions.program(kvrocks));
@@ -68,7 +79,8 @@ final class BeyondMemoryBench implements Callable<Integer> {
           Bench.delete(work.resolve("data"));
         }
       }
-      for (String row : ROWS) System.out.println(report.text(row));
+      List<String> rows = cold ? COLD_CLIENTS.stream().map(BeyondMemoryBench::coldRow).toList() : ROWS;
+      for (String row : rows) System.out.println(report.text(row));
     });
   }
 
@@ -80,7 +92,9 @@ final class BeyondMemoryBench implements Callable<Integer> {
             "-Dresp.listen_addr=127.0.0.1:" + port, "-Dmetrics.listen_addr=127.0.0.1:0")
         // Its two memtables take the other 128 MiB.
         : new ProcessBuilder(kvrocks, "--bind", "127.0.0.1", "--port", "" + port, "--dir", data.toString(), "--workers",
-            "2", "--rocksdb.block_cache_size", "384", "--log-dir", "stdout", "--pidfile", data + ".pid");
+            "2", "--rocksdb.block_cache_size", cold ? "32" : "384", "--log-dir", "stdout",
+            "--pidfile", data + ".pid");
+    if (own && cold) command.command().add("-Dengine.block_cache_size=32MiB");
     command.environment().put("NOKV_OPTS", "-Xmx768m");
     try {
       server.start(engine, command);
@@ -101,6 +115,10 @@ final class BeyondMemoryBench implements Callable<Integer> {
       cpu = server.cpuSeconds();
       TimeUnit.SECONDS.sleep(1);
     }
+    if (cold) {
+      measureCold(server, engine, data, report);
+      return;
+    }
     try (var files = Files.walk(data)) {
       double disk = files.filter(Files::isRegularFile).mapToLong(file -> file.toFile().length()).sum();
       report.add("load", engine, Map.of(Report.RATE, rate, "p50Micros", micros[micros.length / 2], "p99Micros",
@@ -115,9 +133,47 @@ final class BeyondMemoryBench implements Callable<Integer> {
       for (int slice = 0; slice < SLICES; slice++) {
         cpu = server.cpuSeconds();
         RedisBenchmark result = run(row, count);
-        report.add(row, engine, Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros",
-            result.p99Micros(), "cpuMicrosPerOp", (server.cpuSeconds() - cpu) * 1e6 / count));
+        report.add(row, engine, figures(result, (server.cpuSeconds() - cpu) * 1e6 / count));
       }
+    }
+  }
+
+  private static String coldRow(int clients) {
+    return "cold-get:" + clients;
+  }
+
+  private void measureCold(ServerProcesses server, String engine, Path data, Report report) throws Exception {
+    List<String> get = List.of("-r", "" + keys, "-t", "get");
+    try (var _ = new PageCacheEvictor(data)) {
+      // Warms up.
+      RedisBenchmark.run(port, CLIENTS, 2L * requests, get);
+      for (int clients : COLD_CLIENTS) {
+        long count = Math.ceilDiv(requests, clients == 1 ? 4 * SLICES : SLICES);
+        for (int slice = 0; slice < SLICES; slice++) {
+          double cpu = server.cpuSeconds();
+          RedisBenchmark result = RedisBenchmark.run(port, clients, count, get);
+          report.add(coldRow(clients), engine, figures(result, (server.cpuSeconds() - cpu) * 1e6 / count));
+        }
+      }
+    }
+  }
+
+  private static Map<String, Double> figures(RedisBenchmark result, double cpuMicros) {
+    return Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros", result.p99Micros(),
+        "cpuMicrosPerOp", cpuMicros);
+  }
+
+  /** Reads random pages of a file of the size of the data, with as many in flight as the servers have clients. */
+  private void measureDisk(Path work, Report report) throws IOException, InterruptedException {
+    if (!cold) throw new IllegalStateException("the engine fio needs --cold");
+    for (int clients : COLD_CLIENTS) {
+      Process fio = new ProcessBuilder("fio", "--name=disk", "--directory=" + work, "--rw=randread", "--bs=4k",
+          "--size=" + (long) keys * valueBytes, "--direct=1", "--ioengine=libaio", "--iodepth=" + clients,
+          "--runtime=5", "--minimal").redirectError(ProcessBuilder.Redirect.INHERIT).start();
+      List<String> lines = fio.inputReader().readAllLines();
+      if (fio.waitFor() != 0) throw new IllegalStateException("fio has failed: " + lines);
+      double rate = Double.parseDouble(lines.getLast().split(";", -1)[FIO_RATE_FIELD]);
+      report.add(coldRow(clients), "fio", Map.of(Report.RATE, rate));
     }
   }
 
