@@ -246,7 +246,8 @@ final class LargeWritesTest {
     RawClient other = open(open(server.startAnother()).client());
     afterFirstBatch(() -> {
       try {
-        other.call("SREM s m1");
+        // A command that declared the key would wait for the claim of the long one.
+        other.call("EVAL \"redis.call('srem', 's', 'm1')\" 0");
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }
