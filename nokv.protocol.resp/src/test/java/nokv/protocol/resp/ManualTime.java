@@ -56,7 +56,7 @@ public final class ManualTime implements AutoCloseable {
     Await.until("no task is running", () -> tasks.get() == 0);
   }
 
-  KvStore store() {
+  public KvStore store() {
     return node.store();
   }
 
@@ -69,8 +69,8 @@ public final class ManualTime implements AutoCloseable {
     return serve(node.store(), options);
   }
 
-  /** @param store {@link #store}, or a wrapper of it */
-  TestServer serve(KvStore store, String... options) {
+  /** Like the other method, on {@link #store} or a wrapper of it. */
+  public TestServer serve(KvStore store, String... options) {
     return serve(store, environment, config, options);
   }
 

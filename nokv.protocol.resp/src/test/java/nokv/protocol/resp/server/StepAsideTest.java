@@ -19,8 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import nokv.api.ColumnFamily;
-import nokv.api.KvStore;
-import nokv.api.NoKV;
+import nokv.protocol.resp.ManualTime;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.RedisKey;
@@ -44,12 +43,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class StepAsideTest {
   private static final String ITEM = "x".repeat(70);
 
-  private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+  /** A script that seems to have run for long would wait for its reads. */
+  private final ManualTime time = new ManualTime();
   private final CompletableFuture<Boolean> reached = new CompletableFuture<>();
   private final CompletableFuture<Boolean> released = new CompletableFuture<>();
   /** Gets the name of each key that is read; empty for a scan. */
   private volatile Consumer<String> onRead = key -> {};
-  private final TestServer server = TestServer.on(new InterceptedStore(store, (target, method, family, key) -> {
+  private final TestServer server = time.serve(new InterceptedStore(time.store(), (target, method, family, key) -> {
     assertFalse(method.equals("write") && MemoryOnly.isActive());
     if (ColumnFamily.REDIS.equals(family) && List.of("get", "getEntry", "multiGet", "scan").contains(method)) {
       onRead.accept(key.length == 0 ? "" : new String(RedisKey.userKey(key), StandardCharsets.UTF_8));
@@ -60,6 +60,7 @@ final class StepAsideTest {
   void close() {
     released.complete(true);
     server.close();
+    time.close();
   }
 
   private void holdReads(Predicate<String> keys) {
