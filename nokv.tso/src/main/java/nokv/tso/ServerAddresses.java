@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 import nokv.spi.Clock;
 
 /**
- * The addresses at which a client looks for a timestamp server. While {@code standby_port_offset} is being changed, they
- * include those with the offset of the active server. Thread-safe; never blocks the caller.
+ * The addresses at which a client looks for a timestamp server. While {@code standby_port_offset} is being changed,
+ * they include those with the offset of the active server. Thread-safe; never blocks the caller.
  */
 final class ServerAddresses implements Supplier<List<String>> {
   private static final long LOOKUP_INTERVAL_NANOS = 500_000_000;

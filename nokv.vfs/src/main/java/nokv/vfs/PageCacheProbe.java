@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * neither native access nor a further descriptor. The mapping is never read, so it takes no memory, and a truncated
  * file or a failing disk cannot raise a signal. Thread-safe.
  *
- * <p>The question adds a quarter to the cost of a lookup. So a file that was cached {@value #TRUSTED_HITS} times in a row
- * is trusted for small reads, until one of them is slow. At most about one read in that many waits unannounced.
+ * <p>The question adds a quarter to the cost of a lookup. So a file that was cached {@value #TRUSTED_HITS} times in a
+ * row is trusted for small reads, until one of them is slow. At most about one read in that many waits unannounced.
  */
 final class PageCacheProbe {
   /** A growing file is mapped again after this much. Until then its new end counts as cached: it was just written. */

@@ -38,8 +38,8 @@ import org.junit.jupiter.api.io.TempDir;
  * {@code large-commands.txt}, while another client writes another key. No command may fail, and no leader may change.
  * The longest pause of that client is printed.
  *
- * <p>The system property {@code nokv.elements} is the size of the values, and {@code nokv.commands} a regular expression
- * that selects rows. {@code nokv.stores} is the number of stores at which each row runs, in turn.
+ * <p>The system property {@code nokv.elements} is the size of the values, and {@code nokv.commands} a regular
+ * expression that selects rows. {@code nokv.stores} is the number of stores at which each row runs, in turn.
  */
 final class LargeCommandsIT {
   private static final int ELEMENTS = Integer.getInteger("nokv.elements", 1_000_000) / 2 * 2;

@@ -138,8 +138,8 @@ final class LeaderFaults {
   }
 
   /**
-   * One step of a rolling change: a store gets other leases until its next restart. It becomes a leader, and stands still
-   * while the others elect its successor.
+   * One step of a rolling change: a store gets other leases until its next restart. It becomes a leader, and stands
+   * still while the others elect its successor.
    */
   private void changeOptions(Config led, int millis) throws IOException, InterruptedException {
     String id = follower(led);

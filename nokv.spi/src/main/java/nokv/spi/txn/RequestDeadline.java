@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * times. A frontend therefore executes its requests in a scope (`run`). The store counts the limit of every call in the
  * scope from the start of the request. Only the store knows the limit; a store in the same process has none.
  *
- * The limit measures lack of progress. Computing and calls that succeed do not count, so a script or a large command may
- * take any time while the cluster works. Three things count: calls that fail, attempts that end in a conflict, and the
- * wait in a queue if other requests have failed meanwhile. An attempt counts for at most a quarter of the limit, so
+ * The limit measures lack of progress. Computing and calls that succeed do not count, so a script or a large command
+ * may take any time while the cluster works. Three things count: calls that fail, attempts that end in a conflict, and
+ * the wait in a queue if other requests have failed meanwhile. An attempt counts for at most a quarter of the limit, so
  * that a long one can be repeated.
  *
  * A pipeline executes its requests one after the other. After one that failed for lack of time, each gets only a

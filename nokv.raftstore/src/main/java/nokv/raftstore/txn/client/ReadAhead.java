@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Each window costs a credit and each read that it answers earns one, so a reader of scattered keys wastes two windows.
  *
- * A reader that still misses often, like a script that deletes a backlog from its end, gets wide windows on both sides of
- * a key. It goes on with these while they answer enough reads, and otherwise tries them again after as many misses.
+ * A reader that still misses often, like a script that deletes a backlog from its end, gets wide windows on both sides
+ * of a key. It goes on with these while they answer enough reads, and otherwise tries them again after as many misses.
  */
 
 /** Reads single keys at one version, and their neighbours if that pays. Thread-safe; never blocks the caller. */

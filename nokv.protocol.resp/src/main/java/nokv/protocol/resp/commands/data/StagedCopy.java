@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *   creates a collection at the target meanwhile.
  * - A `StepsRecord` keeps `OrphanCollector` away from the staged elements. After a crash it expires.
  * - A flush may delete them. So a guard record is written first and sorts before them. The transaction finds it and
- *   deletes it, or the copy begins again. No flush runs beside that transaction, because a node has one writer.
+ *   deletes it, or the copy begins again. No flush runs beside that transaction, because it waits for long requests.
  *
  * On a cluster, a flush can run beside it. There a `StagingTransaction` makes the copy, as it does in EXEC and scripts,
  * and holds it in memory. It shares its commit with no other command; those on other keys go on.

@@ -33,7 +33,7 @@ public record KeyDeleter(KvStore store, BiConsumer<List<ByteString>, Runnable> b
 
   /**
    * Deletes those of the keys that were not changed since they were scanned, and returns them. Blocks. On an embedded
-   * node no command runs meanwhile, so that subscribers and replicas hear of it in the order of the changes.
+   * node no command commits meanwhile, so that subscribers and replicas hear of it in the order of the changes.
    */
   List<ScannedKey> delete(List<ScannedKey> keys) {
     var done = new CompletableFuture<List<ScannedKey>>();

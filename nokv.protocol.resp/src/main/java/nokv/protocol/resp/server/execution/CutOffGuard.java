@@ -12,8 +12,8 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 
 /**
- * Sends the clients of a gateway that is cut off to the others. Commands that need the cluster fail at once. Subscribers
- * and blocked clients are closed, because they would wait in silence.
+ * Sends the clients of a gateway that is cut off to the others. Commands that need the cluster fail at once.
+ * Subscribers and blocked clients are closed, because they would wait in silence.
  *
  * <p>A new subscription is accepted and closed a second later. Libraries subscribe again after a lost connection, but
  * not after an error. Thread-safe.

@@ -28,8 +28,9 @@ import org.slf4j.LoggerFactory;
  * How commands that write are executed
  *
  * While a commit is on its way, the requests of all connections gather in the `WriteQueue`. The executor takes them as
- * one batch, which fetches, executes and commits once (`BatchRun`), hands back the replies and repeats. So under load one
- * sync or one round of raft serves all connections, also on one key, and a single connection waits only for its own.
+ * one batch, which fetches, executes and commits once (`BatchRun`), hands back the replies and repeats. So under load
+ * one sync or one round of raft serves all connections, also on one key, and a single connection waits only for its
+ * own.
  *
  * A request that misses the memory leaves its batch, and joins the queue again when its data have come. A request that
  * takes long runs alone, and owns only the keys that it declares. docs/internals/pipeline.md names the threads.
