@@ -10,11 +10,18 @@ public final class MissException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   private final transient CompletionStage<?> fetch;
+  private final boolean fillsCache;
 
-  /** @param fetch completes when the data have arrived, or could not be read */
+  /** Creates the miss of a cache. The fetch completes when the data have arrived, or could not be read. */
   public MissException(CompletionStage<?> fetch) {
+    this(fetch, true);
+  }
+
+  /** @param fillsCache see {@link #fillsCache} */
+  public MissException(CompletionStage<?> fetch, boolean fillsCache) {
     super("the data are not in memory", null, false, false);
     this.fetch = fetch;
+    this.fillsCache = fillsCache;
     MemoryOnly.onMiss(this);
   }
 
@@ -24,5 +31,10 @@ public final class MissException extends RuntimeException {
    */
   public CompletionStage<?> fetch() {
     return fetch;
+  }
+
+  /** Returns false if only the abandoned reader gets the data, as from another process: a new one would miss again. */
+  public boolean fillsCache() {
+    return fillsCache;
   }
 }

@@ -68,7 +68,7 @@ public final class Stages {
 
   private static void beforeWait(CompletableFuture<?> result) {
     try {
-      if (MemoryOnly.isActive()) throw new MissException(result);
+      if (MemoryOnly.isActive()) throw new MissException(result, false);
       LoopScope.beforeWait();
     } catch (RuntimeException abandoned) {
       var _ = result.thenAccept(Stages::release);

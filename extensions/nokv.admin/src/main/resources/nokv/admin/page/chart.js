@@ -34,7 +34,7 @@ function path(values, x, y) {
 /**
  * Draws a chart.
  *
- * @param lines [{label, values}], at most four
+ * @param lines [{label, values}], at most five
  * @param format turns a value into text
  */
 export function chart(title, times, lines, format) {

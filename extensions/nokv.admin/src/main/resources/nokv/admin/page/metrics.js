@@ -24,6 +24,18 @@ export const CHARTS = [
     ]
   ],
   [
+    'Time of slow requests, each second',
+    micros,
+    [
+      ['queueing', 'resp.slow_queue_micros', true],
+      ['disk or leader read', 'resp.slow_fetch_micros', true],
+      ['execution', 'resp.slow_execute_micros', true],
+      ['fsync', 'resp.slow_sync_micros', true],
+      ['replication', 'resp.slow_replication_micros', true]
+    ],
+    'trouble'
+  ],
+  [
     'Clients’ lookups',
     perSecond,
     [

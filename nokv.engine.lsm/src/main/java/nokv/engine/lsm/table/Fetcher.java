@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.spi.Clock;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
 import org.jspecify.annotations.Nullable;
@@ -194,7 +195,7 @@ public final class Fetcher implements AutoCloseable {
 
     T await() {
       if (!Thread.currentThread().isVirtual()) finish();
-      T loaded = result.join();
+      T loaded = FetchWaits.await(result::join);
       if (loaded != null) return loaded;
       if (failure instanceof Error error) throw error;
       throw failure instanceof RuntimeException e ? e : new IllegalStateException(failure);

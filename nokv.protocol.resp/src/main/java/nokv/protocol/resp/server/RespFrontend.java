@@ -149,7 +149,7 @@ public final class RespFrontend implements ProtocolFrontend {
     this.standby = store.unwrap(StandbyStore.class).orElse(null);
     this.modules = modules;
     this.sharedStore = !config.topology().embedded();
-    this.metrics = new ServerMetrics(environment.metrics());
+    this.metrics = new ServerMetrics(environment.metrics(), environment.clock(), sharedStore);
     this.clients = new Clients();
     warnOfFewDescriptors(clients.settings);
     this.gateways = new GatewayRegistry(unguarded(), environment, options, config.topology(), sharedStore);
@@ -451,6 +451,7 @@ public final class RespFrontend implements ProtocolFrontend {
     for (Connection connection : connections.all()) connection.closeNow();
     links.close(); // now that nothing is left to report
     execution.stats.close();
+    metrics.slowRequests.close();
     sockets.loops().shutdownGracefully(0, options.closeTimeout().toMillis(), TimeUnit.MILLISECONDS)
         .awaitUninterruptibly();
     execution.scripts.close();

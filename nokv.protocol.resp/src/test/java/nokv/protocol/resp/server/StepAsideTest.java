@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -23,9 +24,9 @@ import nokv.protocol.resp.ManualTime;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.HeapGuard;
 import nokv.protocol.resp.commands.data.RedisKey;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
-import nokv.spi.txn.Stages;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
@@ -67,7 +68,7 @@ final class StepAsideTest {
     onRead = key -> {
       if (!keys.test(key)) return;
       reached.complete(true);
-      Stages.await(released); // misses where the thread must not wait
+      FetchWaits.await(released); // misses where the thread must not wait
     };
   }
 
@@ -108,6 +109,62 @@ final class StepAsideTest {
       assertWorks(other);
       released.complete(true);
       assertEquals(reply, lastReply(waiting, commands));
+    }
+  }
+
+  private long slow(String what) {
+    return ((RespFrontend) server.frontend()).components().context().environment().metrics()
+        .counter("resp.slow_" + what).getCount();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"GET cold", "GET hot;GET cold", "SORT cold BY w* STORE to"})
+  void aTaskThatWaitsForAReadCountsAsFetching(String commands) throws IOException {
+    onRead = key -> {
+      if (!key.equals("cold") || reached.isDone()) return;
+      if (MemoryOnly.isActive()) throw new MissException(CompletableFuture.completedFuture(true));
+      FetchWaits.await(() -> reached.complete(true) && released.join());
+    };
+    try (RawClient client = server.client()) {
+      send(client, commands);
+      reached.join();
+      time.pass(Duration.ofMillis(40));
+      released.complete(true);
+      lastReply(client, commands);
+      assertEquals(1, slow("requests"));
+      assertEquals(40, slow("fetch_micros") / 1000);
+      assertEquals(0, slow("execute_micros") / 1000);
+    }
+  }
+
+  @Test
+  void aBlockedCommandIsNoSlowRequest() throws IOException {
+    try (RawClient waiting = server.client(); RawClient other = server.client()) {
+      send(waiting, "BLPOP jobs 0");
+      var connections = ((RespFrontend) server.frontend()).components().connections();
+      Await.until("it blocks", () -> connections.all().stream().anyMatch(each -> each.blockedRequest != null));
+      time.pass(Duration.ofMillis(40));
+      other.call("RPUSH jobs a");
+      waiting.reply();
+      assertEquals(0, slow("requests"));
+    }
+  }
+
+  @Test
+  void aReadThatMissesACacheNeedsNoTask() throws IOException {
+    onRead = key -> {
+      if (!key.equals("cold")) return;
+      assertFalse(Thread.currentThread().isVirtual());
+      if (reached.complete(true)) throw new MissException(released);
+    };
+    try (RawClient waiting = server.client(); RawClient other = server.client()) {
+      send(waiting, "GET cold");
+      reached.join();
+      assertWorks(other);
+      time.pass(Duration.ofMillis(40));
+      released.complete(true);
+      assertEquals("$-1\r\n", waiting.reply());
+      assertEquals(40, slow("fetch_micros") / 1000);
     }
   }
 

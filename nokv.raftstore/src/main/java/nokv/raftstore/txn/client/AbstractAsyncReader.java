@@ -12,6 +12,7 @@ import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -40,17 +41,17 @@ public abstract class AbstractAsyncReader implements Reader {
 
   @Override
   public byte @Nullable [] get(ColumnFamily family, byte[] key) {
-    return Stages.await(getAsync(family, key));
+    return FetchWaits.await(getAsync(family, key));
   }
 
   @Override
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
-    return Stages.await(getEntryAsync(family, key));
+    return FetchWaits.await(getEntryAsync(family, key));
   }
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    return Stages.await(multiGetAsync(family, keys));
+    return FetchWaits.await(multiGetAsync(family, keys));
   }
 
   @Override

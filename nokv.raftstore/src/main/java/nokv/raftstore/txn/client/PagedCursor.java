@@ -9,10 +9,10 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** Cursor that reads a range in pages and fetches the next page while the current one is read. */
@@ -60,7 +60,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
         position = page.size();
         return false;
       }
-      ClusterReader.Page<Entry> taken = Stages.await(awaited);
+      ClusterReader.Page<Entry> taken = FetchWaits.await(awaited);
       page = taken.entries();
       position = 0;
       KeyRange rest = taken.rest();

@@ -23,6 +23,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.ForwardingReader;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -190,7 +191,8 @@ public final class ElementReader extends ForwardingReader<Transaction> {
     int prefixLength = prefixLength(family, key);
     if (prefixLength == 0) {
       if (family.equals(Keyspace.REDIS) && reads.size() < MAX_NOTED_READS) reads.add(key);
-      return patienceMillis == 0 ? inner.getEntry(family, key) : await(inner.getEntryAsync(family, key));
+      if (patienceMillis == 0) return inner.getEntry(family, key);
+      return FetchWaits.await(() -> await(inner.getEntryAsync(family, key)));
     }
     Touched touched = touch(key, prefixLength);
     Entry known = touched.elements.get(key);

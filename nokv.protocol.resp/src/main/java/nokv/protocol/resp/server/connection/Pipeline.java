@@ -15,6 +15,7 @@ import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.data.Preparation;
+import nokv.protocol.resp.server.statistics.RequestTimes;
 import nokv.protocol.resp.wire.ReplyWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +34,7 @@ public final class Pipeline {
   /** Replaced when a part of the replies is sent ahead. */
   public ReplyWriter reply;
   final long startNanos;
+  public final RequestTimes times;
   /** The strongest access of any request. */
   private Access access = Access.NONE;
   private boolean prompt = true;
@@ -82,6 +84,7 @@ public final class Pipeline {
     this.connection = connection;
     this.reply = reply;
     this.startNanos = startNanos;
+    this.times = new RequestTimes(startNanos);
   }
 
   void add(Request request) {

@@ -2,6 +2,7 @@ package nokv.protocol.resp.server.connection;
 
 import java.util.concurrent.TimeUnit;
 import nokv.protocol.resp.commands.call.Access;
+import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.wire.ReplyWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -51,16 +52,19 @@ final class PipelineDispatcher {
 
   /** Completes a pipeline that its executor has handed back, or pauses it. */
   void handleExecuted(Pipeline pipeline) {
+    long now = server.clock().nanos();
+    pipeline.times.enter(pipeline.missingReplyBytes > 0 ? Stage.QUEUE : Stage.CLIENT, now);
     if (!pipeline.isFinished() && !(connection.isClosed() && pipeline.access().compareTo(Access.READ) <= 0)) {
       sendAndPause(pipeline);
       return;
     }
     executing = null;
-    long now = server.clock().nanos();
     connection.session().lastActiveNanos = now;
     connection.session().lastReplyBytes = pipeline.reply.mark();
     server.listener().onExecuted();
     server.metrics().latency.update(now - pipeline.startNanos, TimeUnit.NANOSECONDS);
+    server.metrics().slowRequests.record(pipeline.times);
+    if (connection.reader.pending instanceof Pipeline next) next.times.follow(pipeline.times);
     connection.completePipeline(pipeline);
     connection.updateMemoryUsage();
   }

@@ -19,7 +19,9 @@ import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.server.execution.CommandBatch.Lane;
 import nokv.protocol.resp.server.execution.WriteQueue.Batch;
 import nokv.protocol.resp.server.gateways.KeyTurns;
+import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.fetch.MissException;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -84,7 +86,13 @@ final class BatchRun {
     for (WriteJob job : batch.jobs) slices.add(job.slice());
   }
 
+  private void enter(Stage stage) {
+    long now = runner.context().clock().nanos();
+    for (PipelineSlice slice : slices) slice.pipeline.times.enter(stage, now);
+  }
+
   private List<Batch> finish(boolean executed) {
+    enter(Stage.QUEUE);
     return executor.finish(batch, slices, executed, deadline.isShortened() ? deadline : null);
   }
 
@@ -100,6 +108,7 @@ final class BatchRun {
   }
 
   private void begin(LoopSteps loop) {
+    if (!location.isHere()) enter(Stage.FETCH);
     step(loop, () -> commands.begin(slices, Lane.LOOP),
         () -> step(loop, commands::fetchRecords,
             () -> step(loop, commands::fetchElements,
@@ -107,6 +116,7 @@ final class BatchRun {
   }
 
   private void execute(LoopSteps loop) {
+    enter(Stage.EXECUTE);
     try {
       if (!inTime(commands::execute)) {
         commands.rewind();
@@ -117,6 +127,7 @@ final class BatchRun {
       recoverOnTask(e);
       return;
     }
+    enter(Stage.COMMIT);
     step(loop, () -> commands.commit(writes -> loop.write(writes, deadline)), () -> reply(loop));
   }
 
@@ -202,21 +213,27 @@ final class BatchRun {
   private void execute(List<PipelineSlice> part) {
     WriteJob first = batch.first();
     Lane lane = first.isLong || location.isCluster && first.group == null ? Lane.ALONE : Lane.TASK;
+    var waits = new FetchWaits(() -> enter(Stage.FETCH), () -> enter(Stage.EXECUTE));
     while (true) {
+      enter(Stage.FETCH);
       Stages.await(commands.begin(part, lane));
       commands.fetch();
-      if (commands.execute()) return;
+      enter(Stage.EXECUTE);
+      if (waits.observe(commands::execute)) break;
       commands.rewind();
     }
+    enter(Stage.QUEUE);
   }
 
   private void commit() {
+    enter(Stage.COMMIT);
     Stages.await(commands.commit(location.store::writeAsync));
     commands.settle();
     RequestDeadline.nextRequest();
   }
 
   private Throwable undo(Throwable failure) {
+    enter(Stage.QUEUE);
     if (failure instanceof OutcomeUnknownException unknown) commands.waiters.failServed(unknown);
     commands.rewind();
     return failure;

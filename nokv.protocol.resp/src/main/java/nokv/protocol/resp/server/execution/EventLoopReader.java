@@ -3,21 +3,26 @@ package nokv.protocol.resp.server.execution;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.MissException;
 
 /**
  * Executes reads for the connections of one event loop, on that loop: for a few reads this is cheaper than handing them
  * to another thread. Longer pipelines wait until the loop has read from all its sockets; if several wait, a task on
- * another thread helps. A read that misses the memory, or takes long, moves to a task. Confined to the loop.
+ * another thread helps. A single request that misses the memory runs here again when its data have come. Other reads
+ * that miss, and those that take long, move to a task. Confined to the loop.
  */
 final class EventLoopReader {
   /** Number of requests from which on a pipeline is queued for help from another thread. */
   private static final int MIN_SHARED_REQUESTS = 8;
+  /** Index, block and value. A request that needs more would repeat too much, and may never fit into the cache. */
+  private static final int MAX_MISSES = 3;
 
   private final ReadExecutor reads;
   private final Supplier<Call> calls;
@@ -48,7 +53,7 @@ final class EventLoopReader {
 
   void execute(Pipeline pipeline) {
     if (pipeline.requests.size() < MIN_SHARED_REQUESTS) {
-      MemoryOnly.run(() -> executeShort(pipeline));
+      executeShort(pipeline, pipeline.requests.size() == 1 ? MAX_MISSES : 0);
       return;
     }
     waiting.add(pipeline);
@@ -56,23 +61,38 @@ final class EventLoopReader {
       scheduled = true;
       pipeline.connection.eventLoop().execute(() -> {
         scheduled = false;
-        MemoryOnly.run(() -> executeWaiting(call));
+        MemoryOnly.run(this::executeWaiting);
       });
     } else if (hasHelper && helperRunning.compareAndSet(false, true)) {
       io.execute(() -> {
-        executeWaiting(calls.get());
+        Call own = calls.get();
+        for (Pipeline next; (next = waiting.poll()) != null;) reads.executeWaiting(next, own, true);
         helperRunning.set(false);
       });
     }
   }
 
-  private void executeShort(Pipeline pipeline) {
-    if (!reads.execute(pipeline, call)) elsewhere.accept(pipeline);
+  private void executeShort(Pipeline pipeline, int missesLeft) {
+    RuntimeException obstacle = MemoryOnly.call(() -> reads.attempt(pipeline, call, false));
+    if (obstacle instanceof MissException miss && miss.fillsCache() && missesLeft > 0) {
+      miss.fetch().whenComplete((data, failure) -> repeat(pipeline, missesLeft - 1));
+    } else if (obstacle != null) {
+      elsewhere.accept(pipeline);
+    }
   }
 
-  private void executeWaiting(Call with) {
+  /** Thread-safe. */
+  private void repeat(Pipeline pipeline, int missesLeft) {
+    try {
+      pipeline.connection.eventLoop().execute(() -> executeShort(pipeline, missesLeft));
+    } catch (RejectedExecutionException e) { // the server has stopped
+      pipeline.connection.onExecuted(pipeline);
+    }
+  }
+
+  private void executeWaiting() {
     for (Pipeline pipeline; (pipeline = waiting.poll()) != null;) {
-      if (!reads.execute(pipeline, with, true)) elsewhere.accept(pipeline);
+      if (reads.attempt(pipeline, call, true) != null) elsewhere.accept(pipeline);
     }
   }
 }

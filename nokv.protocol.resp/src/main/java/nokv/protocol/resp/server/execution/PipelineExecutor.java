@@ -13,6 +13,7 @@ import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.module.ServerCall;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.spi.txn.RequestDeadline;
 
 /**
@@ -86,6 +87,7 @@ public final class PipelineExecutor {
       eventLoopReaders.get().execute(pipeline);
       return true;
     }
+    reads.enter(pipeline, Stage.FETCH);
     if (GetBatcher.accepts(pipeline)) {
       getBatchers.get().add(pipeline);
       return true;
@@ -94,7 +96,7 @@ public final class PipelineExecutor {
   }
 
   private void executeOnTask(Pipeline pipeline) {
-    if (!location.isCluster) io.execute(() -> reads.execute(pipeline, calls.get(), true));
+    if (!location.isCluster) io.execute(() -> reads.executeWaiting(pipeline, calls.get(), true));
     else io.execute(() -> RequestDeadline.run(context.clock(), () -> reads.executeRemotely(pipeline, calls.get())));
   }
 }

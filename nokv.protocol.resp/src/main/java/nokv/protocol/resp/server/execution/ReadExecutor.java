@@ -8,8 +8,11 @@ import nokv.protocol.resp.commands.data.RerunException;
 import nokv.protocol.resp.server.connection.ClientMemoryException;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
+import nokv.spi.fetch.FetchWaits;
 import nokv.spi.fetch.MissException;
 import nokv.spi.txn.RequestDeadline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes pipelines that write nothing, up to the point where the client has to read its replies first, and hands them
@@ -22,27 +25,54 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
    * @return false if the next request misses the memory or is too long for an event loop; the caller continues then
    */
   boolean execute(Pipeline pipeline, Call call) {
-    return execute(pipeline, call, false);
+    return attempt(pipeline, call, false) == null;
   }
 
-  /** @param prefetches true = looks up the keys of several requests together */
-  boolean execute(Pipeline pipeline, Call call, boolean prefetches) {
+  /** Executes a pipeline on a task, which waits for its reads, and hands it back. */
+  void executeWaiting(Pipeline pipeline, Call call, boolean prefetches) {
+    new FetchWaits(() -> enter(pipeline, Stage.FETCH), () -> enter(pipeline, Stage.EXECUTE))
+        .observe(() -> proceed(pipeline, call, prefetches));
+    pipeline.connection.onExecuted(pipeline);
+  }
+
+  /**
+   * Like {@link #execute}.
+   *
+   * @param prefetches true = looks up the keys of several requests together
+   * @return the {@link MissException} or {@link RerunException} of the next request; null = handed back
+   */
+  @Nullable
+  RuntimeException attempt(Pipeline pipeline, Call call, boolean prefetches) {
+    RuntimeException obstacle = proceed(pipeline, call, prefetches);
+    if (obstacle == null) pipeline.connection.onExecuted(pipeline);
+    else enter(pipeline, obstacle instanceof MissException ? Stage.FETCH : Stage.QUEUE);
+    return obstacle;
+  }
+
+  void enter(Pipeline pipeline, Stage stage) {
+    pipeline.times.enter(stage, runner.context().clock().nanos());
+  }
+
+  private @Nullable RuntimeException proceed(Pipeline pipeline, Call call, boolean prefetches) {
+    enter(pipeline, Stage.EXECUTE);
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
     call.keys.heap.begin(memory.headroomBytes());
     int first = pipeline.next;
-    boolean fits = true;
-    for (int together = first; fits && !pipeline.isStopped(); fits = executeNext(pipeline, call, values)) {
-      if (!prefetches || pipeline.next < together) continue;
-      together = Math.min(pipeline.next + pipeline.prefetchCount, pipeline.requests.size());
-      call.prefetch(pipeline.requests.subList(pipeline.next, together));
+    RuntimeException obstacle = null;
+    int together = first;
+    while (obstacle == null && !pipeline.isStopped()) {
+      if (prefetches && pipeline.next >= together) {
+        together = Math.min(pipeline.next + pipeline.prefetchCount, pipeline.requests.size());
+        call.prefetch(pipeline.requests.subList(pipeline.next, together));
+      }
+      obstacle = executeNext(pipeline, call, values);
     }
     // Replies may be so long that only a few of them are made at a time.
     if (prefetches) pipeline.prefetchCount = Math.clamp(2L * (pipeline.next - first), 1, Pipeline.MAX_PREFETCH);
     values.end();
     call.clear();
-    if (fits) pipeline.connection.onExecuted(pipeline);
-    return fits;
+    return obstacle;
   }
 
   /**
@@ -50,7 +80,8 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
    * round trip instead of one each.
    */
   void executeRemotely(Pipeline pipeline, Call call) {
-    execute(pipeline, call, takeSnapshot(call.keys, pipeline));
+    enter(pipeline, Stage.FETCH);
+    executeWaiting(pipeline, call, takeSnapshot(call.keys, pipeline));
     call.view.releaseSnapshot();
   }
 
@@ -69,13 +100,14 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     }
   }
 
-  private boolean executeNext(Pipeline pipeline, Call call, ClientMemoryLimiter.ReadReservation values) {
+  private @Nullable RuntimeException executeNext(Pipeline pipeline, Call call,
+      ClientMemoryLimiter.ReadReservation values) {
     long mark = pipeline.reply.mark();
     try {
       runner.execute(call, pipeline, pipeline.next);
     } catch (RerunException | MissException e) {
       pipeline.reply.rewind(mark);
-      return false;
+      return e;
     } catch (NoKVException e) {
       long replied = pipeline.reply.mark() - mark;
       pipeline.reply.rewind(mark);
@@ -89,6 +121,6 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     }
     values.endRequest();
     if (pipeline.missingReplyBytes == 0) pipeline.next++;
-    return true;
+    return null;
   }
 }

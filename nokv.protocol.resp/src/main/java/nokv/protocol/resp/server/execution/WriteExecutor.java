@@ -15,6 +15,8 @@ import nokv.protocol.resp.commands.data.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.execution.WriteQueue.Batch;
 import nokv.protocol.resp.server.gateways.KeyTurns;
+import nokv.protocol.resp.server.statistics.RequestTimes;
+import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
@@ -227,10 +229,12 @@ public final class WriteExecutor {
       slice.pipeline.prepared = null;
       if (slice.waiter != null || slice.pipeline.isStopped() || slice.preparation != null) gate.leave(slice.pipeline);
       if (slice.waiter != null) {
+        slice.pipeline.times.enter(Stage.CLIENT, clock.nanos());
         blocked.startWait(slice.waiter);
       } else if (slice.pipeline.isStopped()) {
         answered.add(slice.pipeline);
       } else if (slice.preparation != null) {
+        slice.pipeline.times.enter(Stage.EXECUTE, clock.nanos());
         blocked.prepare(slice.pipeline, slice.preparation);
       } else {
         boolean begun = slice.to > slice.from;
@@ -242,7 +246,16 @@ public final class WriteExecutor {
     }
     List<Batch> started = queue.finish(batch, unexecuted, following);
     for (Pipeline pipeline : answered) pipeline.connection.onExecuted(pipeline);
-    for (WriteJob job : fetching) Objects.requireNonNull(job.fetch).whenComplete((data, failure) -> add(job));
+    fetching.forEach(this::addAfterFetch);
     return started;
+  }
+
+  private void addAfterFetch(WriteJob job) {
+    RequestTimes times = Objects.requireNonNull(job.pipeline).times;
+    times.enter(Stage.FETCH, clock.nanos());
+    Objects.requireNonNull(job.fetch).whenComplete((data, failure) -> {
+      times.enter(Stage.QUEUE, clock.nanos());
+      add(job);
+    });
   }
 }

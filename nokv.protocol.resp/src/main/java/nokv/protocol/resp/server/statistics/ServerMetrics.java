@@ -6,6 +6,7 @@ import com.codahale.metrics.SlidingWindowReservoir;
 import com.codahale.metrics.Timer;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import nokv.spi.Clock;
 import nokv.spi.HistogramTimer;
 import nokv.spi.UpDownCounter;
 
@@ -48,11 +49,13 @@ public final class ServerMetrics {
   public final Counter collectionsReclaimed;
   /** Time from the arrival of a pipeline's first request to the completion of its replies. */
   public final Timer latency;
+  public final SlowRequests slowRequests;
 
   private final Map<String, Counter> byName = new LinkedHashMap<>();
   private volatile Map<Counter, Long> countsAtReset = Map.of();
 
-  public ServerMetrics(MetricRegistry registry) {
+  public ServerMetrics(MetricRegistry registry, Clock clock, boolean isCluster) {
+    slowRequests = new SlowRequests(registry, clock, isCluster);
     connections = registry.counter("resp.connections", UpDownCounter::new);
     byName.put("connections", connections);
     connectionsTotal = counter(registry, "connections_total");
