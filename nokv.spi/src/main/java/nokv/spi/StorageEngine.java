@@ -310,6 +310,18 @@ public interface StorageEngine extends AutoCloseable {
   }
 
   /**
+   * Returns a view of {@link #vfs} for bulk writes that should yield the disk to clients, such as snapshots and
+   * backups. A write may sync its file and pause, so it blocks, and its failure is final for the file. Do not close the
+   * view. Preview: this method may change in any release.
+   *
+   * @return the view; by default the file system itself
+   * @throws InvalidArgumentException if the engine does not use one
+   */
+  default Vfs backgroundVfs() {
+    return vfs();
+  }
+
+  /**
    * Copies the whole store to {@code directory} as of one moment during the call, including every write acknowledged
    * before it. The copy is an independent store. Immutable files are hard-linked, so the directory must be on the same
    * file system; the active parts of the log and the value log are copied. An incomplete checkpoint has no

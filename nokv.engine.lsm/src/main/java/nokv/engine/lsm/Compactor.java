@@ -28,6 +28,7 @@ import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
@@ -225,7 +226,7 @@ final class Compactor {
     RetentionWatermarks watermarks = retention.get();
     int stripe = SuperVersion.stripe();
     SuperVersion superVersion = versions.enter(stripe);
-    try (var edit = tables.begin()) {
+    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
       List<TableAtLevel> inputs = inputs(superVersion, job);
       CompactionRunner runner = runner(job, superVersion, inputs, watermarks, edit);
       List<TableFile> outputs;

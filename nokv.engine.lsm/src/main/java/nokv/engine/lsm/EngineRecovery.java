@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.api.TooNewException;
@@ -22,6 +23,7 @@ import nokv.engine.lsm.manifest.ManifestChange.AddTable;
 import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.ValueSegmentReference;
 import nokv.engine.lsm.memtable.MemtablePool;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.repair.LostFileDirectory;
@@ -117,13 +119,14 @@ final class EngineRecovery {
 
     Manifest manifest = closeOnFailure(readManifest());
     var fetcher = new Fetcher(environment.syncs(), environment.clock());
+    var pacer = new DiskPacer(environment.clock(), LockSupport::parkNanos, fetcher::started, environment.metrics());
     var engine = new LsmEngine[1];
     // No table becomes obsolete before the engine exists.
-    var files = new TableFileManager(directory, manifest, memory.cache(), fetcher,
+    var files = new TableFileManager(directory, manifest, memory.cache(), fetcher, pacer,
         segmentRefCounts, options.verifyTables(), manager -> engine[0].deleteObsoleteTables());
     List<TableAtLevel> tables = openTables(manifest, files);
     lastSequence = manifest.flushedSequence();
-    Wal wal = replay(manifest);
+    Wal wal = replay(manifest, pacer);
     if (!replayedMemtables.isEmpty()) replayedMemtables.getFirst().sort();
     // An ingested table has a sequence that no flush has recorded yet.
     for (TableAtLevel placed : tables) lastSequence = Math.max(lastSequence, placed.table().meta.maxSequence());
@@ -222,13 +225,13 @@ final class EngineRecovery {
     return run;
   }
 
-  private @Nullable Wal replay(Manifest manifest) {
+  private @Nullable Wal replay(Manifest manifest, DiskPacer pacer) {
     if (readOnly) {
       Wal.replay(directory.vfs(), directory.path(), Math.max(1, manifest.walSegment()), this::replayRecord);
       return null;
     }
-    return closeOnFailure(Wal.open(environment, directory.vfs(), directory.path(), options.walSegmentBytes(),
-        Math.max(1, manifest.walSegment()), this::replayRecord));
+    return closeOnFailure(Wal.open(environment, pacer.forLog(directory.vfs()), directory.path(),
+        options.walSegmentBytes(), Math.max(1, manifest.walSegment()), this::replayRecord));
   }
 
   private boolean replayRecord(int type, MemorySegment payload, EngineLog.Position position, boolean durable) {

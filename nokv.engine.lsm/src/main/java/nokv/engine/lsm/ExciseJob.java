@@ -11,6 +11,7 @@ import nokv.engine.lsm.level.Levels.TableAtLevel;
 import nokv.engine.lsm.level.TableFile;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.table.ValueHeader;
@@ -25,7 +26,7 @@ record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables,
   void run(CompactionPlan job) {
     int stripe = SuperVersion.stripe();
     SuperVersion superVersion = versions.enter(stripe);
-    try (var edit = tables.begin()) {
+    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
       var removed = new ArrayList<TableAtLevel>();
       var rewritten = new ArrayList<TableAtLevel>();
       for (CompactionPlan.Input input : job.inputs()) {

@@ -16,6 +16,7 @@ import nokv.engine.lsm.compaction.RetentionWatermarks;
 import nokv.engine.lsm.compaction.SubcompactionBoundaries;
 import nokv.engine.lsm.level.TableFile;
 import nokv.engine.lsm.manifest.ManifestChange;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.table.InternalIterator;
@@ -97,7 +98,7 @@ final class Flusher {
     long sequence = sealed.getFirst().maxSequence();
     flushRate.begin(sealed.stream().mapToLong(FlushableMemtable::bytes).sum());
     boolean done = false;
-    try (var edit = tables.begin()) {
+    try (var edit = tables.begin(DiskPacer.Priority.FLUSH)) {
       ManifestChange.Flushed flushed = log.flushed(sequence, log.firstNeededAfter(sealed));
       List<TableFile> written = write(sealed, sequence, edit);
       edit.sync(true);

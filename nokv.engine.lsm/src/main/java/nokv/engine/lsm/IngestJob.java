@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
@@ -20,7 +19,6 @@ import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.table.InternalIterator;
-import nokv.spi.Environment;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
@@ -37,10 +35,6 @@ final class IngestJob {
   /** Tables are split between families. A table across families would overlap every other table in between. */
   private static final List<KeyBound> FAMILY_BOUNDARIES = IntStream.range(1, 256).mapToObj(KeyBound::startOf).toList();
 
-  /** Bytes written before they are synced, while others use the store. */
-  private static final long SYNC_BYTES = 256 << 10;
-
-  private final Environment environment;
   private final EngineOptions options;
   private final ValueStore values;
   private final StoreState state;
@@ -51,16 +45,13 @@ final class IngestJob {
   private final boolean keysAreNew;
   private final List<TableFile> written = new ArrayList<>();
   private @Nullable Span lastSpan;
-  private @Nullable CompactionRunner runner;
-  private long unsynced;
 
   /**
    * @param sequence assigned to this ingest alone; greater than the sequences of all existing versions of the same keys
    * @param keysAreNew true if the store has no versions of these keys
    */
-  IngestJob(Environment environment, EngineOptions options, ValueStore values, StoreState state, TableEditor tables,
+  IngestJob(EngineOptions options, ValueStore values, StoreState state, TableEditor tables,
       CompactionQueue compactions, MemtableWriter memtableWriter, long sequence, boolean keysAreNew) {
-    this.environment = environment;
     this.options = options;
     this.values = values;
     this.state = state;
@@ -73,7 +64,7 @@ final class IngestJob {
 
   /** @param versions read once, from the first on */
   void run(InternalIterator versions) {
-    run(edit -> write("the input", versions, !keysAreNew, this::shareDisk, edit));
+    run(edit -> write("the input", versions, !keysAreNew, edit));
   }
 
   /** @param paths tables in key order */
@@ -105,28 +96,17 @@ final class IngestJob {
     return ExportedTables.use(vfs, path, source -> {
       boolean outOfOrder = source.properties().minVersion() <= memtableWriter.maxVersion();
       InternalIterator versions = FilteringIterator.resequenced(source.uncachedIterator(), sequence);
-      write(path, versions, outOfOrder, bytes -> {}, edit);
+      write(path, versions, outOfOrder, edit);
       return source.size();
     });
   }
 
-  private void write(String name, InternalIterator versions, boolean outOfOrder,
-      LongConsumer onProgress, TableEditor.Edit edit) {
+  private void write(String name, InternalIterator versions, boolean outOfOrder, TableEditor.Edit edit) {
     var target = new CompactionRunner.OutputOptions(options.levels().tableBytes(), sequence, outOfOrder,
         options.compression(LevelLayout.LAST_LEVEL), FAMILY_BOUNDARIES);
-    runner = edit.runner(ObsoleteVersionFilter.forCopy(), List.of(), target,
-        new CompactionRunner.ValueMoves(values.thresholdBytes(), Set.of()), onProgress);
+    var runner = edit.runner(ObsoleteVersionFilter.forCopy(), List.of(), target,
+        new CompactionRunner.ValueMoves(values.thresholdBytes(), Set.of()), bytes -> {});
     for (TableFile table : edit.write(runner, versions)) addTable(name, table);
-  }
-
-  /** Shares the disk with other users, above all the log: syncs small pieces, then pauses as long as the sync took. */
-  private void shareDisk(long bytes) {
-    unsynced += bytes;
-    if (unsynced < SYNC_BYTES) return;
-    unsynced = 0;
-    long start = environment.clock().nanos();
-    Objects.requireNonNull(runner).syncCurrentTable();
-    LockSupport.parkNanos(environment.clock().nanos() - start);
   }
 
   private void addTable(String name, TableFile table) {

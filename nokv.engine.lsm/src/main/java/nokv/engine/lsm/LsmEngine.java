@@ -39,6 +39,7 @@ import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.manifest.Span;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.AbstractCursor;
 import nokv.engine.lsm.read.AllVersionsCursor;
 import nokv.engine.lsm.read.ForwardCursor;
@@ -137,6 +138,8 @@ final class LsmEngine implements StorageEngine {
         () -> bytesOnDisk(versions, values), environment.events(),
         environment.metrics().counter("write.reserve_spent"));
     scheduler = new JobScheduler(environment, options.parallelJobs(), state, space);
+    var backlog = new Backlog(options, memory, versions, space);
+    tableFiles.pacer().start(backlog::urgency);
     // Writes keep the row cache current. A read-only store has none, so it gets no row cache.
     rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), environment.io(),
         () -> apply(new EngineBatch(0)));
@@ -513,6 +516,11 @@ final class LsmEngine implements StorageEngine {
   }
 
   @Override
+  public Vfs backgroundVfs() {
+    return tableFiles.pacer().lane(DiskPacer.Priority.COPY).paced(vfs());
+  }
+
+  @Override
   public CompletionStage<Void> checkpoint(String target) {
     var checkpoint = new CheckpointJob(versions, manifest, writable(wal), valueSegments, tableFiles.directory(),
         new StoreDirectory(vfs(), target), environment.clock().millis());
@@ -522,7 +530,7 @@ final class LsmEngine implements StorageEngine {
   @Override
   public Exported export(String target, KeyRange range, long fromVersion, long toVersion, Pin pin,
       LongConsumer progress) {
-    var exported = options.exportedTables(vfs(), target, new AtomicLong()::incrementAndGet);
+    var exported = options.exportedTables(backgroundVfs(), target, new AtomicLong()::incrementAndGet);
     return new SstExportJob(vfs(), exported, progress).run(target,
         family -> versionsAfter(fromVersion - 1, family, range, pin),
         fromVersion,
@@ -546,7 +554,7 @@ final class LsmEngine implements StorageEngine {
   }
 
   private IngestJob ingestJob(long sequence, boolean keysAreNew) {
-    return new IngestJob(environment, options, values, state, tables, compactions, memtableWriter, sequence,
+    return new IngestJob(options, values, state, tables, compactions, memtableWriter, sequence,
         keysAreNew);
   }
 

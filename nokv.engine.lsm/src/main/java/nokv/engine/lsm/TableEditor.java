@@ -12,6 +12,7 @@ import nokv.engine.lsm.level.Levels.TableAtLevel;
 import nokv.engine.lsm.level.TableFile;
 import nokv.engine.lsm.level.TableFileManager;
 import nokv.engine.lsm.manifest.ManifestChange;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.EmptyRangeCache;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.RowCache;
@@ -38,9 +39,14 @@ final class TableEditor {
     this.valueSegments = valueSegments;
   }
 
-  /** Begins the edit of one job. */
+  /** Begins the edit of a job that brings data from elsewhere. */
   Edit begin() {
-    return new Edit();
+    return begin(DiskPacer.Priority.COPY);
+  }
+
+  /** Begins the edit of one job, whose writes yield the disk to clients. */
+  Edit begin(DiskPacer.Priority priority) {
+    return new Edit(valueSegments.newJobWriter(files.pacer().lane(priority)));
   }
 
   /** Deletes replaced tables that no reader holds any more, and value segments that only they referred to. */
@@ -62,8 +68,12 @@ final class TableEditor {
    */
   final class Edit implements AutoCloseable {
     /** The values that the job appends and drops. */
-    final JobValueWriter values = valueSegments.newJobWriter();
+    final JobValueWriter values;
     private final List<TableFile> written = new ArrayList<>();
+
+    private Edit(JobValueWriter values) {
+      this.values = values;
+    }
 
     /**
      * A writer for some of the tables, to be passed to {@link #write}. It stops when the store is closed.

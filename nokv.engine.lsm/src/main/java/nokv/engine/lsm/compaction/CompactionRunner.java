@@ -125,11 +125,6 @@ public final class CompactionRunner {
     reportedBytes = bytes;
   }
 
-  /** Syncs the written part of the current table. */
-  public void syncCurrentTable() {
-    if (currentTable != null) currentTable.sync();
-  }
-
   private void startKey(IteratorEntry entry) {
     currentKeyLength = entry.keyLength();
     if (currentKey.length < currentKeyLength) currentKey = new byte[2 * currentKeyLength];
@@ -176,7 +171,7 @@ public final class CompactionRunner {
   }
 
   private TableBuilder currentTable() {
-    if (currentTable == null) currentTable = files.newTable(outputOptions.compression);
+    if (currentTable == null) currentTable = files.newTable(outputOptions.compression, values.lane);
     return currentTable;
   }
 

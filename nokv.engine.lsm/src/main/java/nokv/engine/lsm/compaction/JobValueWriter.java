@@ -7,6 +7,7 @@ import nokv.api.DiskFullException;
 import nokv.engine.lsm.level.ValueSegmentMeter;
 import nokv.engine.lsm.level.ValueSegmentRefCounts;
 import nokv.engine.lsm.manifest.SegmentId;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.VfsException;
@@ -27,6 +28,8 @@ public final class JobValueWriter implements AutoCloseable {
 
   /** Receives the pointers that the job's new tables no longer hold. */
   public final ValueSegmentMeter dropped = new ValueSegmentMeter();
+  /** Paces all writes of the job. */
+  final DiskPacer.Lane lane;
   private final ValueStore values;
   private final ReentrantLock appendLock;
   private final ValueSegmentRefCounts refCounts;
@@ -35,9 +38,11 @@ public final class JobValueWriter implements AutoCloseable {
   private final ValueSegmentMeter appended = new ValueSegmentMeter();
   private boolean installed;
   private long bytes;
+  private long syncedBytes;
 
   public JobValueWriter(ValueStore values, ReentrantLock appendLock, ValueSegmentRefCounts refCounts,
-      TemperaturePredictor predictor) {
+      DiskPacer.Lane lane, TemperaturePredictor predictor) {
+    this.lane = lane;
     this.values = values;
     this.appendLock = appendLock;
     this.refCounts = refCounts;
@@ -64,6 +69,7 @@ public final class JobValueWriter implements AutoCloseable {
   }
 
   private ValuePointer append(int family, byte[] key, byte[] value, ValueStore.Temperature temperature) {
+    if (bytes - syncedBytes >= lane.stepBytes()) lane.sync(bytes - syncedBytes, this::sync);
     appendLock.lock();
     try {
       ValueStore.Mark mark = values.mark();
@@ -91,6 +97,7 @@ public final class JobValueWriter implements AutoCloseable {
     appendLock.lock();
     try {
       values.sync();
+      syncedBytes = bytes;
     } finally {
       appendLock.unlock();
     }

@@ -6,6 +6,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import nokv.engine.lsm.level.ValueSegmentRefCounts;
 import nokv.engine.lsm.manifest.SegmentId;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.spi.ValueStore;
 
 /**
@@ -40,8 +41,8 @@ public final class ValueSegmentManager {
   }
 
   /** A writer for the values of one flush, compaction or ingest. */
-  public JobValueWriter newJobWriter() {
-    return new JobValueWriter(values, appends, use, prediction);
+  public JobValueWriter newJobWriter(DiskPacer.Lane lane) {
+    return new JobValueWriter(values, appends, use, lane, prediction);
   }
 
   /**

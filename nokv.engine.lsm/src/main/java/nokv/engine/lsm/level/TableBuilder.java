@@ -35,10 +35,6 @@ public final class TableBuilder {
     writer.addRangeTombstone(delete);
   }
 
-  public void sync() {
-    writer.sync();
-  }
-
   public long bytes() {
     return writer.bytes();
   }

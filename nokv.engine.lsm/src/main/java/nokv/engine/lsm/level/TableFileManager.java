@@ -12,6 +12,7 @@ import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.manifest.ValueSegmentReference;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Compression;
 import nokv.engine.lsm.table.Fetcher;
@@ -22,6 +23,7 @@ import nokv.engine.lsm.table.TableReader;
 import nokv.engine.lsm.table.TableWriter;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
+import nokv.spi.VfsFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +35,7 @@ public final class TableFileManager {
   private final Manifest manifest;
   private final BlockCache cache;
   private final Fetcher fetcher;
+  private final DiskPacer pacer;
   private final ValueSegmentRefCounts valueRefCounts;
   private final boolean verify;
   private final Consumer<TableFileManager> onObsolete;
@@ -46,11 +49,12 @@ public final class TableFileManager {
    * @param onObsolete schedules a call of {@link #deleteObsolete}
    */
   public TableFileManager(StoreDirectory directory, Manifest manifest, BlockCache cache, Fetcher fetcher,
-      ValueSegmentRefCounts valueRefCounts, boolean verify, Consumer<TableFileManager> onObsolete) {
+      DiskPacer pacer, ValueSegmentRefCounts valueRefCounts, boolean verify, Consumer<TableFileManager> onObsolete) {
     this.directory = directory;
     this.manifest = manifest;
     this.cache = cache;
     this.fetcher = fetcher;
+    this.pacer = pacer;
     this.valueRefCounts = valueRefCounts;
     this.verify = verify;
     this.onObsolete = onObsolete;
@@ -72,10 +76,14 @@ public final class TableFileManager {
     return fetcher;
   }
 
-  public TableBuilder newTable(Compression compression) {
+  public DiskPacer pacer() {
+    return pacer;
+  }
+
+  public TableBuilder newTable(Compression compression, DiskPacer.Lane lane) {
     long number = manifest.allocateFileNumber();
-    return new TableBuilder(this, number, new TableWriter(directory.vfs().open(path(number), Vfs.Mode.CREATE),
-        compression));
+    VfsFile file = lane.paced(directory.vfs()).open(path(number), Vfs.Mode.CREATE);
+    return new TableBuilder(this, number, new TableWriter(file, compression));
   }
 
   /** Opens a table that the manifest names. */
@@ -211,7 +219,7 @@ public final class TableFileManager {
   /** A file that cannot be deleted is left for the next opening. */
   void delete(long number) {
     try {
-      directory.vfs().delete(path(number));
+      pacer.lane(DiskPacer.Priority.COMPACTION).paced(directory.vfs()).delete(path(number));
     } catch (VfsException e) {
       LOG.warn("cannot delete the obsolete file {}; the next opening retries: {}", path(number), e.getMessage());
     }

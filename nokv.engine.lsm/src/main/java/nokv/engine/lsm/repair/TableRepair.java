@@ -22,6 +22,7 @@ import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.manifest.ValueSegmentReference;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Compression;
 import nokv.engine.lsm.table.Fetcher;
@@ -224,8 +225,9 @@ final class TableRepair {
       CompactionRunner.OutputOptions target) {
     var unstarted = Manifest.rebuild(vfs, directory.path(), List.of(new ManifestChange.NextFile(nextFile)));
     var files = new TableFileManager(directory, unstarted, new BlockCache(0), Fetcher.direct(),
-        new ValueSegmentRefCounts(), true, TableFileManager::deleteObsolete);
+        DiskPacer.withoutClients(), new ValueSegmentRefCounts(), true, TableFileManager::deleteObsolete);
     var unused = new JobValueWriter(values, new ReentrantLock(), files.valueRefCounts(),
+        files.pacer().lane(DiskPacer.Priority.COPY),
         (family, key) -> ValueStore.Temperature.WARM);
     var ranges = Objects.requireNonNullElse(source.rangeTombstones(), List.<RangeTombstone>of());
     var merge = new CompactionRunner(files, ObsoleteVersionFilter.forCopy(), ranges, target,

@@ -145,12 +145,6 @@ public final class TableWriter implements AutoCloseable {
             * BloomFilter.BITS_PER_KEY / Byte.SIZE;
   }
 
-  /** Writes the buffered data and syncs the file, so that less is left for the end. */
-  public void sync() {
-    drain();
-    file.sync();
-  }
-
   /** Writes the rest and syncs the file. The caller must sync the file's directory. */
   public TableProperties finish() {
     finishDataBlock();

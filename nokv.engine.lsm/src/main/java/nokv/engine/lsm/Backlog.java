@@ -1,0 +1,43 @@
+package nokv.engine.lsm;
+
+import nokv.engine.lsm.pacing.DiskPacer;
+import nokv.engine.lsm.read.SuperVersion;
+import nokv.engine.lsm.read.VersionSet;
+
+/**
+ * Measures how far flushes and compactions lag. A growing backlog passes three stages: background work stops yielding
+ * the disk, then heavy writers are delayed, and at last {@link MemtableWriter} delays all. Thread-safe.
+ */
+record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet versions, DiskSpace space) {
+  /** The first stage; see {@link DiskPacer.Urgency}. */
+  double urgency(DiskPacer.Priority priority) {
+    if (priority == DiskPacer.Priority.COPY) return 0;
+    if (space.isShort()) return 1;
+    SuperVersion now = versions.current();
+    return priority == DiskPacer.Priority.FLUSH
+        ? progress(memtables(now), 1, heavyMemtables())
+        : progress(now.levels.layout().level0Runs(), usualRuns(), heavyRuns());
+  }
+
+  /** The sealed memtables, and the filled part of the active one. */
+  private double memtables(SuperVersion now) {
+    return now.sealed.size() + Math.min(1, (double) now.active.bytes() / memory.memtableBytes());
+  }
+
+  private double heavyMemtables() {
+    return Math.max(1.5, options.memtables() - 1);
+  }
+
+  /** A compaction of level 0 is due at this many runs at the latest. */
+  private double usualRuns() {
+    return 2.0 * options.levels().level0Trigger();
+  }
+
+  private double heavyRuns() {
+    return (usualRuns() + 2.0 * options.level0Slowdown()) / 3;
+  }
+
+  private static double progress(double value, double from, double to) {
+    return Math.clamp((value - from) / (to - from), 0, 1);
+  }
+}
