@@ -97,8 +97,8 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
   }
 
   @Override
-  public void onUsersChanged() {
-    acl.refresh(true);
+  public CompletionStage<?> onUsersChanged() {
+    return acl.refresh(true);
   }
 
   @Override

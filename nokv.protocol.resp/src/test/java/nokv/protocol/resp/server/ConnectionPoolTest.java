@@ -3,11 +3,15 @@ package nokv.protocol.resp.server;
 import static nokv.protocol.resp.server.GatewayLinksTest.awaitBlocked;
 import static nokv.protocol.resp.server.GatewayLinksTest.links;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
@@ -117,6 +121,39 @@ final class ConnectionPoolTest {
       assertEquals(OK, pool.get(i % 2).call("CONFIG SET maxmemory-samples " + i + " notify-keyspace-events " + events));
       assertEquals(pool.get(1 - i % 2).call(get), pool.get(i % 2).call(get));
     }
+  }
+
+  /** Method: the other gateway reads its records slowly. */
+  @Test
+  void usersAndReplicaofHoldEverywhereBeforeTheReply() throws IOException {
+    RawClient one = startGateway();
+    RawClient other = start(TestServer.gatewayOn(new InterceptedStore(store, (target, method, family, key) -> {
+      if (method.equals("scan")) Thread.sleep(30);
+    })));
+    assertEquals(OK, one.call("ACL SETUSER app on >secret"));
+    assertEquals(OK, connect().call("AUTH app secret"));
+    one.send("MULTI\r\nACL DELUSER app\r\nEXEC\r\n");
+    for (int i = 0; i < 3; i++) one.reply();
+    assertTrue(other.call("AUTH app secret").startsWith("-WRONGPASS"));
+    try (var silent = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      assertEquals(OK, one.call("REPLICAOF 127.0.0.1 " + silent.getLocalPort()));
+      assertTrue(other.call("SET k v").startsWith("-READONLY"));
+      assertEquals(OK, one.call("REPLICAOF NO ONE"));
+      assertEquals(OK, other.call("SET k v"));
+    }
+    assertEquals(OK, one.call("CONFIG SET requirepass secret"));
+    assertTrue(connect().call("GET k").startsWith("-NOAUTH"));
+  }
+
+  /** Method: block the only event loop of the other gateway for a moment. */
+  @Test
+  void aPauseHasEndedEverywhereBeforeTheReply() throws IOException {
+    start(TestServer.gateway(store, "io_threads", "1"));
+    RawClient operator = startGateway();
+    assertEquals(OK, operator.call("CLIENT PAUSE 600000 ALL"));
+    var _ = GatewayLinksTest.freeze(servers.getFirst()).completeOnTimeout(true, 100, TimeUnit.MILLISECONDS);
+    assertEquals(OK, operator.call("CLIENT UNPAUSE"));
+    assertNull(((RespFrontend) servers.getFirst().frontend()).components().pause().remaining());
   }
 
   @Test

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.call.Access;
@@ -72,7 +73,7 @@ public final class Acl {
   private final Runnable onRightsChanged;
   private final boolean sharedStore;
   private final BooleanSupplier pollsNeeded;
-  private final Runnable onChange;
+  private final Supplier<CompletionStage<?>> onChange;
   private final Map<String, AclRights> configuredRights;
   private final Map<String, AclUser> users = new ConcurrentSkipListMap<>();
   private final AclUser defaultUser;
@@ -93,11 +94,11 @@ public final class Acl {
    *
    * @param sharedStore true if other frontends write to the store
    * @param pollsNeeded returns true while changes by other frontends may not be reported to {@link #refresh}
-   * @param onChange called after a command here has changed users
+   * @param onChange called after a command here has changed users; its reply waits for the result
    * @param changed called when rights may have changed
    */
   public Acl(CommandTable commands, CommandContext common, KvStore store, RespOptions options, boolean sharedStore,
-      BooleanSupplier pollsNeeded, Runnable onChange, Runnable changed) {
+      BooleanSupplier pollsNeeded, Supplier<CompletionStage<?>> onChange, Runnable changed) {
     this.pollsNeeded = pollsNeeded;
     this.onChange = onChange;
     this.commands = commands;
@@ -173,10 +174,11 @@ public final class Acl {
    * Reads the users again, because another frontend may have changed them. Does not block.
    *
    * @param reported true if it has reported a change
+   * @return completes when the read has succeeded or failed
    */
-  public void refresh(boolean reported) {
+  public CompletionStage<?> refresh(boolean reported) {
     boolean byCommand = reported && !commandContext.settings().isStandby();
-    commandContext.environment().io().execute(() -> reloadIfChanged(byCommand));
+    return CompletableFuture.runAsync(() -> reloadIfChanged(byCommand), commandContext.environment().io());
   }
 
   public void close() {
@@ -407,6 +409,7 @@ public final class Acl {
     SystemRecords.put(call.keys, GENERATION, java.nio.ByteBuffer.allocate(1 + Long.BYTES).put(Metadata.FORMAT_VERSION)
         .putLong(call.view.elementVersion()).array());
     call.changes.afterCommit(() -> reload(true));
-    call.changes.afterCommit(onChange);
+    var delay = call.client().replyDelay();
+    call.changes.afterCommit(() -> delay.accept(onChange.get()));
   }
 }

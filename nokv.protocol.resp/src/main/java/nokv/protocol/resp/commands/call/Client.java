@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.call;
 
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import nokv.protocol.resp.wire.Glob;
 
 /** The client that sent a request, as seen by commands on data. */
@@ -32,6 +33,11 @@ public abstract class Client {
 
   /** Delays the reply to the executing command until a stage has completed. Only a connection has replies to delay. */
   public void delayReply(CompletionStage<?> stage) {}
+
+  /** Returns {@link #delayReply} for the executing command, in a form that still works right after its commit. */
+  public Consumer<CompletionStage<?>> replyDelay() {
+    return stage -> {};
+  }
 
   /** Returns true if it sends what another server has executed before. */
   public boolean isPrimary() {

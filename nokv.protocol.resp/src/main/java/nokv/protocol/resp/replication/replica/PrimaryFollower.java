@@ -163,7 +163,7 @@ public final class PrimaryFollower {
     if (call.context.settings().isStandby()) throw RedisError.READ_ONLY_STANDBY;
     ReplicaState before = unlessEnded(ReplicaState.read(call.keys));
     if (call.is(1, "NO") && call.is(2, "ONE")) {
-      if (before != null) write(call.keys, ReplicaState.ended());
+      if (before != null) change(call, ReplicaState.ended());
       call.reply().ok();
       return;
     }
@@ -175,8 +175,15 @@ public final class PrimaryFollower {
       return;
     }
     // the new primary may continue the stream of the old one
-    write(call.keys, before != null ? before.movedTo(host, (int) number) : ReplicaState.of(host, (int) number));
+    change(call, before != null ? before.movedTo(host, (int) number) : ReplicaState.of(host, (int) number));
     call.reply().ok();
+  }
+
+  /** Writes a state, and delays the reply until the other gateways have applied it. */
+  private void change(Call call, ReplicaState next) {
+    write(call.keys, next);
+    var delay = call.client().replyDelay();
+    call.changes.afterCommit(() -> delay.accept(context.server().links().processed()));
   }
 
   private static @Nullable ReplicaState unlessEnded(@Nullable ReplicaState state) {

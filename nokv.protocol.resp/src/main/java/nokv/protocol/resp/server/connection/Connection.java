@@ -16,6 +16,7 @@ import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -268,6 +269,11 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     dispatcher.dispatch();
     if (blockedRequest != null || state == State.LINGERING) ctx.close();
     else if (hasNoRequests()) closeWhenFlushed();
+  }
+
+  /** Delays the replies to the pending requests until a stage has completed. Called while a request is parsed. */
+  public void delayPendingReplies(CompletionStage<?> stage) {
+    reader.nextPipeline().await(stage);
   }
 
   /** Accepts no further requests; the connection is closed after the replies to the pending ones. */

@@ -199,6 +199,11 @@ public final class Session extends Principal {
   }
 
   @Override
+  public Consumer<CompletionStage<?>> replyDelay() {
+    return executing instanceof Pipeline pipeline ? pipeline::await : super.replyDelay();
+  }
+
+  @Override
   protected boolean isInTransaction() {
     return inMulti;
   }

@@ -162,18 +162,15 @@ public final class ClientPause {
       throw new RedisError("ERR CLIENT PAUSE mode must be WRITE or ALL");
     }
     var pause = new Pause(millis, call.count() == 4 && call.is(3, "WRITE"));
-    Pipeline pipeline = call.client() instanceof Session session ? session.executing : null;
+    var delay = call.client().replyDelay();
     // after the commit, so that a transaction does not pause itself
-    call.changes.afterCommit(() -> {
-      CompletionStage<?> effective = gateways == null ? begin(pause) : gateways.begin(pause);
-      if (pipeline != null) pipeline.await(effective);
-    });
+    call.changes.afterCommit(() -> delay.accept(gateways == null ? begin(pause) : gateways.begin(pause)));
     call.reply().ok();
   }
 
   public void unpause(Call call) {
     if (gateways == null) end();
-    else gateways.end();
+    else Session.of(call).connection.delayPendingReplies(gateways.end());
     call.reply().ok();
   }
 }

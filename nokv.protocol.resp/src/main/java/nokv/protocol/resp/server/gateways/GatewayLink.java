@@ -65,6 +65,8 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   private volatile long lastReadNanos;
   /** True while a confirmation is overdue. Written on the event loop. */
   private volatile boolean stalled;
+  /** Completes on the event loop when the messages received so far have had their effect. */
+  private CompletableFuture<?> effects = CompletableFuture.completedFuture(NO_REPLY);
   private boolean open;
   private boolean closed;
 
@@ -159,12 +161,24 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
       }
       if (first != null) first.complete(message.count() > 1 ? message.bytes(1) : NO_REPLY);
     } else if (message.type() == LinkMessage.Type.SYNC) {
-      send(message.count() > 1
+      LinkMessage reply = message.count() > 1
           ? LinkMessage.of(LinkMessage.Type.SYNCED, links.listener().accesses(message.bytes(1)))
-          : LinkMessage.of(LinkMessage.Type.SYNCED));
+          : LinkMessage.of(LinkMessage.Type.SYNCED);
+      effects = effects.thenRun(() -> send(reply));
     } else {
       links.received(this, message);
     }
+  }
+
+  /**
+   * Delays later confirmations until a message has had its effect, but not for so long that the link falls silent. Called
+   * on the event loop.
+   */
+  void confirmAfter(CompletionStage<?> effect) {
+    var done = new CompletableFuture<Boolean>();
+    context().executor().schedule(() -> done.complete(false), 2 * STALL_MILLIS, TimeUnit.MILLISECONDS);
+    effect.whenComplete((result, failure) -> execute(() -> done.complete(true)));
+    effects = CompletableFuture.allOf(effects, done);
   }
 
   /** Returns the time since the last message of the other end. */

@@ -254,9 +254,10 @@ public final class GatewayLinks implements ChangeListener {
     report(LinkMessage.of(LinkMessage.Type.MISSED));
   }
 
-  /** Reports to all gateways that ACL users were changed. */
-  public void reportUsers() {
+  /** Reports to all gateways that ACL users were changed. Completes when each has read them, or is stalled. */
+  public CompletionStage<Void> reportUsers() {
     report(LinkMessage.of(LinkMessage.Type.USERS));
+    return processed();
   }
 
   /** Makes all gateways read the records of {@link GatewayRegistry} and of the followed Redis at once. */
@@ -453,8 +454,8 @@ public final class GatewayLinks implements ChangeListener {
         receiver.onSettingsShared(changed);
       }
       case MISSED -> receiver.onInterrupted();
-      case USERS -> receiver.onUsersChanged();
-      case RECORDS -> registry.refresh();
+      case USERS -> link.confirmAfter(receiver.onUsersChanged());
+      case RECORDS -> link.confirmAfter(registry.refresh());
       case FLUSHED -> receiver.onFlushed(message.integer(1));
       case PUBLISH -> receiver.onPublished(message.integer(1) == 1, message.bytes(2), message.bytes(3));
       case REPLICAS -> subscriptions.setReplicas(message.integer(1) == 1);

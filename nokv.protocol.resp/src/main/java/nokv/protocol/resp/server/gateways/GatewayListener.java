@@ -64,8 +64,8 @@ public interface GatewayListener {
   @Nullable
   Pause pause();
 
-  /** ACL users were changed. */
-  void onUsersChanged();
+  /** ACL users were changed. Completes when they have been read again. */
+  CompletionStage<?> onUsersChanged();
 
   /** A link was lost, opened or stalled: writes before this call may have been missed. */
   void onInterrupted();

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -287,15 +288,15 @@ public final class GatewayRegistry {
     if (suspects.remove(instance) != null) updateMembers();
   }
 
-  /** Reads the records soon. */
-  void refresh() {
-    environment.io().execute(() -> {
+  /** Reads the records soon. Completes when the listeners have acted on them, or the read has failed. */
+  CompletionStage<?> refresh() {
+    return CompletableFuture.runAsync(() -> {
       try {
         if (!closed) read();
       } catch (NoKVException e) {
         LOG.debug("cannot read the records of the gateways, will retry: {}", e.getMessage());
       }
-    });
+    }, environment.io());
   }
 
   /** Returns false once the store is closed. */

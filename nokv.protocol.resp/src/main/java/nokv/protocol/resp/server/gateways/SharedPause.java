@@ -55,11 +55,12 @@ public final class SharedPause {
     });
   }
 
-  /** Ends the pause at all gateways. */
-  public synchronized void end() {
+  /** Ends the pause at all gateways. Completes when each has ended it, or is stalled. */
+  public synchronized CompletionStage<?> end() {
     ended = begun;
     links.sendToAll(LinkMessage.of(LinkMessage.Type.UNPAUSE, ended));
     links.listener().onUnpaused();
+    return links.processed();
   }
 
   private static LinkMessage message(long version, Pause pause, boolean isNew) {
