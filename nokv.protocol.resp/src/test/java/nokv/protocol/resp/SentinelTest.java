@@ -29,11 +29,13 @@ import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /**
  * Goal: clients of Sentinel and Redis Cluster find the primary, and follow a switch. Method: gateways on one store, of
  * which two pretend to run in the stores of a cluster whose leaders are together.
  */
+@Isolated("a switch stops waiting for a gateway that gets no processor")
 final class SentinelTest {
   private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
   private final List<TestServer> servers = new ArrayList<>();
@@ -174,15 +176,17 @@ final class SentinelTest {
   @Test
   void aPrimaryThatIsCutOffSendsItsClientsToOtherSentinels() throws IOException {
     var cut = new AtomicBoolean();
+    int sentinelPort = FreePorts.free();
     servers.add(TestServer.gateway(new InterceptedStore(new FakeStore(0), (target, method, family, key) -> {
       if (cut.get()) throw new UnavailableException("no majority");
-    })));
+    }), "sentinel_addr", "127.0.0.1:" + sentinelPort));
     try (RawClient bySentinel = askAndConnect(0)) {
       cut.set(true);
       new FakePrimary(0).handOver();
       assertEquals("", bySentinel.reply());
     }
-    assertEquals("*-1\r\n", call(0, "SENTINEL GET-MASTER-ADDR-BY-NAME a"));
+    assertEquals("", call(0, "SENTINEL GET-MASTER-ADDR-BY-NAME a"));
+    assertEquals("", ping(sentinelPort));
     assertTrue(call(0, "SENTINEL MASTERS").contains("o_down"));
     assertTrue(call(0, "SENTINEL CKQUORUM a").startsWith("-NOQUORUM"));
     assertTrue(words(call(0, "ROLE")).startsWith("slave"));
@@ -190,6 +194,46 @@ final class SentinelTest {
     new FakePrimary(0).handOver();
     awaitMaster(0, 0);
     Await.until("it has a quorum", () -> call(0, "SENTINEL CKQUORUM a").startsWith("+OK"));
+    assertEquals("+PONG\r\n", ping(sentinelPort));
+  }
+
+  private static String ping(int port) throws IOException {
+    try (var client = new RawClient(new InetSocketAddress("127.0.0.1", port))) {
+      return client.call("PING");
+    }
+  }
+
+  /**
+   * Goal: a client that leaves at {@code +switch-master} may repeat what is unanswered. Method: a pause keeps one command
+   * in flight, and further ones arrive during the switch.
+   */
+  @Test
+  void aSwitchIsAnnouncedWhenEveryCommandIsAnsweredOrWillNeverRun() throws Exception {
+    startCluster();
+    var former = RedisReplication.of(servers.get(0).frontend()).context().server();
+    try (RawClient subscriber = servers.get(1).client(); RawClient busy = askAndConnect(2)) {
+      subscriber.call("SUBSCRIBE +switch-master");
+      String id = words(busy.call("CLIENT ID"));
+      var connection = former.connections().all().stream()
+          .filter(each -> id.equals(Long.toString(each.session().id))).findFirst().orElseThrow();
+      busy.call("CLIENT PAUSE 600000 WRITE");
+      busy.send("INCR n\r\n");
+      Await.until("it is in flight", () -> former.pause().heldCount() == 1);
+      new FakePrimary(0).handOver();
+      Await.until("the client is held", connection::isDraining);
+      busy.send("INCR n\r\n");
+      try (RawClient late = askAndConnect(2)) {
+        late.send("INCR n\r\n");
+        assertEquals("127.0.0.1 " + port(0), words(call(1, "SENTINEL GET-MASTER-ADDR-BY-NAME a")));
+        former.pause().end();
+        assertEquals(":1\r\n", busy.reply());
+        assertEquals("", busy.reply());
+        assertEquals("", late.reply());
+      }
+      assertEquals("127.0.0.1 " + port(1), words(call(2, "SENTINEL GET-MASTER-ADDR-BY-NAME a")));
+      assertTrue(subscriber.reply().endsWith(port(1) + "\r\n"));
+      assertEquals("1", words(call(1, "GET n")));
+    }
   }
 
   /** Cluster clients ask only masters. */

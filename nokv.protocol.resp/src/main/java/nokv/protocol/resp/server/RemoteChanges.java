@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server;
 
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.protocol.resp.commands.acl.Acl;
 import nokv.protocol.resp.commands.data.ChangeSet;
@@ -94,6 +95,18 @@ record RemoteChanges(ServerComponents server, Acl acl, KeyEvictor evictor) imple
   public void onAskedForPrimary(String host) {
     if (!server.gateways().self().hasAddressOf(server.gateways().primary())) return;
     server.connections().sentinelClients.onAsked(host, server.context().environment().clock().nanos());
+  }
+
+  @Override
+  public CompletionStage<?> onSwitching() {
+    if (!server.gateways().self().hasAddressOf(server.gateways().primary())) return CompletableFuture.allOf();
+    return server.connections().sentinelClients.hold(server.connections().all(),
+        server.context().environment().timer());
+  }
+
+  @Override
+  public void onSwitched() {
+    server.connections().sentinelClients.release();
   }
 
   @Override

@@ -158,7 +158,9 @@ final class SentinelCommands {
 
   void getMasterAddrByName(Call call) {
     if (gateways.isDeposed()) {
-      call.reply().nilArray(); // The client asks the next sentinel.
+      // A lost connection sends clients to the next sentinel: Redisson gives up at nil, redis-rb 4 at an error.
+      if (call.client() instanceof Session client) client.connection.closeNow();
+      call.reply().nilArray();
       return;
     }
     expectClient(call);

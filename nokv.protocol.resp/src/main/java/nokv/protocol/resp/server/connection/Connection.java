@@ -16,6 +16,7 @@ import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -65,6 +66,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   /** True if the client has connected to the {@link SentinelPort}. */
   public final boolean atSentinelPort;
   final long id;
+  /** Completes when the last reply has been sent, or the connection is closed. */
+  final CompletableFuture<Boolean> answered = new CompletableFuture<>();
   private final ConnectionContext server;
   private final ReplyWriter.Memory replyMemory;
   private @Nullable ChannelHandlerContext channelContext;
@@ -77,6 +80,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   private volatile boolean inputClosed;
   /** True after {@link #closePatiently}. */
   private volatile boolean dismissed;
+  /** The client must not notice the close before this; null = it may at once. */
+  private volatile @Nullable CompletionStage<?> closeDelay;
   /** The server closes the connection; the client may still be sending. */
   private boolean lingersOnClose;
   /** Takes the place of this handler after the current replies; null = none does. */
@@ -152,6 +157,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   public void channelInactive(ChannelHandlerContext ctx) {
     advanceTo(State.CLOSED);
     server.connections().unregister(this);
+    answered.complete(false);
     unsubscribeAll();
     server.listener().onClosed(this);
     BlockedRequest waiting = blockedRequest;
@@ -445,7 +451,13 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     if (!output().isEmpty()) return;
     advanceTo(State.CLOSING);
     channelContext().writeAndFlush(Unpooled.EMPTY_BUFFER)
-        .addListener(lingersOnClose && !inputClosed ? sent -> linger() : ChannelFutureListener.CLOSE);
+        .addListener(lingersOnClose && !inputClosed ? sent -> onAnswered() : ChannelFutureListener.CLOSE);
+  }
+
+  private void onAnswered() {
+    answered.complete(true);
+    if (closeDelay instanceof CompletionStage<?> delay) delay.thenRunAsync(this::linger, eventLoop());
+    else linger();
   }
 
   /**
@@ -496,6 +508,22 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     close(true);
     dismissed = true;
     if (blockedRequest instanceof BlockedRequest waiting) waiting.end(reply -> {});
+  }
+
+  /** Like {@link #closePatiently}, but the socket stays open until a stage has completed. Thread-safe. */
+  void closePatientlyAfter(CompletionStage<?> stage) {
+    closeDelay = stage;
+    closePatiently();
+  }
+
+  /**
+   * Returns true if the request that is being parsed must not be executed, see {@link SentinelClients#hold}. The
+   * connection then accepts no further ones.
+   */
+  public boolean holdForFailover() {
+    if (!server.connections().sentinelClients.holdIfDue(this)) return false;
+    closeAfterReplies();
+    return true;
   }
 
   private void close(boolean patiently) {

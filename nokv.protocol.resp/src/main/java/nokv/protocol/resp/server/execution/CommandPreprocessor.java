@@ -104,6 +104,10 @@ public final class CommandPreprocessor implements RequestFactory {
     Session session = connection.session();
     RedisCommand command = commands.lookUp(args);
     if (command == null && isHttp(args[0])) return refuseHttp(connection);
+    if (connection.atSentinelPort && cutOff.closesSentinelPort()) {
+      connection.endUnanswered();
+      return Request.prepared(NO_REPLY);
+    }
     try {
       command = commands.requireValid(command, args);
       if (connection.atSentinelPort) SentinelPort.check(command);
@@ -147,6 +151,9 @@ public final class CommandPreprocessor implements RequestFactory {
     }
     Access access = command.access().apply(args);
     if (access == Access.SESSION) return executeNow(connection, command, args);
+    if (session.cameBySentinel && access != Access.NONE && connection.holdForFailover()) {
+      return Request.prepared(NO_REPLY);
+    }
     if (command.has(Flag.WATCHES)) return watch(session, command, args);
     if (command.has(Flag.EXECUTES_QUEUE)) return exec(connection, command, args);
     return request(session, command, args, access, null);

@@ -47,6 +47,11 @@ public final class CutOffGuard {
     if (usesStore || command.has(Flag.PUBSUB) && command.has(Flag.MAY_REPLICATE) && losesMessages()) throw CUT_OFF;
   }
 
+  /** Returns true while this gateway knows no master. Lettuce asks the next sentinel only if its handshake fails. */
+  boolean closesSentinelPort() {
+    return gateways.isDeposed();
+  }
+
   /** Separate gateways that still reach each other need no store for their messages. */
   private boolean losesMessages() {
     return !links.isComplete() || gateways.health().storeOf(gateways.self()) != null;

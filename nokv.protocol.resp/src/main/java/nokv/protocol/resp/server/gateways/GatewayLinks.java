@@ -75,6 +75,7 @@ public final class GatewayLinks implements ChangeListener {
     this.turns = new KeyTurns(environment, this::report);
     this.caches = new SharedCaches(manager);
     this.pause = new SharedPause(manager, registry);
+    registry.setSwitch(new PrimarySwitch(manager, environment)::run);
   }
 
   public SharedCaches caches() {
@@ -462,6 +463,8 @@ public final class GatewayLinks implements ChangeListener {
       case REPLICATE -> receiver.onReplicated(message.integer(1) == 1, message.bytes(2), message.bytes(3));
       case CLAIM -> turns.onClaim(message);
       case ASKED -> receiver.onAskedForPrimary(message.text(1));
+      case SWITCHING -> link.confirmAfter(receiver.onSwitching());
+      case SWITCHED -> receiver.onSwitched();
       case CACHED -> caches.onCached(message);
       case CLEARED -> caches.onCleared(message);
       case PAUSE -> pause.onPause(link.peer, message);

@@ -54,6 +54,12 @@ public interface GatewayListener {
   /** A client on this host has asked another gateway, as a sentinel, for the primary. */
   void onAskedForPrimary(String host);
 
+  /** Another gateway is about to be named the primary. Completes when the Sentinel clients here have their replies. */
+  CompletionStage<?> onSwitching();
+
+  /** All gateways name the new primary. */
+  void onSwitched();
+
   /** Pauses the clients here. Completes when no earlier write can commit any more, or the pause has ended. */
   CompletionStage<?> onPaused(Pause pause);
 

@@ -78,6 +78,7 @@ public final class GatewayRegistry {
   private volatile Map<Long, String> statuses = Map.of();
   private volatile Supplier<String> ownStatus = () -> "";
   private volatile Consumer<WriteBatch> onRenewal = renewal -> {};
+  private volatile Consumer<Runnable> primarySwitch = Runnable::run;
   private volatile List<Gateway> members = List.of();
   private volatile @Nullable Gateway primary;
   private volatile byte @Nullable [] secret;
@@ -276,6 +277,11 @@ public final class GatewayRegistry {
     onRenewal = action;
   }
 
+  /** Sets what runs the write by which this gateway replaces another one as the named primary. */
+  void setSwitch(Consumer<Runnable> runner) {
+    primarySwitch = runner;
+  }
+
   /** Stops showing a gateway to clients: its link was lost, so it has probably crashed. */
   void suspect(long instance) {
     suspects.put(instance, environment.clock().millis() + LIFETIME_MILLIS);
@@ -325,13 +331,20 @@ public final class GatewayRegistry {
     var renewal = new WriteBatch();
     long expiry = store.now() + LIFETIME_MILLIS;
     renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status), expiry);
-    primaryRecord.renew(self(), expiry);
+    if (primary != null && primaryRecord.isDue(self())) primarySwitch.accept(() -> nameSelf(expiry));
+    else primaryRecord.renew(self(), expiry);
     GatewayFormats.announce(renewal, self().instance(), expiry);
     onRenewal.accept(renewal);
     store.write(renewal);
     renewed = begun;
     primaryRecord.onRenewed();
     read();
+  }
+
+  private void nameSelf(long expiryMillis) {
+    primaryRecord.renew(self(), expiryMillis);
+    primaryRecord.read();
+    updateMembers();
   }
 
   private static byte[] key(long instance) {

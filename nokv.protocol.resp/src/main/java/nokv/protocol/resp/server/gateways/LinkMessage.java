@@ -63,6 +63,8 @@ record LinkMessage(byte[][] words) {
     CLAIM,
     /** The host of a client that has asked the sender, as a sentinel, for the primary. */
     ASKED,
+    /** The sender is about to name itself the primary; all gateways have read the name. See {@link PrimarySwitch}. */
+    SWITCHING, SWITCHED,
     /** Name of a cache, identifier, value: an entry for {@link SharedCaches}. */
     CACHED,
     /** Name of a cache whose entries were all removed. */
