@@ -6,6 +6,7 @@ import java.util.BitSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -71,6 +72,8 @@ final class ChangeFeed {
   private static final Duration MIN_INTERVAL = Duration.ofMillis(50);
   private static final Duration MAX_INTERVAL = Duration.ofSeconds(10);
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
+  /** A feed that has owed a step for so long is behind. */
+  private static final Duration PATIENCE = Duration.ofSeconds(1);
   /** Changes that are sent as one transaction; one key may have more. */
   private static final long GROUP_BYTES = 16 << 20;
   private static final int EXPIRIES_TOGETHER = 1000;
@@ -87,6 +90,7 @@ final class ChangeFeed {
   private final Environment environment;
   private final long maxKeyBytes;
   private final ExpiryQueue expiries = new ExpiryQueue();
+  private final FeedLag lag = new FeedLag();
   private final List<Replica> joining = new ArrayList<>();
   /** Runs after the next step; null = nothing does. */
   private @Nullable Consumer<Keyspace> task;
@@ -151,10 +155,28 @@ final class ChangeFeed {
     if (timer != null) timer.cancel();
   }
 
+  /** Blocks until the stream has all changes that are committed now, or the feed {@link #isBehind}. */
+  void catchUp() {
+    if (isBehind()) return;
+    var reached = lag.request(server.nanos()).toCompletableFuture();
+    wake();
+    Stages.await(CompletableFuture.anyOf(reached, environment.timer().completeAfter(PATIENCE).toCompletableFuture()));
+  }
+
+  /** Returns for how long changes may have waited to be read. */
+  long lagNanos() {
+    return lag.nanos(server.nanos());
+  }
+
+  boolean isBehind() {
+    return lagNanos() >= PATIENCE.toNanos();
+  }
+
   // ---- scheduling of steps
 
   /** Starts a step, or another one after that in progress. */
   synchronized void wake() {
+    lag.request(server.nanos());
     again = true;
     if (closed || stepping) return;
     again = false;
@@ -183,7 +205,7 @@ final class ChangeFeed {
       restartReplicas(String.valueOf(e.getMessage()));
     } catch (NoKVException e) {
       LOG.warn("changes for replicas cannot be read, will retry: {}", e.getMessage());
-      problem = "Redis replicas lack the latest changes, whatever their offsets say: " + e.getMessage();
+      problem = "Redis replicas lack the latest changes: " + e.getMessage();
       pause = RETRY_INTERVAL;
     } catch (RuntimeException | Error e) {
       LOG.error("changes for replicas cannot be encoded", e);
@@ -197,7 +219,7 @@ final class ChangeFeed {
     if (closed) return;
     if (!pause.isZero()) wakeAfter(pause, steps);
     else if (again) wake();
-    else if (changing) wakeAfter(MIN_INTERVAL, steps); // more changes are likely
+    else if (changing || lag.isOwed()) wakeAfter(MIN_INTERVAL, steps); // more changes are likely
     else if (follower.target() instanceof Snapshot reached) wakeAfterChange(reached, steps);
   }
 
@@ -219,12 +241,14 @@ final class ChangeFeed {
   /** Brings the stream to a new state of the store, which new replicas then receive. */
   private void advance() {
     changing = false;
+    if (follower.base() == null) lag.onSnapshot();
     List<Replica> added;
     synchronized (this) {
       added = List.copyOf(joining);
     }
     if (added.isEmpty() && (follower.target() == null || !server.isStreaming())) {
       releaseSnapshots();
+      lag.onReached();
       return;
     }
     if (follower.base() == null) {
@@ -243,6 +267,7 @@ final class ChangeFeed {
       sendExpiries(from, to, keys);
       follower.setBase(null);
     }
+    lag.onReached();
     synchronized (this) {
       joining.removeAll(added);
     }

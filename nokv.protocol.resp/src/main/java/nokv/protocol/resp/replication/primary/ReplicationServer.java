@@ -212,6 +212,21 @@ public class ReplicationServer implements Replication {
     return stream.end();
   }
 
+  @Override
+  public void catchUp() {
+    if (changes != null && !replicas.isEmpty()) changes.catchUp();
+  }
+
+  /**
+   * Returns the offset that a current replica has. The size of changes that a gateway has not read is unknown. They
+   * count as one byte: no command is so short, so no replica ever reports this offset.
+   */
+  private long shownOffset() {
+    boolean unread = changes != null && !replicas.isEmpty()
+        && (changes.isBehind() || !context.gateways().health().isAvailable());
+    return stream.end() + (unread ? 1 : 0);
+  }
+
   /** Returns the offset after the last commit. */
   long lastWriteOffset() {
     return lastWriteOffset;
@@ -464,7 +479,7 @@ public class ReplicationServer implements Replication {
 
   /** Returns how much of the stream the slowest replica has not executed. */
   private long lagBytes() {
-    long end = stream.end();
+    long end = shownOffset();
     return replicas.stream().filter(replica -> replica.state() == Replica.State.ONLINE)
         .mapToLong(replica -> end - replica.acknowledged()).max().orElse(0);
   }
@@ -526,6 +541,7 @@ public class ReplicationServer implements Replication {
 
   private synchronized Map<String, Object> describeReplicas() {
     long now = nanos();
+    long unreadNanos = changes == null ? 0 : changes.lagNanos();
     var fields = new LinkedHashMap<String, Object>();
     fields.put("role", "master");
     fields.put("connected_slaves", replicas.size());
@@ -533,14 +549,14 @@ public class ReplicationServer implements Replication {
       Replica replica = replicas.get(i);
       fields.put("slave" + i, "ip=" + replica.host() + ",port=" + replica.options.port + ",state="
           + replica.state().redisName() + ",offset=" + replica.acknowledged() + ",lag="
-          + TimeUnit.NANOSECONDS.toSeconds(replica.lagNanos(now)));
+          + TimeUnit.NANOSECONDS.toSeconds(Math.max(replica.lagNanos(now), unreadNanos)));
     }
     if (settings.minReplicas() > 0) fields.put("min_slaves_good_slaves", goodReplicas());
     if (!sentTypes.isEmpty()) fields.put("repl_module_types", String.join(",", sentTypes));
     fields.put("master_failover_state", "no-failover");
     fields.put("master_replid", id);
     fields.put("master_replid2", previousId.isEmpty() ? "0".repeat(ID_DIGITS) : previousId);
-    fields.put("master_repl_offset", stream.end());
+    fields.put("master_repl_offset", shownOffset());
     fields.put("second_repl_offset", previousId.isEmpty() ? -1 : previousEnd + 1);
     fields.put("repl_backlog_active", active ? 1 : 0);
     fields.put("repl_backlog_size", settings.number("repl-backlog-size"));
@@ -554,7 +570,7 @@ public class ReplicationServer implements Replication {
     List<Replica> online = replicas.stream().filter(replica -> replica.state() == Replica.State.ONLINE).toList();
     reply.array(3);
     reply.bulk("master");
-    reply.integer(stream.end());
+    reply.integer(shownOffset());
     reply.array(online.size());
     for (Replica replica : online) {
       reply.array(3);

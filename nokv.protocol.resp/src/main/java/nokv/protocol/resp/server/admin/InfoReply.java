@@ -98,6 +98,7 @@ final class InfoReply {
     if (section("persistence", "Persistence")) persistence();
     if (section("stats", "Stats")) statistics();
     if (section("replication", "Replication")) {
+      if (reads) server.replication().catchUp();
       replication();
       stores();
     }

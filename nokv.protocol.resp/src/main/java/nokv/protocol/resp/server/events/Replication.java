@@ -60,6 +60,9 @@ public interface Replication {
     throw new RedisError("ERR this server was built without replication");
   }
 
+  /** Makes the offset in the next {@link #info} cover all commits so far. May block for a second. */
+  default void catchUp() {}
+
   /** Returns the fields of INFO replication. */
   default Map<String, Object> info() {
     var fields = new LinkedHashMap<String, Object>();

@@ -12,6 +12,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
@@ -19,6 +20,7 @@ import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.api.UnavailableException;
 import nokv.protocol.resp.TestServer;
+import nokv.protocol.resp.replication.RedisReplication;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
@@ -71,6 +73,43 @@ final class ClusterReplicationTest {
       Await.until("the warning", () -> source.frontend().stats().toString().contains("replicas lack"));
       failing.set(false);
       Await.until("its end", () -> !source.frontend().stats().toString().contains("replicas lack"));
+    }
+  }
+
+  @Test
+  void theOffsetCountsEveryAcknowledgedWriteOfAnotherGateway() throws IOException {
+    try (var replica = new TestReplica(gateway); var monitor = gateway.client(); var writer = other.client()) {
+      replica.synchronize();
+      for (int i = 0; i < 10; i++) {
+        long before = monitor.info("master_repl_offset");
+        writer.call("INCR n");
+        assertTrue(monitor.info("master_repl_offset") > before);
+      }
+    }
+  }
+
+  /** Method: the snapshots of the gateway hang, so that there is not even an error. */
+  @Test
+  void noReplicaLooksCurrentWhileChangesAreUnread() throws IOException {
+    var gate = new AtomicReference<>(CompletableFuture.completedFuture(true));
+    try (var source = gateway.startAnother(store -> new ForwardingKvStore(store) {
+      @Override
+      public CompletionStage<Snapshot> snapshotAsync() {
+        return gate.get().thenCompose(open -> super.snapshotAsync());
+      }
+    }); var replica = new TestReplica(source); var monitor = source.client(); var writer = gateway.client()) {
+      monitor.call("CONFIG SET repl-ping-replica-period 3600");
+      replica.synchronize();
+      ReplicationServer server = RedisReplication.of(source.frontend());
+      gate.set(new CompletableFuture<>());
+      try {
+        writer.call("SET k v");
+        assertEquals(server.offset() + 1, monitor.info("master_repl_offset"));
+        assertTrue(monitor.call("ROLE").contains(":" + (server.offset() + 1) + "\r"));
+      } finally {
+        gate.get().complete(true);
+      }
+      Await.until("the offset is that of the stream", () -> monitor.info("master_repl_offset") == server.offset());
     }
   }
 
