@@ -266,15 +266,17 @@ final class SentinelTest {
   @Test
   void aBlockedClientOfAFormerPrimaryIsClosedAndTakesNoMoreJobs() throws IOException {
     startCluster();
-    try (RawClient worker = askAndConnect(2)) {
+    RawClient producer = servers.get(0).client();
+    producer.call("PING"); // A later connection would count as a Sentinel client's, and might be closed too.
+    try (producer; RawClient worker = askAndConnect(2)) {
       worker.send("BRPOP jobs 0\r\nINCR n\r\n");
       Await.until("it is blocked", () -> call(0, "INFO clients").contains("blocked_clients:1"));
       worker.send("INCR n\r\n");
       new FakePrimary(0).handOver();
       assertEquals("", worker.reply());
-      call(0, "LPUSH jobs a");
-      assertEquals("a", words(call(0, "RPOP jobs")));
-      assertEquals(":0\r\n", call(0, "EXISTS n"));
+      assertEquals(":1\r\n", producer.call("LPUSH jobs a"));
+      assertEquals("a", words(producer.call("RPOP jobs")));
+      assertEquals(":0\r\n", producer.call("EXISTS n"));
     }
   }
 
