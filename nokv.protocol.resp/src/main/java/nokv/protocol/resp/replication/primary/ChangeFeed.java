@@ -37,6 +37,7 @@ import nokv.protocol.resp.commands.hash.RedisHash;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
 import nokv.spi.feed.ChangeFollower;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -160,7 +161,9 @@ final class ChangeFeed {
     if (isBehind()) return;
     var reached = lag.request(server.nanos()).toCompletableFuture();
     wake();
-    Stages.await(CompletableFuture.anyOf(reached, environment.timer().completeAfter(PATIENCE).toCompletableFuture()));
+    var over = CompletableFuture.anyOf(reached, environment.timer().completeAfter(PATIENCE).toCompletableFuture());
+    // A command that stepped aside would ask for another step each time it is repeated.
+    MemoryOnly.callOutside(() -> Stages.await(over));
   }
 
   /** Returns for how long changes may have waited to be read. */
