@@ -39,6 +39,11 @@ public final class Fetcher implements AutoCloseable {
   static final int MAX_WORKERS = 64;
   /** Beyond this, only blocking readers add fetches. Their threads limit those. */
   static final int MAX_QUEUED = 4096;
+  /**
+   * Waking a thread costs as much as a read from a local disk. So queued fetches share a waking worker, which wakes the
+   * next one only if no worker has finished and taken them meanwhile.
+   */
+  private static final int FETCHES_PER_WAKING_WORKER = 8;
 
   private final Executor threads;
   private final Clock clock;
@@ -46,6 +51,8 @@ public final class Fetcher implements AutoCloseable {
   /** Guarded by this, like {@link #workers}. */
   private final ArrayDeque<Fetch<?>> queue = new ArrayDeque<>();
   private int workers;
+  /** Workers that have not taken their first fetch yet. */
+  private int waking;
   private final AtomicLong started = new AtomicLong();
   private final AtomicLong nanos = new AtomicLong();
   private volatile boolean closed;
@@ -111,23 +118,34 @@ public final class Fetcher implements AutoCloseable {
     if (earlier != null) return (Fetch<T>) earlier;
     started.incrementAndGet();
     synchronized (this) {
-      if (workers == MAX_WORKERS) {
-        queue.add(fetch);
-        return fetch;
-      }
-      workers++;
+      queue.add(fetch);
     }
-    try {
-      threads.execute(() -> work(fetch));
-    } catch (RejectedExecutionException | OutOfMemoryError e) {
-      // The environment is closed, or the process may start no further thread.
-      work(fetch);
-    }
+    wakeIfNeeded();
     return fetch;
   }
 
-  private void work(Fetch<?> first) {
-    for (Fetch<?> fetch = first; fetch != null; fetch = next()) {
+  private void wakeIfNeeded() {
+    synchronized (this) {
+      if (workers == MAX_WORKERS || queue.size() <= waking * FETCHES_PER_WAKING_WORKER) return;
+      workers++;
+      waking++;
+    }
+    try {
+      threads.execute(this::work);
+    } catch (RejectedExecutionException | OutOfMemoryError e) {
+      // The environment is closed, or the process may start no further thread.
+      work();
+    }
+  }
+
+  private void work() {
+    Fetch<?> fetch;
+    synchronized (this) {
+      waking--;
+      fetch = next();
+    }
+    wakeIfNeeded();
+    for (; fetch != null; fetch = next()) {
       fetch.finish();
       fetch.ended.complete(null);
     }

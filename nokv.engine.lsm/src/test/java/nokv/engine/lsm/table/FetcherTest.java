@@ -5,12 +5,32 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.spi.Clock;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 final class FetcherTest {
+  /** Each read waits until all are in flight, so one that stays in the queue behind another would hang. */
+  @Test
+  @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void fetchesThatShareAWakingWorkerStillRunInParallel() {
+    var awake = new CompletableFuture<Boolean>();
+    var fetcher = new Fetcher(work -> Thread.ofPlatform().daemon().start(() -> {
+      awake.join();
+      work.run();
+    }), Clock.SYSTEM);
+    var inFlight = new Phaser(Fetcher.MAX_WORKERS);
+    var stages = new ArrayList<CompletionStage<?>>();
+    for (int id = 0; id < Fetcher.MAX_WORKERS; id++) stages.add(fetcher.start(id, inFlight::arriveAndAwaitAdvance));
+    awake.complete(true);
+    stages.forEach(stage -> stage.toCompletableFuture().join());
+    assertEquals(1, inFlight.getPhase());
+  }
+
   @Test
   void threadsAndQueueAreBoundedAndEveryMissEnds() {
     var workers = new ArrayList<Runnable>();
@@ -19,11 +39,11 @@ final class FetcherTest {
     var stages = new ArrayList<CompletionStage<?>>();
     for (int id = 0; id < 2 * Fetcher.MAX_QUEUED; id++) stages.add(fetcher.start(id, loads::incrementAndGet));
     assertEquals(Fetcher.MAX_WORKERS, workers.size());
-    assertEquals(Fetcher.MAX_WORKERS + Fetcher.MAX_QUEUED, fetcher.pending());
+    assertEquals(Fetcher.MAX_QUEUED, fetcher.pending());
     assertFalse(stages.getLast().toCompletableFuture().isDone());
     assertEquals("read", fetcher.fetch("blocking", () -> "read"));
     workers.forEach(Runnable::run);
-    assertEquals(Fetcher.MAX_WORKERS + Fetcher.MAX_QUEUED, loads.get());
+    assertEquals(Fetcher.MAX_QUEUED, loads.get());
     assertEquals(0, fetcher.pending());
     for (CompletionStage<?> stage : stages) assertTrue(stage.toCompletableFuture().isDone());
   }
