@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
  * of any region.
  *
  * A commit of very many keys or bytes has two phases too, and goes through each in small steps, the primary first. In
- * one request it would hold most latches, the log and the applier of its region for seconds. Each step renews the time
+ * one request it would hold the log and the applier of its region for seconds. Each step renews the time
  * limit. The commit ends when its last lock is gone, because a reader would resolve them one by one.
  *
  * Invariants:

@@ -1,106 +1,86 @@
 package nokv.raftstore.txn.server;
 
-import java.util.ArrayDeque;
-import java.util.Arrays;
-import java.util.Collection;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.Queue;
-import java.util.stream.IntStream;
-import nokv.api.ColumnFamily;
+import java.util.function.Consumer;
 import nokv.raftstore.key.RegionOrderedKey;
+import nokv.raftstore.txn.server.MemoryLockTable.Range;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serializes commands that access the same keys, in order of arrival. A key maps to a slot by its hash. A command
- * acquires its slots in ascending order, which rules out deadlocks. No thread blocks: the thread that releases a latch
- * continues the next waiting command. Thread-safe.
+ * Serializes commands that access the same keys or ranges, in order of arrival. A command waits only for earlier ones
+ * that overlap it, which rules out deadlocks. No thread blocks: the thread that releases a latch continues the next
+ * waiting command. Thread-safe.
  */
 final class Latches {
-  private static final int SLOT_BITS = 15;
-  /** Registers have slots of their own, so that the renewal of a lease never waits for a commit of many keys. */
-  private static final int REGISTER_SLOT = 1 << SLOT_BITS;
-  private static final int REGISTER_SLOTS = 256;
-  private static final int[] ALL = IntStream.range(0, 1 << SLOT_BITS).toArray();
+  /** The last request for each key. It waits for all earlier ones. */
+  private final Map<RegionOrderedKey, LatchRequest> lastRequests = new HashMap<>();
+  private final List<LatchRequest> rangeRequests = new ArrayList<>();
 
-  private final @Nullable LatchRequest[] owners = new LatchRequest[REGISTER_SLOT + REGISTER_SLOTS];
-  private final Map<Integer, Queue<LatchRequest>> waiting = new HashMap<>();
-
-  /** The slots of one command, and the number of those already acquired. */
+  /** The latches of one command. */
   static final class LatchRequest {
-    private final int[] slots;
-    private final Runnable onAcquired;
-    private int acquired;
+    private final List<RegionOrderedKey> keys;
+    private final List<Range> ranges;
+    private final Consumer<LatchRequest> onAcquired;
+    private final List<LatchRequest> successors = new ArrayList<>(0);
+    private int predecessors;
 
-    private LatchRequest(int[] slots, Runnable then) {
-      this.slots = slots;
-      this.onAcquired = then;
+    private LatchRequest(List<RegionOrderedKey> keys, List<Range> ranges, Consumer<LatchRequest> onAcquired) {
+      this.keys = keys;
+      this.ranges = ranges;
+      this.onAcquired = onAcquired;
+    }
+
+    private void waitFor(@Nullable LatchRequest earlier) {
+      if (earlier == null || equals(earlier)) return;
+      if (!earlier.successors.isEmpty() && equals(earlier.successors.getLast())) return;
+      earlier.successors.add(this);
+      predecessors++;
+    }
+
+    private boolean overlaps(Range range) {
+      for (RegionOrderedKey key : keys) if (range.contains(key)) return true;
+      for (Range own : ranges) if (range.overlaps(own)) return true;
+      return false;
     }
   }
 
   /**
-   * Creates a request for the latches of some keys; {@link #acquire} queues it.
+   * Requests the latches of keys and ranges.
    *
-   * @param then runs when all latches are held, on the thread that acquired the last one; must return soon
+   * @param then runs when all are held, on this thread or the one that released the last; must return soon, and later
+   *     pass its argument to {@link #release}
    */
-  static LatchRequest request(Collection<RegionOrderedKey> keys, Runnable then) {
-    int[] slots = new int[keys.size()];
-    int count = 0;
-    for (RegionOrderedKey key : keys) slots[count++] = slot(key);
-    Arrays.sort(slots);
-    int distinct = 0;
-    for (int slot : slots) if (distinct == 0 || slot != slots[distinct - 1]) slots[distinct++] = slot;
-    return new LatchRequest(distinct == count ? slots : Arrays.copyOf(slots, distinct), then);
+  void acquire(List<RegionOrderedKey> keys, List<Range> ranges, Consumer<LatchRequest> then) {
+    var request = new LatchRequest(keys, ranges, then);
+    if (enqueue(request)) then.accept(request);
   }
 
-  private static int slot(RegionOrderedKey key) {
-    int slot = (key.hashCode() * 0x9E3779B1) >>> (32 - SLOT_BITS);
-    return key.family() == ColumnFamily.REGISTER.id() ? REGISTER_SLOT + slot % REGISTER_SLOTS : slot;
-  }
-
-  /** Creates a request for the latches of all keys except registers. */
-  static LatchRequest requestAll(Runnable then) {
-    return new LatchRequest(ALL, then);
-  }
-
-  void acquire(LatchRequest hold) {
-    boolean taken;
-    synchronized (this) {
-      taken = tryAcquire(hold);
+  /** Returns true if the request need not wait. */
+  private synchronized boolean enqueue(LatchRequest request) {
+    for (RegionOrderedKey key : request.keys) request.waitFor(lastRequests.put(key, request));
+    for (LatchRequest earlier : rangeRequests) {
+      for (Range range : earlier.ranges) if (request.overlaps(range)) request.waitFor(earlier);
     }
-    if (taken) hold.onAcquired.run();
-  }
-
-  private boolean tryAcquire(LatchRequest hold) {
-    // A command that had to wait continues with the slot it waited for, which release() has assigned to it.
-    for (; hold.acquired < hold.slots.length; hold.acquired++) {
-      int slot = hold.slots[hold.acquired];
-      if (owners[slot] == null) {
-        owners[slot] = hold;
-      } else if (owners[slot] != hold) {
-        waiting.computeIfAbsent(slot, empty -> new ArrayDeque<>()).add(hold);
-        return false;
-      }
+    for (Range range : request.ranges) {
+      lastRequests.forEach((key, earlier) -> {
+        if (range.contains(key)) request.waitFor(earlier);
+      });
     }
-    return true;
+    if (!request.ranges.isEmpty()) rangeRequests.add(request);
+    return request.predecessors == 0;
   }
 
-  void release(LatchRequest hold) {
-    var ready = new ArrayDeque<LatchRequest>(0);
+  void release(LatchRequest held) {
+    var ready = new ArrayList<LatchRequest>(0);
     synchronized (this) {
-      for (int slot : hold.slots) {
-        Queue<LatchRequest> queue = waiting.isEmpty() ? null : waiting.get(slot);
-        if (queue == null) {
-          owners[slot] = null;
-          continue;
-        }
-        LatchRequest next = queue.remove();
-        if (queue.isEmpty()) waiting.remove(slot);
-        owners[slot] = next;
-        if (tryAcquire(next)) ready.add(next);
-      }
+      for (RegionOrderedKey key : held.keys) lastRequests.remove(key, held);
+      if (!held.ranges.isEmpty()) rangeRequests.remove(held);
+      for (LatchRequest next : held.successors) if (--next.predecessors == 0) ready.add(next);
     }
     // Outside the monitor, because the commands may acquire or release latches themselves.
-    for (LatchRequest next : ready) next.onAcquired.run();
+    for (LatchRequest next : ready) next.onAcquired.accept(next);
   }
 }

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import nokv.api.ColumnFamily;
+import nokv.raftstore.key.LockKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.store.RegionAccess;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * Every key that is read or written needs a lookup of its lock, and a written one also of its transaction's outcome.
  * That is more than half of the work for a key, yet a region whose commits all have one phase has neither. So after many
- * lookups the leader searches the region once. The result holds until it proposes a lock or an outcome: all of them
+ * lookups the leader searches the region once. The result holds until it proposes a lock. All locks and outcomes
  * pass here first, and a search counts only if none was in flight during it.
  *
  * The knowledge ends with the term or the bounds. A read checks these afterwards, and a proposal fails with them.
@@ -71,14 +72,22 @@ final class LockFreeRegions implements RegionAccess.LeadershipListener {
   /** Runs a proposal of writes to a region. */
   CompletionStage<Void> around(long region, List<EngineBatch.Entry> writes, Supplier<CompletionStage<Void>> proposal) {
     Led led = regions.get(region);
-    if (led == null || !hasLockOrOutcome(writes)) return proposal.get();
-    led.onProposal(1);
-    return proposal.get().whenComplete((done, failure) -> led.onProposal(-1));
+    long newest = newestOutcome(writes);
+    if (led == null || newest == 0) return proposal.get();
+    led.onProposal(1, newest);
+    return proposal.get().whenComplete((done, failure) -> led.onProposal(-1, newest));
   }
 
-  private static boolean hasLockOrOutcome(List<EngineBatch.Entry> writes) {
-    for (EngineBatch.Entry write : writes) if (write.family() == ColumnFamily.LOCK.id()) return true;
-    return false;
+  /** Returns the greatest start version of the outcomes among writes, or 0; {@link #UNKNOWN} = they change a lock. */
+  private static long newestOutcome(List<EngineBatch.Entry> writes) {
+    long newest = 0;
+    for (EngineBatch.Entry write : writes) {
+      if (write.family() != ColumnFamily.LOCK.id()) continue;
+      long start = LockKey.decode(write.key()).start();
+      if (start == 0) return UNKNOWN;
+      newest = Math.max(newest, start);
+    }
+    return newest;
   }
 
   /** One region, in one term and with the same bounds. */
@@ -96,9 +105,9 @@ final class LockFreeRegions implements RegionAccess.LeadershipListener {
       this.region = region;
     }
 
-    synchronized void onProposal(int change) {
+    synchronized void onProposal(int change, long outcome) {
       inFlight += change;
-      newestOutcome = UNKNOWN;
+      newestOutcome = Math.max(newestOutcome, outcome);
       proposedSinceSearch = true;
       lookups = 0;
     }

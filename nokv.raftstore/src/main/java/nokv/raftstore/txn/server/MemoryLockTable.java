@@ -110,8 +110,11 @@ final class MemoryLockTable {
     return null;
   }
 
-  /** Returns true if another command than the given one is writing a key of a range. */
+  /** Returns true if another command than the given one is writing or deleting a key of a range. */
   boolean hasOtherKeys(Range range, MemoryLock own) {
+    for (MemoryLock delete : ranges) {
+      if (!delete.equals(own) && delete.ranges.stream().anyMatch(range::overlaps)) return true;
+    }
     return inside(range).entrySet().stream()
         .anyMatch(entry -> range.includesFamily(entry.getKey().family()) && !entry.getValue().equals(own));
   }

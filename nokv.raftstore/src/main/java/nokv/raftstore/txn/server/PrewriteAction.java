@@ -135,6 +135,8 @@ final class PrewriteAction {
       result.addErrors(invalid("a range delete must be a one-phase write outside a transaction"));
       return 0;
     }
+    // Before the reads from disk: the range is latched, but other keys keep getting newer versions.
+    long newest = records.engine.maxVersion();
     var at = RegionOrderedKey.of(mutation.getKey());
     OutcomeRecord outcome = records.outcome(at, request.getStartVersion());
     if (outcome != null && outcome.commitVersion() != 0) return outcome.commitVersion();
@@ -144,12 +146,11 @@ final class PrewriteAction {
       if (key.family() == at.family()) result.addErrors(MvccReader.locked(key, lock));
       return result.getErrorsCount() == 0;
     });
-    if (records.engine.maxVersion() > timestamps.greatest())
-      result.addErrors(conflict(at, request.getStartVersion(), records.engine.maxVersion()));
+    if (newest > timestamps.greatest()) result.addErrors(conflict(at, request.getStartVersion(), newest));
     return 0;
   }
 
-  static KeyRange range(Mutation mutation, Region region) {
+  private static KeyRange range(Mutation mutation, Region region) {
     return RegionRange.clip(mutation.getKey().getKey().toByteArray(), RegionRange.end(mutation.getValue()), region);
   }
 

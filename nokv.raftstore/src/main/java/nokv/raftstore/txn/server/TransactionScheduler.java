@@ -39,7 +39,6 @@ import nokv.spi.OwnMetrics;
 import nokv.spi.StorageEngine;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.Stages;
-import org.jspecify.annotations.Nullable;
 
 /*
  * How a store executes a command
@@ -275,7 +274,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       default -> KeyError.getDefaultInstance();
     };
     if (!error.getLocked().getAsyncCommit()) return CompletableFuture.completedFuture(response);
-    return withLatches(List.of(RegionOrderedKey.of(error.getLocked().getKey())), false,
+    return withLatches(List.of(RegionOrderedKey.of(error.getLocked().getKey())), List.of(),
         () -> CompletableFuture.completedFuture(response)).thenCompose(same -> registerAndRead(request, keys, read, 0))
         .thenCompose(retried -> retried == TIME_UNKNOWN
             ? retryAfterLock(request, keys, read, retried)
@@ -337,7 +336,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private CompletionStage<Response> write(Request request, WriteEvaluator write) {
     var keys = keys(request);
     loadStats.recordWrite(request.getContext().getRegionId(), keys);
-    return withLatches(keys, false, () -> leading(request.getContext()).thenCompose(lead -> {
+    return withLatches(keys, List.of(), () -> leading(request.getContext()).thenCompose(lead -> {
       checkKeysInRegion(lead.region(), keys);
       return evaluator.run(keys.size() <= MAX_INLINE_KEYS ? Cost.BRIEF : Cost.LONG,
           () -> records.prefetchLocks(keys), () -> write.evaluate(lead))
@@ -363,18 +362,13 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   }
 
   private CompletionStage<Response> withLatches(
-      List<RegionOrderedKey> keys, boolean all, Supplier<CompletionStage<Response>> work) {
+      List<RegionOrderedKey> keys, List<MemoryLockTable.Range> ranges, Supplier<CompletionStage<Response>> work) {
     var result = new CompletableFuture<Response>();
-    var hold = new Latches.@Nullable LatchRequest[1];
-    Runnable then = () -> toStage(work).whenComplete((response, error) -> {
-      Latches.LatchRequest held = hold[0];
-      if (held != null) latches.release(held);
+    latches.acquire(keys, ranges, held -> toStage(work).whenComplete((response, error) -> {
+      latches.release(held);
       if (error == null) result.complete(response);
       else result.completeExceptionally(Stages.cause(error));
-    });
-    Latches.LatchRequest taken = all ? Latches.requestAll(then) : Latches.request(keys, then);
-    hold[0] = taken;
-    latches.acquire(taken);
+    }));
     return result;
   }
 
@@ -398,22 +392,19 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private CompletionStage<Response> prewrite(Context context, Prewrite prewrite, boolean large) {
     var keys = prewrite.getMutationsList().stream().map(mutation -> RegionOrderedKey.of(mutation.getKey())).toList();
     loadStats.recordWrite(context.getRegionId(), keys);
-    boolean hasRangeDelete = prewrite.getMutationsList().stream()
-        .anyMatch(mutation -> mutation.getOp() == Mutation.Op.DELETE_RANGE);
+    List<MemoryLockTable.Range> deleted = deletedRanges(prewrite);
     boolean leaderChoosesVersion = prewrite.getOnePhase() || prewrite.getAsyncCommit();
     List<RegionOrderedKey> latched = prewrite.hasReads()
         ? Stream.concat(keys.stream(), keys(prewrite.getReads().getKeysList()).stream()).toList()
         : keys;
     boolean brief = latched.size() <= MAX_INLINE_KEYS && prewrite.getReads().getRangesCount() == 0;
-    Cost cost = hasRangeDelete || large ? Cost.LONG : brief ? Cost.BRIEF : Cost.BOUNDED;
-    return withLatches(latched, hasRangeDelete, () -> leading(context).thenCompose(lead -> {
+    Cost cost = !deleted.isEmpty() || large ? Cost.LONG : brief ? Cost.BRIEF : Cost.BOUNDED;
+    return withLatches(latched, deleted, () -> leading(context).thenCompose(lead -> {
       checkKeysInRegion(lead.region(), latched);
       if (leaderChoosesVersion && !maxReadTimestamp.isKnown(lead))
         throw RegionErrors.switching("new leader: the greatest read timestamp of this region is not known yet");
       maxReadTimestamp.raise(prewrite.getStartVersion());
-      var published = leaderChoosesVersion
-          ? memoryLocks.publish(keys, hasRangeDelete ? ranges(prewrite, lead.region()) : List.of())
-          : null;
+      var published = leaderChoosesVersion ? memoryLocks.publish(keys, deleted) : null;
       boolean unlocked = lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size());
       Runnable prefetch = () -> {
         if (!unlocked) records.prefetchLocks(latched);
@@ -426,12 +417,12 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     }));
   }
 
-  private static List<MemoryLockTable.Range> ranges(Prewrite prewrite, Region region) {
+  private static List<MemoryLockTable.Range> deletedRanges(Prewrite prewrite) {
     var ranges = new ArrayList<MemoryLockTable.Range>();
     for (Mutation mutation : prewrite.getMutationsList()) {
       if (mutation.getOp() != Mutation.Op.DELETE_RANGE) continue;
-      var range = PrewriteAction.range(mutation, region);
-      ranges.add(new MemoryLockTable.Range(mutation.getKey().getFamily(), range.start(), range.end()));
+      ranges.add(new MemoryLockTable.Range(mutation.getKey().getFamily(), mutation.getKey().getKey().toByteArray(),
+          RegionRange.end(mutation.getValue())));
     }
     return ranges;
   }

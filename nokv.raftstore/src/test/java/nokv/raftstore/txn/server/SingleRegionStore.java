@@ -188,6 +188,11 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
     while (held.isEmpty()) wait();
   }
 
+  /** Lets further proposals pass those that are held. */
+  synchronized void stopHolding() {
+    holding = false;
+  }
+
   void releaseHeld() {
     List<HeldProposal> due;
     synchronized (this) {

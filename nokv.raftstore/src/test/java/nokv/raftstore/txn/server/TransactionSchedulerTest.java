@@ -406,4 +406,24 @@ class TransactionSchedulerTest {
     assertEquals(committed, ask(delete).getCommitVersion());
     assertEquals("2", value("b", 0));
   }
+
+  @Test
+  void aRangeDeleteHoldsOnlyTheWritersAndReadersOfItsRange() throws InterruptedException {
+    store.lead();
+    var delete = prewrite(store.timestamp(), "d", "b").setOnePhase(true).setBlind(true);
+    delete.getMutationsBuilder(0).setOp(Op.DELETE_RANGE);
+    store.hold();
+    var deleted = store.send(Request.newBuilder().setPrewrite(delete));
+    store.awaitHeld();
+    store.stopHolding();
+    var inside = store.send(
+        Request.newBuilder().setPrewrite(prewrite(store.timestamp(), "v", "c").setOnePhase(true).setBlind(true)));
+    assertTrue(put("a", "v") > 0 && put("d", "v") > 0);
+    assertTrue(store.ask(Request.newBuilder().setPrewrite(withRead(store.timestamp(), "e", "cc", true)))
+        .getRegionError().hasServerIsBusy());
+    assertFalse(inside.isDone());
+    store.releaseHeld();
+    assertTrue(inside.join().getPrewrite().getCommitVersion() > deleted.join().getPrewrite().getCommitVersion());
+    assertEquals("v", value("c", 0));
+  }
 }

@@ -1,0 +1,54 @@
+package nokv.raftstore.txn.server;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import nokv.raftstore.key.RegionOrderedKey;
+import nokv.raftstore.txn.server.MemoryLockTable.Range;
+import org.junit.jupiter.api.Test;
+
+class LatchesTest {
+  private static final int KEYS = 12;
+
+  private record Command(BitSet covered, CompletableFuture<Latches.LatchRequest> held) {}
+
+  @Test
+  void aCommandWaitsExactlyWhileAnEarlierOneOverlapsIt() {
+    var random = new SplittableRandom(1);
+    var latches = new Latches();
+    var commands = new ArrayList<Command>();
+    for (int step = 0; step < 5_000; step++) {
+      if (random.nextInt(12) >= commands.size()) {
+        commands.add(acquire(latches, random));
+      } else {
+        int ending = random.nextInt(commands.size());
+        if (commands.get(ending).held.isDone()) latches.release(commands.remove(ending).held.resultNow());
+      }
+      var earlier = new BitSet();
+      for (Command command : commands) {
+        assertEquals(!earlier.intersects(command.covered), command.held.isDone(), "step " + step);
+        earlier.or(command.covered);
+      }
+    }
+  }
+
+  private static Command acquire(Latches latches, SplittableRandom random) {
+    var command = new Command(new BitSet(), new CompletableFuture<>());
+    var keys = new ArrayList<RegionOrderedKey>();
+    var ranges = new ArrayList<Range>();
+    for (int left = random.nextInt(4); left > 0; left--) {
+      int family = random.nextInt(2);
+      int from = random.nextInt(KEYS);
+      int to = random.nextInt(4) == 0 ? random.nextInt(from, KEYS) + 1 : from + 1;
+      byte[] start = {(byte) from};
+      if (to == from + 1) keys.add(new RegionOrderedKey(family, start));
+      else ranges.add(new Range(family, start, to == KEYS ? null : new byte[] {(byte) to}));
+      command.covered.set(family * KEYS + from, family * KEYS + to);
+    }
+    latches.acquire(keys, ranges, command.held::complete);
+    return command;
+  }
+}
