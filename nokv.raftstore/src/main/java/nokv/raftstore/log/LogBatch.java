@@ -25,6 +25,8 @@ public final class LogBatch {
 
   private final EngineLog log;
   private final List<RegionChange> changes = new ArrayList<>();
+  /** Each fills the entries of a change. */
+  private final List<Runnable> reads = new ArrayList<>(0);
   private long bytes;
 
   LogBatch(EngineLog log) {
@@ -68,7 +70,13 @@ public final class LogBatch {
 
   /** Appends everything that the region still needs again, so that it no longer pins older records. */
   public void appendAgain(RegionLog region) {
-    addEntries(region, region.allEntries());
+    if (region.lastIndex() >= region.firstIndex()) {
+      var entries = new ArrayList<LogEntry>();
+      var reader = region.readerOfAll();
+      reads.add(() -> entries.addAll(reader.get()));
+      changes.add(new RegionChange(region, entries, null, false));
+      bytes += region.bytes();
+    }
     addState(region, new StateRecord(region.region(), region.cachedHardState(), region.truncatedIndex(),
         region.term(region.truncatedIndex())));
   }
@@ -93,6 +101,11 @@ public final class LogBatch {
     return changes.isEmpty();
   }
 
+  /** Returns true if {@link #append} may wait for the disk before it returns. */
+  public boolean readsDisk() {
+    return !reads.isEmpty();
+  }
+
   public long bytes() {
     return bytes;
   }
@@ -104,6 +117,8 @@ public final class LogBatch {
    *     appended and the call may be repeated
    */
   public CompletionStage<List<EngineLog.Position>> append() {
+    reads.forEach(Runnable::run);
+    reads.clear();
     var records = new ArrayList<EngineLog.Record>(changes.size());
     for (RegionChange change : changes) records.add(change.encode());
     return log.append(records);

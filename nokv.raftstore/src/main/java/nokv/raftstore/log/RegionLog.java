@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import nokv.api.CorruptException;
 import nokv.raftstore.raft.Configuration;
 import nokv.raftstore.raft.HardState;
@@ -61,14 +62,15 @@ public final class RegionLog implements Storage {
   private EngineLog.@Nullable Position statePosition;
   private long bytes;
   private long startAppliedIndex;
+  private long lastChangeIndex;
   private Configuration configuration = Configuration.EMPTY;
   private SnapshotSource snapshotSource = () -> null;
   private @Nullable Consumer<Load> loader;
   private boolean loading;
-  /** The records of a {@link Load}, while they are being sent. */
+  /** The records of a {@link Load}, while they are being sent or handed to the applier. */
   private Map<EngineLog.Position, List<LogEntry>> loaded = Map.of();
 
-  /** Records that a peer needs and that are not cached. A region has one load at a time. */
+  /** Records that a peer or the applier needs and that are not cached. A region has one load at a time. */
   public final class Load {
     private final Set<EngineLog.Position> positions = new LinkedHashSet<>();
     private final Map<EngineLog.Position, List<LogEntry>> records = new HashMap<>();
@@ -94,9 +96,9 @@ public final class RegionLog implements Storage {
      * Ends the load, on the store loop. Throws the failure of {@link #read}, unless the log has released its records
      * meanwhile.
      *
-     * @param send finds the records in {@link #entriesToSend}
+     * @param use finds the records in {@link #entriesInMemory}
      */
-    public void end(@Nullable Throwable failure, Runnable send) {
+    public void end(@Nullable Throwable failure, Runnable use) {
       loading = false;
       if (failure != null && firstNeededPosition() instanceof EngineLog.Position needed
           && needed.compareTo(positions.iterator().next()) <= 0) {
@@ -104,7 +106,7 @@ public final class RegionLog implements Storage {
       }
       loaded = records;
       try {
-        send.run();
+        use.run();
       } finally {
         loaded = Map.of();
       }
@@ -145,9 +147,10 @@ public final class RegionLog implements Storage {
     if (hardState.term() < lastTerm()) hardState = new HardState(lastTerm(), 0, hardState.commit());
   }
 
-  /** Sets what runs the loads of {@link #entriesToSend}. */
+  /** Sets what runs the loads of {@link #entriesInMemory}. */
   public void setLoader(Consumer<Load> loader) {
     this.loader = loader;
+    loading = false; // the end of an earlier load does not reach the new node
   }
 
   private long lastTerm() {
@@ -189,13 +192,18 @@ public final class RegionLog implements Storage {
   }
 
   @Override
-  public List<LogEntry> entriesToSend(long from, long to, long maxBytes) {
+  public List<LogEntry> entriesInMemory(long from, long to, long maxBytes) {
     List<LogEntry> found = entries(from, to, maxBytes, this::inMemory);
     if (found.isEmpty() && !loading) {
       loading = true;
       Objects.requireNonNull(loader).accept(new Load(from, maxBytes));
     }
     return found;
+  }
+
+  @Override
+  public long lastChangeIndex() {
+    return lastChangeIndex;
   }
 
   private @Nullable List<LogEntry> inMemory(EntryRun run) {
@@ -302,8 +310,19 @@ public final class RegionLog implements Storage {
     return statePosition != null;
   }
 
-  List<LogEntry> allEntries() {
-    return runs.isEmpty() ? List.of() : entries(firstIndex(), lastIndex() + 1, Long.MAX_VALUE);
+  /** Returns what reads all present entries, on a thread that may wait for the disk, before the log releases any. */
+  Supplier<List<LogEntry>> readerOfAll() {
+    record Part(long first, long last, EngineLog.Position position, @Nullable List<LogEntry> cached) {}
+    List<Part> parts = runs.stream().map(run -> new Part(run.first, run.last, run.position, run.cached)).toList();
+    return () -> {
+      var all = new ArrayList<LogEntry>();
+      for (Part part : parts) {
+        for (LogEntry entry : part.cached != null ? part.cached : logs.readFromDisk(region, part.position)) {
+          if (entry.index() >= part.first && entry.index() <= part.last) all.add(entry);
+        }
+      }
+      return all;
+    };
   }
 
   // Changes
@@ -327,6 +346,7 @@ public final class RegionLog implements Storage {
       throw new CorruptException("region " + region + ": a record contains entries from index "
           + entries.get(from).index() + " on, but the log ends at " + lastIndex());
     }
+    for (LogEntry entry : entries) if (entry.isChange()) lastChangeIndex = Math.max(lastChangeIndex, entry.index());
     while (from < entries.size()) {
       int to = from + 1;
       while (to < entries.size() && entries.get(to).term() == entries.get(from).term()) to++;

@@ -25,7 +25,7 @@ final class RaftLog {
   private long applyingBytes;
   /**
    * True while no more entries are handed out to be applied, because the size limit is reached or was too small for the
-   * remaining entries.
+   * remaining entries, or because these are being loaded.
    */
   private boolean applyPaused;
 
@@ -94,15 +94,11 @@ final class RaftLog {
   }
 
   /**
-   * Returns as many entries of {@code [from, to)} as fit, but at least one; null if the first one is no longer in the
-   * log.
+   * Returns as many entries of {@code [from, to)} as fit and are in memory; null if the first one is no longer in the
+   * log. The first one always fits.
    */
   @Nullable
   List<LogEntry> entries(long from, long to, long maxBytes) {
-    return entries(from, to, maxBytes, false);
-  }
-
-  private @Nullable List<LogEntry> entries(long from, long to, long maxBytes, boolean toSend) {
     if (from >= to) return List.of();
     if (from < firstIndex()) return null;
     var found = new ArrayList<LogEntry>();
@@ -110,7 +106,7 @@ final class RaftLog {
     long remainingBytes = maxBytes;
     if (from < offset) {
       long end = Math.min(to, offset);
-      for (var entry : toSend ? storage.entriesToSend(from, end, maxBytes) : storage.entries(from, end, maxBytes)) {
+      for (var entry : storage.entriesInMemory(from, end, maxBytes)) {
         found.add(entry);
         remainingBytes -= entry.bytes();
       }
@@ -129,7 +125,7 @@ final class RaftLog {
   /** Returns the entries from {@code from} on, for a peer; null if the first one is no longer in the log. */
   @Nullable
   List<LogEntry> entriesFrom(long from, long maxBytes) {
-    return entries(from, lastIndex() + 1, maxBytes, true);
+    return entries(from, lastIndex() + 1, maxBytes);
   }
 
   /**
@@ -189,6 +185,10 @@ final class RaftLog {
   /** Returns true if the committed but unapplied entries may contain a configuration change. */
   boolean hasUnappliedChange() {
     for (long index = Math.max(applied + 1, firstIndex()); index <= committed;) {
+      if (index > storage.lastChangeIndex() && index < unstable.offset()) {
+        index = unstable.offset();
+        continue;
+      }
       var batch = entries(index, committed + 1, maxApplyBytes);
       if (batch == null || batch.isEmpty()) return true;
       for (var entry : batch) if (entry.isChange()) return true;
@@ -216,7 +216,12 @@ final class RaftLog {
     if (next == null)
       throw new IllegalStateException(
           "entry " + (applying + 1) + " is not applied and no longer in the log, which starts at " + firstIndex());
+    if (next.isEmpty()) applyPaused = true;
     return next;
+  }
+
+  void resumeApplying() {
+    applyPaused = applyingBytes >= maxApplyBytes;
   }
 
   void acceptApplying(List<LogEntry> entries) {
@@ -233,6 +238,6 @@ final class RaftLog {
     applied = Math.max(applied, index);
     applying = Math.max(applying, applied);
     applyingBytes = Math.max(0, applyingBytes - bytes);
-    applyPaused = applyingBytes >= maxApplyBytes;
+    resumeApplying();
   }
 }

@@ -444,7 +444,12 @@ public final class RaftNode {
     if (role instanceof Leader leading) leading.unreachable(peer);
   }
 
-  /** Sends peers the entries that they lack, see {@link Storage#entriesToSend}. */
+  /** Lets the next {@link Ready} have the committed entries that were loaded, see {@link Storage#entriesInMemory}. */
+  public void resumeApplying() {
+    log.resumeApplying();
+  }
+
+  /** Sends peers the entries that they lack, see {@link Storage#entriesInMemory}. */
   public void sendAppends() {
     if (role instanceof Leader leading) leading.sendAppends();
   }

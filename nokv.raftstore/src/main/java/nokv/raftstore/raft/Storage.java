@@ -42,11 +42,16 @@ public interface Storage {
   List<LogEntry> entries(long from, long to, long maxBytes);
 
   /**
-   * Like {@link #entries}, for a peer. May return fewer entries or none instead of waiting for a disk; the driver then
-   * calls {@link RaftNode#sendAppends} when they are loaded.
+   * Like {@link #entries}, but may return fewer entries or none instead of waiting for a disk. When they are loaded,
+   * the driver calls {@link RaftNode#resumeApplying} and {@link RaftNode#sendAppends}. The core reads only this way.
    */
-  default List<LogEntry> entriesToSend(long from, long to, long maxBytes) {
+  default List<LogEntry> entriesInMemory(long from, long to, long maxBytes) {
     return entries(from, to, maxBytes);
+  }
+
+  /** Returns an index after which no stored entry changes the configuration. */
+  default long lastChangeIndex() {
+    return lastIndex();
   }
 
   /**

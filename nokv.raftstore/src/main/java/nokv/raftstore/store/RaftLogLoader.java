@@ -6,7 +6,7 @@ import nokv.raftstore.net.Admission;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
-/** Reads log entries back for peers that lag, in I/O tasks, so that the store loop does not wait for the disk. */
+/** Reads log entries back for peers and appliers that lag, in I/O tasks: the store loop must not wait for the disk. */
 final class RaftLogLoader {
   /** A store that returns needs entries of all regions at once. */
   private static final long MAX_BYTES = 4 << 20;
@@ -31,6 +31,13 @@ final class RaftLogLoader {
   private void end(RegionPeer peer, RegionLog.Load load, @Nullable Throwable failure) {
     admission.leave(load.bytes());
     if (peer.isClosed()) load.end(null, () -> {});
-    else peer.handle(() -> load.end(failure == null ? null : Stages.cause(failure), peer.node::sendAppends));
+    else peer.handle(() -> load.end(failure == null ? null : Stages.cause(failure), () -> use(peer)));
+  }
+
+  /** The applier comes first. It needs no further load until it has applied these entries, so both get their turn. */
+  private static void use(RegionPeer peer) {
+    peer.node.resumeApplying();
+    peer.work();
+    peer.node.sendAppends();
   }
 }

@@ -104,7 +104,7 @@ final class RaftLogWriter {
   }
 
   private CompletionStage<List<EngineLog.Position>> write(LogBatch batch) {
-    return batch.bytes() > Network.LARGE_BYTES ? loop.inTask(batch::append) : batch.append();
+    return batch.readsDisk() || batch.bytes() > Network.LARGE_BYTES ? loop.inTask(batch::append) : batch.append();
   }
 
   private void onAppended(LogBatch batch, List<EngineLog.Position> positions, Runnable then) {

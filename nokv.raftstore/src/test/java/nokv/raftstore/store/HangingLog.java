@@ -36,7 +36,16 @@ final class HangingLog {
 
   StorageEngine over(StorageEngine engine) {
     EngineLog log = forward(EngineLog.class, engine.log(), "append", appended -> hold((CompletionStage<?>) appended));
-    return forward(StorageEngine.class, engine, "log", ignored -> log);
+    EngineLog watched = forward(EngineLog.class, log, "read", HangingLog::requireOffLoop);
+    return forward(StorageEngine.class, engine, "log", ignored -> watched);
+  }
+
+  /** Only the checks of a test may read the log on the store loop. */
+  private static Object requireOffLoop(Object record) {
+    boolean onLoop = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)
+        .takeWhile(name -> !name.equals(GroupInvariants.class.getName())).anyMatch(StoreLoop.class.getName()::equals));
+    if (onLoop) throw new AssertionError("the store loop has read the log from the disk");
+    return record;
   }
 
   private <T> CompletionStage<T> hold(CompletionStage<T> stage) {

@@ -25,7 +25,7 @@ class LaggingFollowerTest {
       cluster.pass(Duration.ofMillis(10));
     }
     assertTrue(peer.applier.flushedIndex() > 100, "the log could have been truncated");
-    assertEquals(List.of(), peer.log.entriesToSend(50, 60, 1 << 20));
+    assertEquals(List.of(), peer.log.entriesInMemory(50, 60, 1 << 20));
     cluster.network.filter = null;
     cluster.awaitEqualReplicas();
     assertEquals(0, leader.environment.metrics().counter("transport.snapshots_sent").getCount());

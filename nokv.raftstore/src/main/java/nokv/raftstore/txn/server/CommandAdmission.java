@@ -24,21 +24,29 @@ import org.jspecify.annotations.Nullable;
  *
  * If small writes had to wait, a command above that size keeps its place for as long again as it has taken. Small
  * writes then have half of the time, in which flushes and the slowest follower also catch up.
+ *
+ * The writes of a bulk load are smaller, but many. They have a narrower queue of their own, so that an engine that
+ * throttles its writers slows the load here, and not every write behind it in the log.
  */
 /** Limits the commands that a store executes at a time. Thread-safe; never blocks the caller. */
 final class CommandAdmission {
   private static final long MAX_WAITING_BYTES = 128 << 20;
+  /** The size above which a write counts as part of a bulk load, and the limit for those in progress. */
+  private static final long BULK_WRITE_BYTES = 96 << 10;
+  private static final long MAX_BULK_BYTES = 512 << 10;
   private static final long MAX_REST_NANOS = 500_000_000;
 
   private final Environment environment;
   private final long limitBytes;
   private final ByteLimit small = new ByteLimit();
+  private final Admission bulk;
   private final Admission large;
   private final LongAdder smallWrites = new LongAdder();
 
   CommandAdmission(Environment environment, long limitBytes) {
     this.environment = environment;
     this.limitBytes = limitBytes;
+    bulk = new Admission(environment.io(), Math.min(limitBytes, MAX_BULK_BYTES));
     large = new Admission(environment.io(), limitBytes);
   }
 
@@ -48,9 +56,16 @@ final class CommandAdmission {
     if (request.hasRegister()) return command.get();
     long bytes = request.getSerializedSize();
     if (bytes > Network.LARGE_BYTES) return runLarge(bytes, command);
+    if (bytes > BULK_WRITE_BYTES && request.hasPrewrite()) return runBulk(bytes, command);
     if (!small.tryAdd(bytes, limitBytes)) return busy(small.bytes());
     if (request.hasPrewrite()) smallWrites.increment();
     return command.get().whenComplete((response, error) -> small.remove(bytes));
+  }
+
+  private CompletionStage<Response> runBulk(long bytes, Supplier<CompletionStage<Response>> command) {
+    if (bulk.waitingBytes() >= limitBytes) return busy(bulk.waitingBytes());
+    smallWrites.increment();
+    return bulk.enter(bytes).thenCompose(_ -> command.get()).whenComplete((response, error) -> bulk.leave(bytes));
   }
 
   private CompletionStage<Response> runLarge(long bytes, Supplier<CompletionStage<Response>> command) {

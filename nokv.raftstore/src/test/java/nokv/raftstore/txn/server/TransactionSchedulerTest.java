@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.raftstore.proto.CheckTxnStatus;
@@ -425,5 +426,20 @@ class TransactionSchedulerTest {
     store.releaseHeld();
     assertTrue(inside.join().getPrewrite().getCommitVersion() > deleted.join().getPrewrite().getCommitVersion());
     assertEquals("v", value("c", 0));
+  }
+
+  @Test
+  void aSmallWriteOvertakesTheWaitingWritesOfABulkLoad() throws InterruptedException {
+    store.lead();
+    store.hold();
+    var load = Stream.of("a", "b", "c").map(key -> store.send(Request.newBuilder()
+        .setPrewrite(prewrite(store.timestamp(), "x".repeat(200_000), key).setOnePhase(true)))).toList();
+    store.awaitHeld();
+    store.stopHolding();
+    assertTrue(put("small", "v") > 0);
+    assertFalse(load.get(1).isDone());
+    assertTrue(load.get(2).join().getRegionError().hasServerIsBusy(), "the queue has a limit");
+    store.releaseHeld();
+    assertTrue(load.get(1).join().getPrewrite().getCommitVersion() > 0);
   }
 }
