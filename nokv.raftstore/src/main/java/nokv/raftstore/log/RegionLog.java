@@ -243,8 +243,9 @@ public final class RegionLog implements Storage {
 
   /** Returns the position in {@code runs} of the run that contains an index, which must exist. */
   private int find(long index) {
-    int low = 0;
     int high = runs.size() - 1;
+    // No run is empty, and most indexes are near the end.
+    int low = (int) Math.max(0, high - Math.max(0, lastIndex() - index));
     while (low < high) {
       int middle = (low + high) >>> 1;
       if (runs.get(middle).last < index) low = middle + 1;

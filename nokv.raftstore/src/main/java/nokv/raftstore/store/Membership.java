@@ -45,8 +45,15 @@ final class Membership {
 
   /** Returns true if no request waits, and no peer on a present store has to be promoted or removed. */
   boolean isQuiet() {
-    return awaitingPromotion.isEmpty() && peer.region().getPeersList().stream()
-        .noneMatch(each -> needsChange(each) && liveness.isPresent(each.getStoreId()));
+    for (Peer each : peer.region().getPeersList()) {
+      if (needsChange(each) && liveness.isPresent(each.getStoreId())) return false;
+    }
+    return awaitingPromotion.isEmpty();
+  }
+
+  private boolean anyNeedsChange() {
+    for (Peer each : peer.region().getPeersList()) if (needsChange(each)) return true;
+    return false;
   }
 
   /** Returns true if a peer waits for promotion or has to be removed because its disk is lost. */
@@ -120,7 +127,7 @@ final class Membership {
   /** Removes peers whose data are lost and promotes learners that have caught up, one change at a time. */
   void work() {
     if (!peer.leads() || peer.ticker.isAsleep() || isUnderWay(promotion) || isUnderWay(removal)) return;
-    if (awaitingPromotion.isEmpty() && peer.region().getPeersList().stream().noneMatch(this::needsChange)) return;
+    if (awaitingPromotion.isEmpty() && !anyNeedsChange()) return;
     for (Peer each : peer.region().getPeersList()) {
       if (peer.region().hasMerge() || !identities.isLost(each)) continue;
       removal = new CompletableFuture<>();
@@ -151,6 +158,7 @@ final class Membership {
 
   /** Called when the region's peers may have changed. */
   void onPeersChanged() {
+    if (awaitingPromotion.isEmpty()) return;
     Region region = peer.region();
     for (Peer each : region.getPeersList()) {
       var done = each.getLearner() ? null : awaitingPromotion.remove(each.getPeerId());

@@ -12,11 +12,12 @@ import org.jspecify.annotations.Nullable;
  * How a busy leader saves its followers work
  *
  * A message, a sync and an apply cost a follower about as much for one entry as for many. A commit needs only a
- * majority, and no follower has to apply for it. So while a region has several entries in each tick:
- * - Only the followers that a majority needs get each entry at once. The others get one append per tick ("thrifty"
- *   replication: Moraru et al., SOSP 2013). If a commit is late they get it earlier. A follower that answers it first
- *   takes the place of the slower one.
- * - The commit index in the appends advances once per tick, so followers apply that often.
+ * majority, and no follower has to apply for it. So while a store has several entries in each tick:
+ * - Only the followers that a majority needs get each entry at once. The others get one append per heartbeat
+ *   ("thrifty" replication: Moraru et al., SOSP 2013). All regions spare the same stores (`FollowerRanking`).
+ * - Once per tick of the store, and when a commit is late, all followers get the entries of one region. Those that
+ *   answer last have lost this race, and are spared from then on.
+ * - The commit index in the appends advances once per heartbeat, so followers apply that often.
  *
  * An append without entries is never urgent: its commit index travels with the next entries, heartbeat or notice of
  * sleep.
@@ -25,49 +26,51 @@ import org.jspecify.annotations.Nullable;
  */
 /** Decides when the appends of a leader leave. Used by the store loop only. */
 final class PeerAppends {
-  /** Entries in a tick from which a region is busy. */
-  private static final int BUSY_ENTRIES = 3;
-  /** So many entries or bytes leave before the tick. Well below raft's window and the size of a large message. */
+  /** So many entries or bytes leave early. Well below raft's window and the size of a large message. */
   private static final int MAX_ENTRIES = 48;
   private static final long MAX_BYTES = 64 << 10;
 
   /** The appends that wait for one follower. They follow each other in the log. */
   private static final class Backlog {
     final long follower;
+    final long store;
     final List<LogEntry> entries = new ArrayList<>();
     Message.@Nullable Append first;
-    /** True if the last entries had to wait. */
-    boolean spare;
+    /** The entry of the last race that it has lost. It is spared until it has that one, whatever its store's rank. */
+    long lostIndex;
 
-    Backlog(long follower) {
+    Backlog(long follower, long store) {
       this.follower = follower;
+      this.store = store;
     }
   }
 
   private final StoreLoop loop;
   private final RaftNode node;
+  private final FollowerRanking ranking;
   private final Consumer<Message> network;
   private final List<Backlog> backlogs = new ArrayList<>(0);
-  private boolean busy;
   private boolean watching;
   private long lastIndex;
-  private int tickEntries;
-  /** True from a tick until the next entry, which all followers get at once. That shows which is the faster. */
-  private boolean due;
+  /** The entry for which the followers race; 0 = none. */
+  private long raceIndex;
+  /** True from a tick until the next heartbeat. Reads may cause many more heartbeats than ticks. */
+  private boolean ticked;
   /** The last index and the commit index at the last {@link #advance}, and the new entries since. */
   private long releasedIndex;
   private long releasedCommit;
   private int newEntries;
   private long newBytes;
 
-  PeerAppends(StoreLoop loop, RaftNode node, Consumer<Message> network) {
+  PeerAppends(StoreLoop loop, RaftNode node, FollowerRanking ranking, Consumer<Message> network) {
     this.loop = loop;
     this.node = node;
+    this.ranking = ranking;
     this.network = network;
   }
 
-  void send(Message.Append append) {
-    Backlog backlog = backlogOf(append.to());
+  void send(Message.Append append, long store) {
+    Backlog backlog = backlogOf(append.to(), store);
     boolean streams = append.term() == node.term() && node.isStreamingTo(append.to());
     boolean follows = backlog.first instanceof Message.Append first && first.term() == append.term()
         && first.previousIndex() + backlog.entries.size() == append.previousIndex();
@@ -83,19 +86,14 @@ final class PeerAppends {
     if (backlog.first == null) backlog.first = append;
     if (append.entries().isEmpty()) return;
     backlog.entries.addAll(append.entries());
-    if (!busy || due || newEntries >= MAX_ENTRIES || newBytes > MAX_BYTES) advance();
-    if (backlog.entries.getFirst().index() <= releasedIndex) {
-      send(backlog);
-      return;
-    }
-    backlog.spare = hasMajorityWithout(backlog);
-    if (backlog.spare) watchCommit();
+    if (!ranking.isBusy() || newEntries >= MAX_ENTRIES || newBytes > MAX_BYTES) advance();
+    if (backlog.entries.getFirst().index() > releasedIndex && hasMajorityWithout(backlog)) watchCommit();
     else send(backlog);
   }
 
-  private Backlog backlogOf(long follower) {
+  private Backlog backlogOf(long follower, long store) {
     for (Backlog each : backlogs) if (each.follower == follower) return each;
-    backlogs.add(new Backlog(follower));
+    backlogs.add(new Backlog(follower, store));
     return backlogs.getLast();
   }
 
@@ -106,23 +104,51 @@ final class PeerAppends {
       bytes += entry.bytes();
       if (entry.index() <= lastIndex) continue;
       lastIndex = entry.index();
-      tickEntries++;
       newEntries++;
       newBytes += entry.bytes();
+      if (ranking.onEntry()) {
+        raceIndex = lastIndex;
+        advance();
+      }
     }
     return bytes;
   }
 
-  /** Returns true if this leader and followers that are ahead of one, or level and not spare, are a majority. */
+  /** Returns true if this leader and the followers that it prefers to one are a majority. */
   private boolean hasMajorityWithout(Backlog candidate) {
-    long match = node.matchIndex(candidate.follower);
     int votes = 1;
     for (Backlog other : backlogs) {
-      long id = other.follower;
-      if (id == candidate.follower || !node.configuration().isVoter(id) || !node.isStreamingTo(id)) continue;
-      if (node.matchIndex(id) > match || node.matchIndex(id) == match && !other.spare) votes++;
+      if (!other.equals(candidate) && isReliable(other)
+          && (!isReliable(candidate) || ranking.prefers(other.store, candidate.store))) {
+        votes++;
+      }
     }
+    return isMajority(votes);
+  }
+
+  private boolean isReliable(Backlog backlog) {
+    long id = backlog.follower;
+    return node.configuration().isVoter(id) && node.isStreamingTo(id) && node.matchIndex(id) >= backlog.lostIndex;
+  }
+
+  private boolean isMajority(int votes) {
     return 2 * votes > node.configuration().voters().size();
+  }
+
+  /** Called after a follower's response to an append. */
+  void onResponse() {
+    if (raceIndex == 0) return;
+    int votes = 1;
+    for (Backlog each : backlogs) {
+      if (node.configuration().isVoter(each.follower) && node.matchIndex(each.follower) >= raceIndex) votes++;
+    }
+    if (!isMajority(votes)) return;
+    for (Backlog each : backlogs) {
+      if (node.matchIndex(each.follower) >= raceIndex) continue;
+      each.lostIndex = raceIndex;
+      ranking.onRaceLost(each.store);
+    }
+    raceIndex = 0;
   }
 
   private void watchCommit() {
@@ -131,13 +157,16 @@ final class PeerAppends {
     long awaited = lastIndex;
     loop.postSoon(() -> {
       watching = false;
-      if (node.committed() < awaited) release();
-      else if (node.committed() < lastIndex) watchCommit();
+      if (node.committed() < awaited) {
+        raceIndex = lastIndex;
+        release();
+      } else if (node.committed() < lastIndex) {
+        watchCommit();
+      }
     });
   }
 
   private void advance() {
-    due = false;
     releasedIndex = lastIndex;
     releasedCommit = node.committed();
     newEntries = 0;
@@ -156,12 +185,23 @@ final class PeerAppends {
     backlogs.forEach(this::send);
   }
 
-  /** Called once per tick. Of the appends without entries, sends those whose response shows if others were lost. */
+  /** Called once per tick. */
   void tick() {
-    busy = tickEntries >= BUSY_ENTRIES;
-    tickEntries = 0;
-    due = true;
-    if (busy) return;
+    ticked = true;
+    if (ranking.isBusy()) return;
+    releaseWithProbes();
+    backlogs.clear();
+  }
+
+  /** Called before a heartbeat leaves. */
+  void onHeartbeat() {
+    if (ticked) releaseWithProbes();
+    ticked = false;
+  }
+
+  /** Sends all entries, and those appends without entries whose response shows if others were lost. */
+  private void releaseWithProbes() {
+    backlogs.removeIf(each -> each.first == null && !node.isStreamingTo(each.follower));
     for (Backlog backlog : backlogs) {
       if (backlog.entries.isEmpty() && backlog.first instanceof Message.Append empty
           && node.matchIndex(backlog.follower) >= empty.previousIndex()) {
@@ -169,13 +209,13 @@ final class PeerAppends {
       }
     }
     releaseWithCommit();
-    backlogs.clear();
   }
 
   /** Called when the peer no longer leads. */
   void clear() {
     backlogs.clear();
     lastIndex = 0;
+    raceIndex = 0;
   }
 
   private void send(Backlog backlog) {

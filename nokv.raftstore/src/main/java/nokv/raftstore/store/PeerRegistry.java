@@ -59,6 +59,7 @@ final class PeerRegistry {
   /** Contains all peers that are awake or wait for the disk. Periodic work visits only these. */
   private final Set<RegionPeer> busy = new LinkedHashSet<>();
   final ElectionQueue elections;
+  final FollowerRanking followers = new FollowerRanking();
   final SnapshotQueue snapshotQueue = new SnapshotQueue();
   final LeadershipTable leadership;
   final RegionTombstones removedRegions;
@@ -312,6 +313,7 @@ final class PeerRegistry {
   void tick(long now) {
     if (!elections.isHeld()) notifyOfStoreChanges();
     elections.tick();
+    followers.tick();
     snapshotQueue.tick();
     busy.removeIf(peer -> !peer.isBusy());
     for (RegionPeer peer : busy()) {

@@ -116,7 +116,7 @@ final class RegionPeer {
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);
     if (log.hasState()) node.withholdVote(promise.earlierTicksLeft());
-    appends = new PeerAppends(loop, node, this::sendNow);
+    appends = new PeerAppends(loop, node, peers.followers, this::sendNow);
     this.applier = applier.apply(this);
     rememberPeers(region);
   }
@@ -241,6 +241,7 @@ final class RegionPeer {
     lastMessageTick = loop.ticks();
     knownPeers.putIfAbsent(from.getPeerId(), from);
     node.step(message);
+    if (message instanceof Message.AppendResponse) appends.onResponse();
   }
 
   /** Called before a heartbeat response is received, with the lease that it grants. */
@@ -308,8 +309,12 @@ final class RegionPeer {
     if (message instanceof Message.Heartbeat heartbeat && !node.isStreamingTo(heartbeat.to())) {
       message = heartbeat.withoutCommit();
     }
-    if (message instanceof Message.Append append) appends.send(append);
-    else sendNow(message);
+    if (message instanceof Message.Heartbeat) appends.onHeartbeat();
+    if (message instanceof Message.Append append && knownPeers.get(append.to()) instanceof Peer to) {
+      appends.send(append, to.getStoreId());
+    } else {
+      sendNow(message);
+    }
   }
 
   private void sendNow(Message message) {
@@ -317,7 +322,9 @@ final class RegionPeer {
     if (message instanceof Message.InstallSnapshot install) {
       snapshots.send(to, install);
     } else if (to != null) {
-      var envelope = messageTo(to).setMessage(MessageCodec.encode(message));
+      // A response creates no peer, so its receiver does not need the bounds.
+      boolean responds = message instanceof Message.AppendResponse || message instanceof Message.HeartbeatResponse;
+      var envelope = (responds ? addressedTo(to) : messageTo(to)).setMessage(MessageCodec.encode(message));
       if (message instanceof Message.HeartbeatResponse) envelope.setLeaseNanos(promise.grantedNanos());
       messenger.send(envelope);
     }
@@ -325,8 +332,11 @@ final class RegionPeer {
 
   /** Returns a message to another peer, with the addresses and the region but without contents. */
   RaftMessage.Builder messageTo(Peer to) {
-    return RaftMessage.newBuilder().setRegionId(region.getId()).setFrom(self()).setTo(to).setEpoch(region.getEpoch())
-        .setStartKey(region.getStartKey()).setEndKey(region.getEndKey());
+    return addressedTo(to).setStartKey(region.getStartKey()).setEndKey(region.getEndKey());
+  }
+
+  private RaftMessage.Builder addressedTo(Peer to) {
+    return RaftMessage.newBuilder().setRegionId(region.getId()).setFrom(self()).setTo(to).setEpoch(region.getEpoch());
   }
 
   /** Sends a note to all other peers. */
@@ -384,8 +394,8 @@ final class RegionPeer {
 
   private void submit(List<LogEntry> entries) {
     var work = new Applier.EntriesTask(entries, new Message.Applied(peerId, entries), proposals.takeCommitted(entries));
-    boolean changes = entries.stream()
-        .anyMatch(entry -> entry.isChange() || RegionCommand.changesRegions(entry.data()));
+    boolean changes = false;
+    for (LogEntry entry : entries) changes |= entry.isChange() || RegionCommand.changesRegions(entry.data());
     if (!changes && deferredApplies.isEmpty()) {
       applier.submit(work);
       return;

@@ -148,7 +148,7 @@ final class ReplicaMonitor {
       // Not the commit index: that of a new leader may be below writes that its predecessor has acknowledged.
       var target = new Target(peer, peer.node.lastIndex());
       waiter.targets.add(target);
-      // A follower that no commit needs would get its entries only with the next tick.
+      // A follower that no commit needs would get its entries only with the next heartbeat.
       if (followers(target) < wanted) peer.appends.release();
     }
     if (isOver(waiter, wanted) || millis <= 0 || waiterCount == MAX_WAITERS) {

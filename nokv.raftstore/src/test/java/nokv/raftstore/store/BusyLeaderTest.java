@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
 import nokv.api.WriteBatch;
 import nokv.raftstore.raft.Message;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class BusyLeaderTest {
   private static final byte[] KEY = {'k'};
   private static final int WRITES = 100;
+  private static final int WAVE = 8;
 
   /** Returns the milliseconds of each write, sorted. */
   private static long[] write(ScriptedCluster script, int count) {
@@ -93,5 +95,57 @@ final class BusyLeaderTest {
       assertArrayEquals(new byte[] {WRITES - 1}, script.get(script.client.getAsync(ColumnFamily.DEFAULT, KEY)));
       script.settle();
     }
+  }
+
+  /** Writes to the next few of many regions at once, and returns the milliseconds. */
+  private static long writeWave(ScriptedCluster script, int wave) {
+    long began = script.cluster.world.nanos();
+    IntStream.range(WAVE * wave, WAVE * (wave + 1)).mapToObj(i -> new byte[] {(byte) ('a' + i % 26)})
+        .map(key -> script.client.writeAsync(new WriteBatch().put(key, key))).toList().forEach(script::get);
+    long millis = (script.cluster.world.nanos() - began) / 1_000_000;
+    script.pass(Duration.ofMillis(4));
+    return millis;
+  }
+
+  private static ScriptedCluster busyRegions() {
+    var script = new ScriptedCluster(1, 3, "bcdefghijklmnopqrstuvwxyz".split(""));
+    for (var region : script.cluster.topology.regions()) {
+      long from = script.leader(region.id());
+      RegionPeer leader = script.peer(from, region.id());
+      script.store(from).store.loop.post(() -> leader.transferLeadership(script.peer(1, region.id()).self()));
+    }
+    script.pass(Duration.ofMillis(300));
+    for (int wave = 0; wave < 30; wave++) writeWave(script, wave);
+    return script;
+  }
+
+  @Test
+  void regionsWithFewWritesEachSpareTheSameStore() {
+    var script = busyRegions();
+    int[] appends = new int[4];
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Message.Append) appends[(int) to]++;
+      return false;
+    };
+    int all = 0;
+    int wavesToBoth = 0;
+    for (int wave = 0; wave < WRITES; wave++) {
+      Arrays.fill(appends, 0);
+      writeWave(script, wave);
+      all += appends[2] + appends[3];
+      if (appends[2] > 0 && appends[3] > 0) wavesToBoth++;
+    }
+    assertTrue(all < 1.4 * WAVE * WRITES && wavesToBoth < 0.4 * WRITES, all + " appends, " + wavesToBoth + " waves");
+    script.settle();
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {2, 3})
+  void allRegionsAvoidAStoreThatHasDelayedOne(long follower) {
+    var script = busyRegions();
+    script.store(follower).pause(Duration.ofSeconds(2));
+    long[] millis = IntStream.range(0, 30).mapToLong(wave -> writeWave(script, wave)).sorted().toArray();
+    assertTrue(millis[29] < 50 && millis[28] < 10, Arrays.toString(millis));
+    script.settle();
   }
 }

@@ -58,7 +58,7 @@ class DefectDetectionTest {
     LOCAL_READ_NOT_CHECKED_AFTERWARDS(DefectScenarios.A_STALLED_LOCAL_READ_FINDS_ITS_KEY,
         new CallSite("txn.server.LocalReader", "get", "hasEnded", "never")),
     NEW_LOCK_NOT_NOTICED(DefectScenarios.A_LOCAL_READ_MEETS_A_NEW_LOCK,
-        new CallSite("txn.server.LockFreeRegions", "around", "hasLockOrOutcome", "never")),
+        new CallSite("txn.server.LockFreeRegions", "around", "newestOutcome", "zero")),
     OUTCOMES_NOT_SEARCHED(DefectScenarios.A_SEARCH_FOR_LOCKS_KEEPS_ROLLBACKS,
         new CallSite("txn.server.MvccRecords", "newestOutcomeWithoutLocks", "next", "never")),
     LEASE_SURVIVES_SLEEP(DefectScenarios.A_LEASE_ENDS_IN_SLEEP,

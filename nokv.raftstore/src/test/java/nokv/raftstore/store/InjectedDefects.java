@@ -109,6 +109,10 @@ public final class InjectedDefects {
     return false;
   }
 
+  public static long zero(Object any) {
+    return 0;
+  }
+
   public static void nothing(Object any) {}
 
   public static void neverWithdrawn(Lease lease, long end) {
