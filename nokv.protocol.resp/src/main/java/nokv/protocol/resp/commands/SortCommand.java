@@ -16,7 +16,6 @@ import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RedisCollection;
 import nokv.protocol.resp.commands.list.ListCommands;
 import nokv.protocol.resp.commands.list.RedisList;
-import nokv.protocol.resp.commands.string.StringValue;
 import nokv.protocol.resp.commands.zset.SortedSet;
 import nokv.protocol.resp.commands.zset.SortedSetRange;
 import nokv.protocol.resp.wire.ByteString;
@@ -29,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  * a key derived from it.
  */
 final class SortCommand {
+  private static final RedisError NOT_NUMBERS = new RedisError("ERR One or more scores can't be converted into double");
+
   private SortCommand() {}
 
   /**
@@ -59,8 +60,8 @@ final class SortCommand {
           store = args.next();
         } else if (args.accepts("BY", 1)) {
           byte[] pattern = args.next();
-          if (indexOf(pattern, '*', 0) >= 0) checkReads(call, "BY");
-          if (by == null || indexOf(by, '*', 0) >= 0) by = pattern; // as in Redis, one without a star is final
+          if (SortPattern.namesKeys(pattern)) checkReads(call, "BY");
+          if (by == null || SortPattern.namesKeys(by)) by = pattern; // as in Redis, one without a star is final
         } else if (args.accepts("GET", 1)) {
           gets.add(args.next());
           checkReads(call, "GET");
@@ -95,12 +96,17 @@ final class SortCommand {
     call.view.pinSnapshot();
     Entry entry = call.entry(1);
     Type type = entry == null ? Type.LIST : Metadata.type(entry.value());
-    boolean unsorted = options.by != null && indexOf(options.by, '*', 0) < 0;
+    boolean unsorted = options.by != null && !SortPattern.namesKeys(options.by);
     // Redis sorts a set by its members if the result is stored, which is the order of their records.
     boolean reverse = unsorted && options.descending && (type != Type.SET || options.store != null);
     long needed = unsorted && options.limit >= 0
         ? Math.clamp(options.offset, 0, Integer.MAX_VALUE) + (long) Math.clamp(options.limit, 0, Integer.MAX_VALUE)
         : Long.MAX_VALUE;
+    if (options.store != null && entry != null && (type == Type.LIST || type == Type.SET || type == Type.ZSET)) {
+      long rest = Math.max(0, RedisCollection.of(call.keys, call.arg(1), entry).size - Math.max(0, options.offset));
+      call.keys.expectWrites(options.store,
+          (options.limit < 0 ? rest : Math.min(rest, options.limit)) * Math.max(1, options.gets.size()));
+    }
     List<byte[]> values = values(call, entry, type, reverse, needed);
     if (!unsorted) values = sorted(call, values, options);
     int from = (int) Math.min(Math.max(options.offset, 0), values.size());
@@ -132,9 +138,12 @@ final class SortCommand {
 
   private static List<byte[]> sorted(Call call, List<byte[]> values, Options options) {
     var items = new ArrayList<Item>(values.size());
-    for (byte[] value : values) {
-      byte[] key = options.by == null ? value : lookup(call, options.by, value);
-      items.add(new Item(value, options.alphabetic || key == null ? 0 : score(key), key));
+    List<? extends byte @Nullable []> keys = options.by == null
+        ? values
+        : SortPattern.lookUp(call.keys, options.by, values);
+    for (int i = 0; i < values.size(); i++) {
+      byte[] key = keys.get(i);
+      items.add(new Item(values.get(i), options.alphabetic || key == null ? 0 : score(key), key));
     }
     Comparator<Item> order = options.alphabetic
         ? Comparator.comparing(Item::text, Comparator.nullsFirst(Arrays::compareUnsigned))
@@ -144,51 +153,18 @@ final class SortCommand {
   }
 
   private static double score(byte[] text) {
-    var notNumbers = new RedisError("ERR One or more scores can't be converted into double");
     String number = new String(text, StandardCharsets.ISO_8859_1).stripLeading();
     if (number.isEmpty() && text.length == 0) return 0;
-    return RedisNumbers.parseDouble(number.getBytes(StandardCharsets.ISO_8859_1), notNumbers) + 0.0;
-  }
-
-  private static int indexOf(byte[] bytes, int b, int from) {
-    for (int i = from; i < bytes.length; i++) if (bytes[i] == b) return i;
-    return -1;
-  }
-
-  /**
-   * Returns the value of the key that the pattern gives for an item: a string, or the hash field named after
-   * {@code ->}.
-   */
-  private static byte @Nullable [] lookup(Call call, byte[] pattern, byte[] item) {
-    if (pattern.length == 1 && pattern[0] == '#') return item;
-    int star = indexOf(pattern, '*', 0);
-    if (star < 0) return null;
-    int arrow = star + 1;
-    while (arrow + 1 < pattern.length && !(pattern[arrow] == '-' && pattern[arrow + 1] == '>')) arrow++;
-    boolean field = arrow + 2 < pattern.length;
-    int end = field ? arrow : pattern.length;
-    byte[] key = java.nio.ByteBuffer.allocate(end - 1 + item.length).put(pattern, 0, star).put(item)
-        .put(pattern, star + 1, end - star - 1).array();
-    Entry entry = call.keys.entry(key);
-    if (entry == null) return null;
-    call.keys.heap.count(entry.value().length);
-    Type type = Metadata.type(entry.value());
-    if (field) {
-      byte[] value = type == Type.HASH
-          ? RedisCollection.of(call.keys, key, entry)
-              .get(RedisCollection.HASH_FIELD, Arrays.copyOfRange(pattern, arrow + 2, pattern.length))
-          : null;
-      if (value != null) call.keys.heap.count(value.length);
-      return value;
-    }
-    return type == Type.STRING ? StringValue.bytesOf(call.keys, key, entry) : null;
+    return RedisNumbers.parseDouble(number.getBytes(StandardCharsets.ISO_8859_1), NOT_NUMBERS) + 0.0;
   }
 
   private static void reply(Call call, List<byte[]> values, Options options) {
     var shown = new ArrayList<byte @Nullable []>();
-    for (byte[] value : values) {
-      if (options.gets.isEmpty()) shown.add(value);
-      for (byte[] get : options.gets) shown.add(lookup(call, get, value));
+    var columns = new ArrayList<List<byte @Nullable []>>();
+    for (byte[] get : options.gets) columns.add(SortPattern.lookUp(call.keys, get, values));
+    for (int i = 0; i < values.size(); i++) {
+      if (columns.isEmpty()) shown.add(values.get(i));
+      for (List<byte @Nullable []> column : columns) shown.add(column.get(i));
     }
     if (options.store != null) {
       ListCommands.replace(call, options.store, shown);

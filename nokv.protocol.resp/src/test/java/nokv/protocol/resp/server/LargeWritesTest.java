@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.DiskFullException;
@@ -237,6 +238,22 @@ final class LargeWritesTest {
     assertEquals(":1\r\n", client.call(SET));
     assertTrue(other.call("SMEMBERS s").startsWith("*" + SIZE + "\r\n"));
     Await.until("the elements of a failed attempt are deleted", () -> records() == SIZE + 1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"FLUSHDB", "MULTI;FLUSHALL;EXEC", "MULTI;SADD s new;FLUSHDB;SADD s m1;DEL s;EXEC",
+      "EVAL return(redis.call('flushall')) 0"})
+  void aFlushDeletesLargeCollectionsAsRanges(String commands) throws IOException {
+    start(true);
+    for (String command : List.of(LIST, SET, "SET m 1", "SADD t a", "COPY s s DB 1")) client.call(command);
+    batches.set(0);
+    for (String command : commands.split(";", -1)) {
+      client.command(Stream.of(command.split(" ")).map(word -> word.getBytes(StandardCharsets.UTF_8)).toList());
+      assertFalse(client.reply().contains("-"), command);
+    }
+    assertEquals(0, batches.get());
+    assertEquals(":0\r\n", client.call("EXISTS l m s t"));
+    Await.until("the elements are deleted", () -> records() == (commands.contains("FLUSHDB") ? SIZE + 1 : 0));
   }
 
   @Test

@@ -32,7 +32,8 @@ public final class DatabaseOperations {
    *
    * <p>In a write batch, this is a single range delete if all databases are flushed, or if no other database has keys
    * and no other writer can add some. Otherwise the records are deleted one by one, or without other writers in runs;
-   * outside a transaction, in several writes, so that a database of any size can be flushed.
+   * outside a transaction, in several writes, so that a database of any size can be flushed. A large collection
+   * counts as one record.
    *
    * @param database -1 = all databases
    */
@@ -51,7 +52,7 @@ public final class DatabaseOperations {
       } else {
         byte[] previous = {};
         while (cursor.next()) {
-          if (!isOf(cursor.key(), database)) continue;
+          if (!isOf(cursor.key(), database) || deleteIfLarge(keys, cursor)) continue;
           if (missingMetadata(previous, cursor.key()) instanceof byte[] key)
             keys.view.write(Keyspace.REDIS, key, null, 0);
           previous = cursor.key();
@@ -72,6 +73,9 @@ public final class DatabaseOperations {
         run = 0;
         continue;
       }
+      long bytes = writes.byteSize() + (long) RECORD_BYTES * writes.size();
+      if (bytes >= FLUSH_BATCH_BYTES) writePart(keys, writes, database);
+      if (keys.view.sharedStore && deleteIfLarge(keys, cursor)) continue;
       if (missingMetadata(previous, encoded) instanceof byte[] key) writes.delete(Keyspace.REDIS, key);
       previous = encoded;
       if (keys.changes.countsBytes()) {
@@ -85,9 +89,37 @@ public final class DatabaseOperations {
         continue;
       }
       writes.delete(Keyspace.REDIS, encoded);
-      long bytes = writes.byteSize() + (long) RECORD_BYTES * writes.size();
-      if (bytes >= FLUSH_BATCH_BYTES) writePart(keys, writes, database);
     }
+  }
+
+  /**
+   * If the cursor is at the metadata record of a large collection, deletes it as DEL does, and moves the cursor past its
+   * elements. Otherwise returns false.
+   */
+  private static boolean deleteIfLarge(Keyspace keys, Cursor cursor) {
+    byte[] encoded = cursor.key();
+    int terminator = RedisKey.terminator(encoded);
+    if (RedisKey.kind(encoded, terminator) != RedisKey.KIND_METADATA) return false;
+    Entry entry = cursor.entry();
+    if (!Metadata.hasElements(entry.value())) return false;
+    // The next collection that the transaction creates at the key would get the elements.
+    if (keys.view.isTransaction() && Metadata.elementVersion(entry.value()) == keys.view.elementVersion()) return false;
+    int selected = keys.database();
+    keys.database(RedisKey.db(encoded, terminator));
+    try {
+      RedisCollection value = RedisCollection.read(keys, RedisKey.userKey(encoded, terminator), entry);
+      if (value.recordCount() < MIN_RUN) return false;
+      if (keys.changes.countsBytes()) {
+        keys.changes.addDeletedBytes(value.recordCount() * (encoded.length + Long.BYTES)
+            + value.byteSize(RedisCollection.DEFAULT_SAMPLES));
+      }
+      value.orphanRecords();
+    } finally {
+      keys.database(selected);
+    }
+    keys.view.write(Keyspace.REDIS, encoded, null, 0);
+    cursor.seek(RedisKey.positionAfter(encoded, terminator));
+    return true;
   }
 
   /**

@@ -8,9 +8,6 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.Transaction;
-import nokv.spi.txn.FamilyKey;
-import nokv.spi.txn.TransactionCursor;
-import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
 
 /** The writes of a {@link StagingTransaction} to the elements of one collection. Not thread-safe. */
@@ -20,7 +17,7 @@ final class ElementChanges {
   /** Staging copies the whole collection, so it has to be small enough in relation to the change. */
   private static final int MAX_RECORDS_PER_WRITE = 8;
 
-  final WriteSet writes = new WriteSet();
+  final PackedWrites writes = new PackedWrites();
   final CollectionVersion collection;
   private final Transaction transaction;
   /** The metadata record that refers to the staged elements; null = there are none. */
@@ -38,8 +35,8 @@ final class ElementChanges {
   }
 
   Cursor scan(KeyRange range, Direction direction) {
-    return new TransactionCursor(transaction.scan(Keyspace.REDIS, range, direction), writes, () -> {},
-        transaction.startTimestamp(), Keyspace.REDIS.id(), range, direction, null);
+    return new OverlayCursor(transaction.scan(Keyspace.REDIS, range, direction), writes, range, direction,
+        transaction.startTimestamp());
   }
 
   /** Returns the metadata record; null = the key does not refer to these elements any more. */
@@ -59,11 +56,9 @@ final class ElementChanges {
 
   /** Makes the writes part of the commit. */
   void writeInPlace() {
-    writes.all().forEach((key, write) -> {
-      if (write.value() instanceof byte[] value)
-        transaction.put(Keyspace.REDIS, key.key(), value, write.expiryMillis());
-      else
-        transaction.delete(Keyspace.REDIS, key.key());
+    writes.forEach((key, write) -> {
+      if (write.value() instanceof byte[] value) transaction.put(Keyspace.REDIS, key, value, write.expiryMillis());
+      else transaction.delete(Keyspace.REDIS, key);
     });
   }
 
@@ -110,7 +105,9 @@ final class ElementChanges {
   }
 
   private boolean isWritten(KeyRange range) {
-    FamilyKey next = writes.all().ceilingKey(new FamilyKey(Keyspace.REDIS.id(), range.start()));
-    return next != null && range.contains(next.key());
+    try (PackedWrites.View view = writes.view(Direction.FORWARD)) {
+      view.seek(range.start());
+      return view.next() instanceof byte[] next && range.contains(next);
+    }
   }
 }

@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -190,6 +191,13 @@ public final class Keyspace {
 
   // ---- reads
 
+  /** Refuses a command before it reads keys, if its transaction has no room to validate them. */
+  public void expectReads(Stream<byte[]> keys) {
+    if (view.transaction == null) return;
+    view.transaction.unwrap(Footprint.class)
+        .ifPresent(footprint -> keys.forEach(key -> footprint.read(REDIS.id(), metadataKey(key))));
+  }
+
   /** Announces records that will be read soon, by their encoded keys. */
   public void prefetch(List<byte[]> encoded) {
     view.reader.prefetch(REDIS, encoded);
@@ -363,6 +371,19 @@ public final class Keyspace {
     changes.add(view, encoded, value, expiryMillis);
     view.write(REDIS, encoded, value, expiryMillis);
     writtenBytes += encoded.length + (value == null ? 0 : value.length);
+  }
+
+  /**
+   * Refuses a command before it reads or writes, if the number of its changes alone exceeds their limit.
+   *
+   * @param records the command will write or delete at least so many different element records of the key
+   */
+  public void expectWrites(byte[] key, long records) {
+    if (records <= MANY_WRITES) return;
+    limit.expect(records);
+    if (view.transaction instanceof StagingTransaction staging) {
+      staging.checkSize(records * (PackedWrites.OVERHEAD_BYTES + metadataKey(key).length + Long.BYTES));
+    }
   }
 
   /** Returns a number that grows with all that a commit would write or do. If it has not, there is nothing to undo. */

@@ -13,7 +13,7 @@ import java.util.function.Predicate;
  * @param announce prefetches the records of the next items
  */
 public record Lookahead<T>(List<T> items, Consumer<List<T>> announce) implements Iterable<T> {
-  public static final int GROUP_ITEMS = HeapGuard.MAX_READ_TOGETHER;
+  private static final int GROUP_ITEMS = HeapGuard.MAX_READ_TOGETHER;
 
   @Override
   public Iterator<T> iterator() {

@@ -39,6 +39,8 @@ final class RankIndex {
   /** Number of elements from which a collection has a rank index. */
   static final int MIN_ELEMENTS = 4096;
   private static final int MIN_TARGET_SIZE = 1024;
+  /** Further changes are counted at the start of their partition, so that they take no memory. */
+  private static final int MAX_SINGLE_CHANGES = 256;
 
   private final RankedCollection collection;
   private final byte kind;
@@ -82,7 +84,15 @@ final class RankIndex {
   }
 
   void addChange(byte[] element, int by) {
-    changes.merge(element, by, Integer::sum);
+    boolean many = changes.size() >= MAX_SINGLE_CHANGES;
+    if (many && starts.isEmpty()) loadStarts();
+    changes.merge(many ? starts.get(partitionOf(element)) : element, by, Integer::sum);
+  }
+
+  private int partitionOf(byte[] element) {
+    // binarySearch returns -(insertion point) - 1 between starts
+    int found = Collections.binarySearch(starts, element, Arrays::compareUnsigned);
+    return found < 0 ? -found - 2 : found;
   }
 
   /** Builds the index, and replaces records that an older build has left. */
@@ -110,9 +120,7 @@ final class RankIndex {
     if (changes.isEmpty()) return;
     loadStarts();
     while (!changes.isEmpty()) {
-      // the partition that contains the last change; binarySearch returns -(insertion point) - 1 between starts
-      int found = Collections.binarySearch(starts, changes.lastKey(), Arrays::compareUnsigned);
-      int partition = found < 0 ? -found - 2 : found;
+      int partition = partitionOf(changes.lastKey());
       int change = takeChange(starts.get(partition));
       if (change != 0) update(partition, count(partition) + change);
     }

@@ -3,9 +3,7 @@ package nokv.protocol.resp.commands.data;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Predicate;
@@ -14,7 +12,6 @@ import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.protocol.resp.commands.data.Metadata.Type;
-import nokv.protocol.resp.wire.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,8 +48,6 @@ public abstract class RedisCollection {
   public static final byte MODULE_RECORD = 16;
   static final byte LAST_KIND = MODULE_RECORD;
 
-  /** Placeholder for an element that was read and does not exist. */
-  private static final byte[] ABSENT = {};
   /** Up to this many elements are deleted one by one, which makes later reads cheaper than a range delete. */
   private static final int MAX_SINGLE_DELETES = 256;
   /** Fewer elements at the end of a list or stream are deleted by the command that trims them. */
@@ -75,9 +70,7 @@ public abstract class RedisCollection {
   public long expiryMillis;
   public long size;
   public ElementBounds bounds = new ElementBounds();
-  /** Prefetched elements of kind {@link #prefetchedKind}, or {@link #ABSENT}; null = nothing was prefetched. */
-  private @Nullable Map<ByteString, byte[]> prefetched;
-  private byte prefetchedKind;
+  private @Nullable PrefetchedElements prefetched;
 
   /** Creates an empty collection with the element version of the current transaction, if there is one. */
   protected RedisCollection(Keyspace keys, byte[] key, Type type) {
@@ -145,6 +138,11 @@ public abstract class RedisCollection {
 
   /** Returns true if the elements are stored in the metadata record, see {@link InlineElements}. */
   public boolean isInline() {
+    return false;
+  }
+
+  /** Returns true if the records that commands name may have an expiry. */
+  protected boolean hasExpiringElements() {
     return false;
   }
 
@@ -245,43 +243,39 @@ public abstract class RedisCollection {
   /** Like the other method, for a list of elements. */
   public void prefetch(byte kind, List<byte[]> elements) {
     if (elements.size() < 2) return;
-    var encoded = new ArrayList<byte[]>(elements.size());
-    for (byte[] element : elements) encoded.add(elementKey(kind, element));
-    setPrefetched(kind, elements, size == 0 ? List.of() : readAll(encoded));
-  }
-
-  /** Reads records in groups, between which the guard can look at the heap. */
-  private List<byte @Nullable []> readAll(List<byte[]> encoded) {
-    if (encoded.size() > HeapGuard.MAX_READ_TOGETHER) keys.view.pinSnapshot();
-    var values = new ArrayList<byte @Nullable []>(encoded.size());
-    for (int from = 0; from < encoded.size(); from += HeapGuard.MAX_READ_TOGETHER) {
-      int to = Math.min(encoded.size(), from + HeapGuard.MAX_READ_TOGETHER);
-      for (byte[] value : keys.view.reader.multiGet(Keyspace.REDIS, encoded.subList(from, to))) {
-        if (value != null) keys.heap.count(value.length);
-        values.add(value);
-      }
-    }
-    return values;
-  }
-
-  /** Keeps the values of elements for {@link #get}; no values = none of them exists */
-  protected final void setPrefetched(byte kind, List<byte[]> elements, List<byte @Nullable []> values) {
-    var found = new HashMap<ByteString, byte[]>();
-    for (int i = 0; i < elements.size(); i++) {
-      found.put(new ByteString(elements.get(i)),
-          i < values.size() && values.get(i) instanceof byte[] value ? value : ABSENT);
-    }
+    for (byte[] element : elements) checkLength(kind, element);
+    var found = new PrefetchedElements(this, kind, elements);
+    if (size > 0) found.read();
     prefetched = found;
-    prefetchedKind = kind;
   }
 
-  @SuppressWarnings("ReferenceEquality") // a present value may be empty, too
+  /** Like {@link #prefetch}, for elements that are known not to exist. */
+  protected final void setAbsent(byte kind, List<byte[]> elements) {
+    prefetched = new PrefetchedElements(this, kind, elements);
+  }
+
+  /** Returns the position of an element in {@link #prefetched}; negative = it is not there. */
+  private int findPrefetched(byte kind, byte[] element) {
+    return prefetched != null && kind == prefetched.kind ? prefetched.find(element) : -1;
+  }
+
+  private void updatePrefetched(byte kind, byte[] element, byte @Nullable [] value, long elementExpiryMillis) {
+    int position = findPrefetched(kind, element);
+    if (prefetched != null && position >= 0) prefetched.set(position, value, elementExpiryMillis);
+  }
+
   public byte @Nullable [] get(byte kind, byte[] element) {
-    if (prefetched != null && kind == prefetchedKind) {
-      byte[] known = prefetched.get(new ByteString(element));
-      if (known != null) return known == ABSENT ? null : known;
-    }
+    int position = findPrefetched(kind, element);
+    if (prefetched != null && position >= 0) return prefetched.value(position);
     return isEmpty() ? null : keys.view.reader.get(Keyspace.REDIS, elementKey(kind, element));
+  }
+
+  /** Returns when an element record expires, in milliseconds of the store's time; 0 = never, or it is absent. */
+  protected final long elementExpiryMillis(byte kind, byte[] element) {
+    int position = findPrefetched(kind, element);
+    if (prefetched != null && position >= 0) return prefetched.expiryMillis(position);
+    Entry entry = isEmpty() ? null : keys.view.reader.getEntry(Keyspace.REDIS, elementKey(kind, element));
+    return entry == null ? 0 : entry.expiryMillis();
   }
 
   /**
@@ -316,7 +310,7 @@ public abstract class RedisCollection {
    */
   public void put(byte kind, byte[] element, byte[] value, long elementExpiryMillis) {
     putRecord(kind, element, value, elementExpiryMillis);
-    if (prefetched != null && kind == prefetchedKind) prefetched.put(new ByteString(element), value);
+    updatePrefetched(kind, element, value, elementExpiryMillis);
     if (kind == boundedKind()) bounds.include(element);
   }
 
@@ -344,7 +338,7 @@ public abstract class RedisCollection {
   }
 
   public void delete(byte kind, byte[] element) {
-    if (prefetched != null && kind == prefetchedKind) prefetched.put(new ByteString(element), ABSENT);
+    updatePrefetched(kind, element, null, 0);
     if (kind == boundedKind()) bounds.delete(element);
     deleteRecord(kind, element);
   }
@@ -490,10 +484,15 @@ public abstract class RedisCollection {
         ? null
         : elementKeys(createdHere ? Integer.MAX_VALUE : 2 * MAX_SINGLE_DELETES);
     if (records == null) {
-      keys.changes.addOrphans(ranges(recordKinds()));
+      orphanRecords();
     } else {
       for (byte[] encoded : records) keys.write(encoded, null, 0);
     }
+  }
+
+  /** Has all element records deleted after the commit. No metadata record may refer to them then. */
+  final void orphanRecords() {
+    keys.changes.addOrphans(ranges(recordKinds()));
   }
 
   /** Returns the range of the records of each kind. */
@@ -519,6 +518,7 @@ public abstract class RedisCollection {
 
   /** Copies the collection with its expiry to another key, whose value it replaces. */
   public void copyTo(int database, byte[] target) {
+    if (type != Type.STRING) keys.expectWrites(target, recordCount());
     int selected = keys.database();
     RedisCollection copy = emptyCopy(target);
     for (byte kind : recordKinds()) {

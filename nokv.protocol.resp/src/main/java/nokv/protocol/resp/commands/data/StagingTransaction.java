@@ -105,7 +105,7 @@ final class StagingTransaction extends ForwardingTransaction {
   @Override
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
     if (changesOf(family, key) instanceof ElementChanges changes) {
-      if (changes.writes.get(family.id(), key) instanceof WriteSet.Write own) return own.read(key, startTimestamp());
+      if (changes.writes.get(key) instanceof WriteSet.Write own) return own.read(key, startTimestamp());
       if (changes.isCreated()) return null;
     }
     return inner.getEntry(family, key);
@@ -155,13 +155,13 @@ final class StagingTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
-    if (keepsApart(family, key)) keep(key.clone(), new WriteSet.Write(value.clone(), expiryMillis));
+    if (keepsApart(family, key)) keep(key, new WriteSet.Write(value, expiryMillis));
     else inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public void delete(ColumnFamily family, byte[] key) {
-    if (keepsApart(family, key)) keep(key.clone(), WriteSet.Write.DELETE);
+    if (keepsApart(family, key)) keep(key, WriteSet.Write.DELETE);
     else inner.delete(family, key);
   }
 
@@ -185,12 +185,17 @@ final class StagingTransaction extends ForwardingTransaction {
 
   private void keep(byte[] key, WriteSet.Write write) {
     keys.limit.count(1);
-    WriteSet writes = collections.computeIfAbsent(CollectionVersion.of(key),
+    PackedWrites writes = collections.computeIfAbsent(CollectionVersion.of(key),
         collection -> new ElementChanges(collection, inner)).writes;
     elementBytes -= writes.byteSize();
-    writes.set(new FamilyKey(Keyspace.REDIS.id(), key), write);
+    writes.set(key, write.value(), write.expiryMillis());
     elementBytes += writes.byteSize();
-    if (elementBytes > Math.max(MAX_BYTES, footprint.maxBytes())) {
+    checkSize(elementBytes);
+  }
+
+  /** Throws if changed elements of this size exceed the limit. */
+  void checkSize(long bytes) {
+    if (bytes > Math.max(MAX_BYTES, footprint.maxBytes())) {
       throw new HeapGuard.ExhaustedException("the changed elements exceed " + (MAX_BYTES >> 20)
           + " MiB, a third of the heap; nothing was written. Change fewer at a time, or raise the heap (-Xmx)");
     }

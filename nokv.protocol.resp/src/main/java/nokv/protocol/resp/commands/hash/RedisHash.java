@@ -150,6 +150,11 @@ public final class RedisHash extends RankedCollection {
     return expiries != null && expiries.expired() > 0;
   }
 
+  @Override
+  protected boolean hasExpiringElements() {
+    return expiries != null;
+  }
+
   // ---- fields
 
   @Override
@@ -187,7 +192,7 @@ public final class RedisHash extends RankedCollection {
       while (iterator.next()) elementKey(HASH_FIELD, iterator.element());
     }
     inline = null;
-    setPrefetched(HASH_FIELD, named, List.of());
+    setAbsent(HASH_FIELD, named);
     try (ElementIterator iterator = elements.iterator()) {
       while (iterator.next()) put(HASH_FIELD, iterator.element(), iterator.value(), iterator.expiryMillis());
     }
@@ -222,9 +227,7 @@ public final class RedisHash extends RankedCollection {
   /** Returns when a hash field expires, in milliseconds of the store's time; 0 = never, or there is no such field. */
   public long fieldExpiryMillis(byte[] field) {
     if (inline != null) return inline.expiryMillis(field);
-    if (expiries == null || get(HASH_FIELD, field) == null) return 0;
-    Entry entry = keys.view.reader.getEntry(Keyspace.REDIS, elementKey(HASH_FIELD, field));
-    return entry == null ? 0 : entry.expiryMillis();
+    return expiries == null ? 0 : elementExpiryMillis(HASH_FIELD, field);
   }
 
   /** Returns all fields of a small hash from its metadata record, with those that have expired. */

@@ -82,6 +82,7 @@ public final class ListCommands {
       call.reply().integer(0);
       return;
     }
+    call.keys.expectWrites(list.key, call.count() - 2);
     for (int i = 2; i < call.count(); i++) push(list, left, call.arg(i));
     list.save();
     call.reply().integer(list.size);

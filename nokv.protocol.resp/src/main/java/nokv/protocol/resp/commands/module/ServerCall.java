@@ -180,6 +180,11 @@ public final class ServerCall extends Call {
     keys.heap.expect(bytes);
   }
 
+  @Override
+  public void expectWrites(int position, long records) {
+    keys.expectWrites(key(position), records);
+  }
+
   // ---- declared keys
 
   /** Returns the key at a position, which the command table must declare. */

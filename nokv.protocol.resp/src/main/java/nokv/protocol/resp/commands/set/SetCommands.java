@@ -25,8 +25,8 @@ final class SetCommands {
   /** The setting up to which Redis stores a set of integers sorted. */
   static final String MAX_SORTED = "set-max-intset-entries";
   private static final long MAX_COUNT = Long.MAX_VALUE / 2;
-  /** Members that are looked up with one request to a cluster. */
-  private static final int READ_TOGETHER = 1024;
+  /** Members that are looked up together: enough for a scan, if they are neighbours. */
+  private static final int READ_TOGETHER = 16 << 10;
 
   private SetCommands() {}
 
@@ -39,11 +39,11 @@ final class SetCommands {
     commands.bind("smembers", call -> reply(call, members(call.find(1, SET))));
     commands.bind("smove", SetCommands::smove);
     commands.bind("sinter", call -> reply(call, intersection(call, 1, call.count(), Long.MAX_VALUE)));
-    commands.bind("sunion", call -> reply(call, union(call, 1)));
-    commands.bind("sdiff", call -> reply(call, difference(call, 1)));
+    commands.bind("sunion", call -> reply(call, union(sets(call, 1, call.count()))));
+    commands.bind("sdiff", call -> reply(call, difference(sets(call, 1, call.count()))));
     commands.bind("sinterstore", call -> store(call, intersection(call, 2, call.count(), Long.MAX_VALUE)));
-    commands.bind("sunionstore", call -> store(call, union(call, 2)));
-    commands.bind("sdiffstore", call -> store(call, difference(call, 2)));
+    commands.bind("sunionstore", SetCommands::sunionstore);
+    commands.bind("sdiffstore", SetCommands::sdiffstore);
     commands.bind("sintercard", SetCommands::sintercard);
     commands.bind("spop", SetCommands::spop);
     commands.bind("srandmember", SetCommands::srandmember);
@@ -161,6 +161,28 @@ final class SetCommands {
     call.reply().integer(found ? 1 : 0);
   }
 
+  private static void sunionstore(RedisCall call) {
+    List<@Nullable RedisValue> sets = sets(call, 2, call.count());
+    call.expectWrites(1, sets.stream().mapToLong(SetCommands::size).max().orElse(0));
+    store(call, union(sets));
+  }
+
+  private static void sdiffstore(RedisCall call) {
+    List<@Nullable RedisValue> sets = sets(call, 2, call.count());
+    call.expectWrites(1, size(sets.getFirst()) - sets.stream().skip(1).mapToLong(SetCommands::size).sum());
+    store(call, difference(sets));
+  }
+
+  private static List<@Nullable RedisValue> sets(RedisCall call, int from, int to) {
+    var sets = new ArrayList<@Nullable RedisValue>();
+    for (int i = from; i < to; i++) sets.add(call.find(i, SET));
+    return sets;
+  }
+
+  private static long size(@Nullable RedisValue set) {
+    return set == null ? 0 : set.size();
+  }
+
   private static void store(RedisCall call, Collection<byte[]> members) {
     call.delete(1);
     RedisValue set = call.findOrCreate(1, SET);
@@ -181,8 +203,7 @@ final class SetCommands {
   }
 
   private static List<byte[]> intersection(RedisCall call, int from, int to, long limit) {
-    var sets = new ArrayList<@Nullable RedisValue>();
-    for (int i = from; i < to; i++) sets.add(call.find(i, SET));
+    List<@Nullable RedisValue> sets = sets(call, from, to);
     var found = new ArrayList<byte[]>();
     RedisValue smallest = null;
     for (RedisValue set : sets) {
@@ -214,17 +235,15 @@ final class SetCommands {
     return selected;
   }
 
-  private static TreeSet<byte[]> union(RedisCall call, int from) {
+  private static TreeSet<byte[]> union(List<@Nullable RedisValue> sets) {
     var all = new TreeSet<byte[]>(Arrays::compareUnsigned);
-    for (int i = from; i < call.count(); i++) all.addAll(members(call.find(i, SET)));
+    for (RedisValue set : sets) all.addAll(members(set));
     return all;
   }
 
-  private static List<byte[]> difference(RedisCall call, int from) {
-    var others = new ArrayList<@Nullable RedisValue>();
-    for (int i = from + 1; i < call.count(); i++) others.add(call.find(i, SET));
-    List<byte[]> rest = members(call.find(from, SET));
-    for (RedisValue other : others) if (other != null) rest = select(rest, other, false);
+  private static List<byte[]> difference(List<@Nullable RedisValue> sets) {
+    List<byte[]> rest = members(sets.getFirst());
+    for (RedisValue other : sets.subList(1, sets.size())) if (other != null) rest = select(rest, other, false);
     return rest;
   }
 }

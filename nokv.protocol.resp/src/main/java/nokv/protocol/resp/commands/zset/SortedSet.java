@@ -70,6 +70,11 @@ public final class SortedSet {
     return value == null ? null : score(value);
   }
 
+  /** Like {@link Keyspace#expectWrites}, for a command that adds or removes at least so many members. */
+  static void expectChanges(Keyspace keys, byte[] key, long members) {
+    keys.expectWrites(key, 2 * members);
+  }
+
   public static long toOrderedBits(double score) {
     long bits = Double.doubleToLongBits(score + 0.0);
     return bits < 0 ? ~bits : bits ^ Long.MIN_VALUE;
@@ -134,9 +139,10 @@ public final class SortedSet {
 
   /** Returns the members with ranks {@code start} to {@code stop}; negative ranks count from the end. */
   public List<ScoredMember> rangeByRank(long start, long stop, boolean reverse) {
-    long from = Math.max(0, start < 0 ? start + size() : start);
-    long to = Math.min(size() - 1, stop < 0 ? stop + size() : stop);
-    if (from > to) return List.of();
+    long count = countByRank(start, stop);
+    if (count == 0) return List.of();
+    long from = firstRank(start);
+    long to = from + count - 1;
     long after = size() - 1 - to;
     elements.expectElements(Math.min(from, after) + to - from + 1);
     if (Math.min(from, after) >= MIN_INDEXED_SKIP) return readByRank(reverse ? after : from, to - from + 1, reverse);
@@ -144,6 +150,16 @@ public final class SortedSet {
     List<ScoredMember> backwards = range(SortedSetRange.ALL, !reverse, after, to - from + 1);
     Collections.reverse(backwards);
     return backwards;
+  }
+
+  /** Returns the size of {@link #rangeByRank}. */
+  long countByRank(long start, long stop) {
+    long last = Math.min(size() - 1, stop < 0 ? stop + size() : stop);
+    return firstRank(start) > last ? 0 : last - firstRank(start) + 1;
+  }
+
+  private long firstRank(long start) {
+    return Math.max(0, start < 0 ? start + size() : start);
   }
 
   private List<ScoredMember> readByRank(long lowest, long count, boolean reverse) {
@@ -184,6 +200,11 @@ public final class SortedSet {
   public ElementIterator iterator(Direction direction) {
     elements.expectElements(size());
     return elements.iterator(RedisCollection.ZSET_SCORE, KeyRange.ALL, direction);
+  }
+
+  /** Returns an iterator in the order of the members, whose values are for {@link #score}. */
+  ElementIterator byMember() {
+    return elements.iterator(RedisCollection.ZSET_MEMBER);
   }
 
   /** Returns the current member of an iterator in score order. */

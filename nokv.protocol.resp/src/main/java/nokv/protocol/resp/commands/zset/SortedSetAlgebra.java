@@ -12,7 +12,6 @@ import nokv.api.Direction;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.data.Keyspace;
-import nokv.protocol.resp.commands.data.Lookahead;
 import nokv.protocol.resp.commands.data.Metadata;
 import nokv.protocol.resp.commands.data.Metadata.Type;
 import nokv.protocol.resp.commands.data.RankedCollection;
@@ -28,6 +27,9 @@ final class SortedSetAlgebra {
   private static final Comparator<ScoredMember> ORDER = Comparator
       .comparingDouble((ScoredMember member) -> member.score() + 0.0)
       .thenComparing(ScoredMember::member, Arrays::compareUnsigned);
+
+  /** Members that are looked up together: enough for a scan, if they are neighbours. */
+  private static final int READ_TOGETHER = 16 << 10;
 
   private SortedSetAlgebra() {}
 
@@ -100,9 +102,13 @@ final class SortedSetAlgebra {
     /** Passes the members to an action until it returns false. */
     void forEach(Predicate<ScoredMember> action) {
       if (sorted != null) {
-        try (var iterator = sorted.iterator(Direction.FORWARD)) {
+        // Only the order by score has bounds, which skip the deleted members of a queue.
+        boolean byMember = size() >= READ_TOGETHER;
+        try (var iterator = byMember ? sorted.byMember() : sorted.iterator(Direction.FORWARD)) {
           while (iterator.next()) {
-            ScoredMember member = SortedSet.memberAt(iterator);
+            ScoredMember member = byMember
+                ? new ScoredMember(iterator.element(), SortedSet.score(iterator.value()))
+                : SortedSet.memberAt(iterator);
             if (!action.test(new ScoredMember(member.member(), weighted(member.score())))) return;
           }
         }
@@ -148,6 +154,7 @@ final class SortedSetAlgebra {
         throw RedisError.SYNTAX;
       }
     }
+    if (stores) SortedSet.expectChanges(call.keys, call.arg(1), minSize(operation, sources));
     List<ScoredMember> found = switch (operation) {
       case UNION -> union(sources, aggregate);
       case INTERSECTION -> intersection(sources, aggregate, Long.MAX_VALUE);
@@ -164,11 +171,21 @@ final class SortedSetAlgebra {
     }
   }
 
+  /** Returns how many members the result has at least. */
+  private static long minSize(Operation operation, List<Source> sources) {
+    if (operation == Operation.UNION) return sources.stream().mapToLong(Source::size).max().orElse(0);
+    if (operation != Operation.DIFFERENCE && sources.size() > 1) return 0;
+    return sources.getFirst().size() - sources.stream().skip(1).mapToLong(Source::size).sum();
+  }
+
   private static List<ScoredMember> union(List<Source> sources, DoubleBinaryOperator aggregate) {
     var all = new TreeMap<byte[], Double>(Arrays::compareUnsigned);
     sources.sort(Comparator.comparingLong(Source::size));
     for (Source source : sources) {
-      for (ScoredMember member : source.members()) all.merge(member.member(), member.score(), aggregate::applyAsDouble);
+      source.forEach(member -> {
+        all.merge(member.member(), member.score(), aggregate::applyAsDouble);
+        return true;
+      });
     }
     var found = new ArrayList<ScoredMember>(all.size());
     for (Map.Entry<byte[], Double> each : all.entrySet()) found.add(new ScoredMember(each.getKey(), each.getValue()));
@@ -182,7 +199,7 @@ final class SortedSetAlgebra {
     var group = new ArrayList<ScoredMember>();
     sources.getFirst().forEach(member -> {
       group.add(member);
-      if (group.size() < Math.min(Lookahead.GROUP_ITEMS, limit - found.size())) return true;
+      if (group.size() < Math.min(READ_TOGETHER, limit - found.size())) return true;
       found.addAll(common(group, others, aggregate));
       group.clear();
       return found.size() < limit;
@@ -211,7 +228,13 @@ final class SortedSetAlgebra {
   private static List<ScoredMember> difference(List<Source> sources) {
     List<ScoredMember> rest = sources.getFirst().members();
     for (Source other : sources.subList(1, sources.size())) {
-      rest = new Lookahead<>(rest, other::prefetch).filter(member -> other.scoreOf(member.member()) == null);
+      var kept = new ArrayList<ScoredMember>();
+      for (int from = 0; from < rest.size(); from += READ_TOGETHER) {
+        List<ScoredMember> group = rest.subList(from, Math.min(rest.size(), from + READ_TOGETHER));
+        other.prefetch(group);
+        for (ScoredMember each : group) if (other.scoreOf(each.member()) == null) kept.add(each);
+      }
+      rest = kept;
     }
     return rest;
   }

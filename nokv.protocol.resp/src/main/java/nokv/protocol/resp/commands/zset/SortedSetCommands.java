@@ -174,6 +174,7 @@ final class SortedSetCommands {
     long start = call.integer(2);
     long stop = call.integer(3);
     var set = set(call);
+    if (set != null) SortedSet.expectChanges(call.keys, call.arg(1), set.countByRank(start, stop));
     call.reply().integer(set == null ? 0 : remove(set, set.rangeByRank(start, stop, false)));
   }
 
@@ -191,6 +192,7 @@ final class SortedSetCommands {
   private static void zpop(Call call, boolean max) {
     long count = Pops.count(call);
     var set = set(call);
+    if (set != null) SortedSet.expectChanges(call.keys, call.arg(1), Math.min(count, set.size()));
     List<ScoredMember> popped = set == null ? List.of() : set.range(SortedSetRange.ALL, max, 0, count);
     if (set != null) remove(set, popped);
     SortedSetRangeCommands.reply(call, popped, true, call.count() == 3 && call.reply().resp3());
@@ -217,6 +219,7 @@ final class SortedSetCommands {
   private static boolean popSeveral(Call call, int i, boolean max, long count) {
     var set = SortedSet.find(call.keys, call.arg(i));
     if (set == null) return false;
+    SortedSet.expectChanges(call.keys, call.arg(i), Math.min(count, set.size()));
     List<ScoredMember> popped = set.range(SortedSetRange.ALL, max, 0, count);
     call.nameEvents(max ? "zpopmax" : "zpopmin");
     remove(set, popped);

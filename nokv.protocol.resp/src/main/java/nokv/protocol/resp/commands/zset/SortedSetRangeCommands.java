@@ -73,6 +73,7 @@ final class SortedSetRangeCommands {
       long stop = RedisNumbers.parseInteger(max);
       call.view.pinSnapshot();
       var set = SortedSet.find(call.keys, call.arg(key));
+      if (set != null && key == 2) SortedSet.expectChanges(call.keys, call.arg(1), set.countByRank(start, stop));
       return set == null ? List.of() : set.rangeByRank(start, stop, reverse);
     }
     var range = by == By.SCORE ? SortedSetRange.ofScores(min, max) : SortedSetRange.ofMembers(min, max);
@@ -83,6 +84,7 @@ final class SortedSetRangeCommands {
 
   /** Replaces the value of the first key with these members, which must be distinct. */
   static void store(Call call, java.util.Collection<ScoredMember> members) {
+    SortedSet.expectChanges(call.keys, call.arg(1), members.size());
     var target = SortedSet.create(call.keys, call.arg(1));
     for (ScoredMember member : members) target.put(member.member(), member.score(), null);
     if (!members.isEmpty()) target.save();
