@@ -9,6 +9,7 @@ import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -29,14 +30,16 @@ import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Goal: a large command costs only its own client. Method: real processes with 1 GiB of heap execute the rows of
  * {@code large-commands.txt}, while another client writes another key. No command may fail, and no leader may change.
- * The longest pause of that client is printed.
+ * Each row is a test of its own, and prints the processor time of all servers and the longest pause of that client.
  *
  * <p>The system property {@code nokv.elements} is the size of the values, and {@code nokv.commands} a regular
  * expression that selects rows. {@code nokv.stores} is the number of stores at which each row runs, in turn.
@@ -47,13 +50,24 @@ final class LargeCommandsIT {
   private static final int STORES = Integer.getInteger("nokv.stores", 3);
   private static final Pattern REPEATED = Pattern.compile("<(.*?)>|`(.*?)`");
   private static final Map<String, String> HEAP = Map.of("NOKV_OPTS", "-Xmx1g");
-  private static final int FILLED_TOGETHER = 2000;
 
-  /** @param fill adds elements to the value */
-  private record Row(String value, String fill, String commands, String reply) {}
+  /** @param fill adds up to {@code together} elements */
+  private record Value(String name, int together, String fill) {}
+
+  /** @param leavesCopy true if the next row can use the key k as it is */
+  private record Row(Value value, String commands, List<String> replies, boolean leavesCopy) {
+    String name() {
+      return value.name + " " + commands;
+    }
+  }
 
   private final List<ServerProcess> servers = Collections.synchronizedList(new ArrayList<>());
   private final List<String> faults = Collections.synchronizedList(new ArrayList<>());
+
+  /** What the key v holds, and whether k holds the same. */
+  private Value filled;
+  private boolean copied;
+  private int turn;
 
   @TempDir
   Path directory;
@@ -74,11 +88,15 @@ final class LargeCommandsIT {
 
   private static List<Row> rows() throws IOException {
     var rows = new ArrayList<Row>();
-    String[] value = {};
+    Value value = null;
     for (String line : lines()) {
-      String[] sides = line.split(" => ", 2);
-      if (line.startsWith("[")) value = line.split(" ", 2);
-      else if (sides.length == 2) rows.add(new Row(value[0], value[1], sides[0], sides[1]));
+      if (line.startsWith("[")) {
+        String[] words = line.split(" ", 3);
+        value = new Value(words[0], Integer.parseInt(words[1]), words[2]);
+      } else if (line.contains(" => ")) {
+        String[] sides = line.replaceFirst("^\\+ ", "").split(" => ", 2);
+        rows.add(new Row(value, sides[0], List.of(sides[1].split(" or ")), line.startsWith("+")));
+      }
     }
     return rows;
   }
@@ -98,17 +116,17 @@ final class LargeCommandsIT {
   }
 
   @Tag("long")
-  @Test
-  void aNodeExecutesThemBesideAnotherWriter() throws IOException {
+  @TestFactory
+  Stream<DynamicTest> aNodeExecutesThemBesideAnotherWriter() throws IOException {
     servers.add(ServerProcess.start(ServerProcess.DISTRIBUTION, HEAP, directory));
-    runRows();
+    return selectedRows();
   }
 
   @Tag("long")
-  @Test
-  void everyStoreExecutesThemWithoutAnElection() throws IOException {
+  @TestFactory
+  Stream<DynamicTest> everyStoreExecutesThemWithoutAnElection() throws IOException {
     startStores();
-    runRows();
+    return selectedRows();
   }
 
   @Tag("long")
@@ -172,47 +190,64 @@ final class LargeCommandsIT {
     return client;
   }
 
-  private void runRows() throws IOException {
-    String filled = "";
-    int turn = 0;
-    for (Row row : rows()) {
-      if (!SELECTED.matcher(row.value + " " + row.commands).find()) continue;
-      if (!row.value.equals(filled)) fill(row);
-      filled = row.value;
-      for (int i = 0; i < Math.min(STORES, servers.size()); i++) run(row, turn++ % servers.size());
-    }
-    assertTrue(turn > 0, "nokv.commands selects no row");
-    assertEquals(List.of(), faults);
+  private Stream<DynamicTest> selectedRows() throws IOException {
+    List<Row> selected = rows().stream().filter(row -> SELECTED.matcher(row.name()).find()).toList();
+    assertFalse(selected.isEmpty(), "nokv.commands selects no row");
+    return selected.stream().map(row -> DynamicTest.dynamicTest(row.name(), () -> run(row)));
   }
 
-  private void fill(Row row) throws IOException {
+  private void run(Row row) throws IOException {
+    faults.clear();
+    long elections = elections();
+    if (!row.value.equals(filled)) fill(row.value);
+    for (int i = 0; i < Math.min(STORES, servers.size()); i++) runAt(turn++ % servers.size(), row);
+    assertEquals(List.of(), faults);
+    copied |= row.leavesCopy;
+    assertFalse(elections() > elections, "an election during " + row.name());
+  }
+
+  private void fill(Value value) throws IOException {
+    copied = false;
     try (RawClient client = connect(0)) {
-      client.call("FLUSHALL");
-      for (int from = 0; from < ELEMENTS; from += FILLED_TOGETHER) {
-        String reply = execute(client, row.fill, from, Math.min(ELEMENTS, from + FILLED_TOGETHER));
+      assertEquals("+OK\r\n", client.call("FLUSHALL"));
+      for (int from = 0; from < ELEMENTS; from += value.together) {
+        String reply = execute(client, value.fill, from, Math.min(ELEMENTS, from + value.together));
         assertFalse(reply.startsWith("-"), reply);
       }
     }
+    filled = value;
   }
 
-  private void run(Row row, int server) throws IOException {
+  private void prepareKeys(RawClient client, Row row) throws IOException {
+    boolean creates = row.commands.contains("{k}");
+    boolean changes = row.commands.matches(".* k\\b.*");
+    assertTrue(client.call(creates ? "DEL t k" : "DEL t").startsWith(":"));
+    if (changes && !copied) assertEquals(":1\r\n", client.call("COPY v k REPLACE"));
+    if (creates || changes) copied = false;
+  }
+
+  private long processorMillis() {
+    return ProcessHandle.current().children()
+        .flatMap(process -> process.info().totalCpuDuration().stream()).mapToLong(Duration::toMillis).sum();
+  }
+
+  private void runAt(int server, Row row) throws IOException {
     try (RawClient client = connect(server); RawClient other = connect(server)) {
-      String name = row.value + " " + row.commands + " at a " + client.call("ROLE").lines().toList().get(2);
-      long elections = elections();
-      client.call("DEL k t");
-      if (row.commands.matches(".* k\\b.*")) assertEquals(":1\r\n", client.call("COPY v k"), name);
+      String name = row.name() + " at a " + client.call("ROLE").lines().toList().get(2);
+      prepareKeys(client, row);
+      long processor = processorMillis();
       var done = new AtomicBoolean();
       var pause = CompletableFuture.supplyAsync(() -> longestPauseMillis(other, done, name),
           Thread.ofPlatform()::start);
       long start = System.nanoTime();
       try {
-        String reply = execute(client, row.commands, 0, ELEMENTS);
-        if (!reply.startsWith(row.reply)) faults.add(name + ": " + reply);
+        String reply = execute(client, row.commands.replace("{k}", "k"), 0, ELEMENTS);
+        if (row.replies.stream().noneMatch(reply::startsWith)) faults.add(name + ": " + reply);
       } finally {
         done.set(true);
       }
-      System.out.printf("%6d ms, pause %5d ms: %s%n", (System.nanoTime() - start) / 1_000_000, pause.join(), name);
-      if (elections() > elections) faults.add(name + ": an election");
+      System.out.printf("%6d ms, processor %6d ms, pause %5d ms: %s%n", (System.nanoTime() - start) / 1_000_000,
+          processorMillis() - processor, pause.join(), name);
     }
   }
 
@@ -241,7 +276,7 @@ final class LargeCommandsIT {
         String reply = writer.call("INCR other");
         longest = Math.max(longest, System.nanoTime() - start);
         if (!reply.startsWith(":")) faults.add("the writer beside " + beside + ": " + reply);
-        Thread.sleep(10);
+        Thread.sleep(25);
       } while (!done.get());
     } catch (IOException | InterruptedException e) {
       faults.add("the writer beside " + beside + ": " + e);
