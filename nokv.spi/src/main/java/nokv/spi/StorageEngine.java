@@ -378,7 +378,8 @@ public interface StorageEngine extends AutoCloseable {
   }
 
   /**
-   * Ingests versions without the log: all of them or, on failure, none. Used to install a region's snapshot.
+   * Ingests versions without the log: all of them or, on failure, none. Installs a region's snapshot if the engine
+   * does not support {@link #stage}.
    *
    * @param versions the versions ordered by family, key and descending version. Iterated once, on a thread that may
    *     block. The engine must not contain any version of these keys, and nothing may read or write them until the
@@ -388,6 +389,17 @@ public interface StorageEngine extends AutoCloseable {
    *     {@code versions} throws
    */
   CompletionStage<Void> ingest(Iterator<EngineBatch.Entry> versions);
+
+  /**
+   * Begins to take versions that arrive over time and become visible together, such as a region's snapshot. Without
+   * this support, a snapshot is written twice: to a file, and by {@link #ingest(Iterator)}. Preview: this method may
+   * change in any release.
+   *
+   * @return completes with an empty set of versions, to be installed or discarded; null = not supported
+   */
+  default @Nullable CompletionStage<StagedVersions> stage() {
+    return null;
+  }
 
   /**
    * Physically removes all versions of a range, durably and without tombstones, as if they had never been written. The

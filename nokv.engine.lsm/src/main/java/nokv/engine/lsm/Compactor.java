@@ -142,8 +142,8 @@ final class Compactor {
 
   /** A task that removes the job's span from all tables, or null. */
   @Nullable
-  Runnable excise(ExciseJob job) {
-    return claimedTask(queue.nextForExcise(job.span()), job::run);
+  Runnable excise(Span span, Consumer<CompactionPlan> job) {
+    return claimedTask(queue.nextForExcise(span), job);
   }
 
   private void run(CompactionPlan job) {

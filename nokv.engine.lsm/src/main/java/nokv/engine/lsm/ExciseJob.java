@@ -14,31 +14,56 @@ import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.table.RangeTombstone;
+import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.ValueHeader;
 
 /**
- * Physically removes a key range from the tables in one manifest edit. Tables inside the range are dropped unread.
- * Tables that reach beyond it are rewritten without the range. Below level 0 they are split at the gap; at level 0 each
+ * Physically removes key ranges from the tables in one manifest edit. Tables inside a range are dropped unread. Tables
+ * that reach beyond it are rewritten without the ranges. Below level 0 they are split at the gaps; at level 0 each
  * piece would need a compaction of its own.
+ *
+ * @param spans at least one; ascending, without overlaps
  */
-record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables, Span span) {
-  /** @param job its inputs are all tables that overlap the range, and are claimed */
+record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables, List<Span> spans) {
+  /** The tables that leave, and those that hold their entries outside the ranges. */
+  record Result(List<TableAtLevel> removed, List<TableAtLevel> rewritten) {
+    static final Result NONE = new Result(List.of(), List.of());
+  }
+
+  /** Returns the span that has to be claimed. */
+  Span cover() {
+    return spans.getFirst().cover(spans.getLast());
+  }
+
+  /** @param job its inputs are all tables that overlap {@link #cover}, and are claimed */
   void run(CompactionPlan job) {
+    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
+      Result result = prepare(job, edit);
+      edit.sync(false);
+      edit.installAndInvalidateCaches(result.removed, result.rewritten, List.of());
+    }
+  }
+
+  /** Like {@link #run}, but the caller syncs and installs the edit. */
+  Result prepare(CompactionPlan job, TableEditor.Edit edit) {
     int stripe = SuperVersion.stripe();
     SuperVersion superVersion = versions.enter(stripe);
-    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
-      var removed = new ArrayList<TableAtLevel>();
-      var rewritten = new ArrayList<TableAtLevel>();
+    try {
+      var result = new Result(new ArrayList<>(), new ArrayList<>());
       for (CompactionPlan.Input input : job.inputs()) {
+        if (spans.stream().noneMatch(input.table().span()::overlaps)) continue;
         TableFile table = superVersion.levels.byNumber(Set.of(input.table().number())).getFirst();
-        removed.add(new TableAtLevel(input.level(), table));
-        if (span.contains(table.meta.span())) table.meta.valueReferences().forEach(edit.values.dropped::add);
-        else
-          for (TableFile rest : rewriteOutside(input.level(), table, edit))
-            rewritten.add(new TableAtLevel(input.level(), rest));
+        result.removed.add(new TableAtLevel(input.level(), table));
+        if (spans.stream().anyMatch(span -> span.contains(table.meta.span()))) {
+          table.meta.valueReferences().forEach(edit.values.dropped::add);
+          continue;
+        }
+        for (TableFile rest : rewriteOutside(input.level(), table, edit)) {
+          result.rewritten.add(new TableAtLevel(input.level(), rest));
+        }
       }
-      edit.sync(false);
-      edit.installAndInvalidateCaches(removed, rewritten, List.of());
+      return result;
     } finally {
       superVersion.leave(stripe);
     }
@@ -47,14 +72,31 @@ record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables,
   private List<TableFile> rewriteOutside(int level, TableFile table, TableEditor.Edit edit) {
     TableMeta meta = table.meta;
     var target = new CompactionRunner.OutputOptions(Long.MAX_VALUE, meta.order(), meta.outOfOrder(),
-        options.compression(level), level == 0 ? List.of() : List.of(span.start()));
-    var runner = edit.runner(ObsoleteVersionFilter.forCopy(), table.rangeTombstones.all(), target,
+        options.compression(level), level == 0 ? List.of() : spans.stream().map(Span::start).toList());
+    var runner = edit.runner(ObsoleteVersionFilter.forCopy(), tombstonesOutside(table), target,
         CompactionRunner.ValueMoves.NONE, bytes -> {});
     var header = new ValueHeader();
     return edit.write(runner, FilteringIterator.filtered(table.iterator(false), entry -> {
-      if (!span.contains(entry.family(), entry.userKey())) return true;
+      if (!contains(entry.family(), entry.userKey())) return true;
       if (entry.header(header).isPointer()) edit.values.dropped.add(header.pointer());
       return false;
     }));
+  }
+
+  private boolean contains(int family, byte[] key) {
+    for (Span span : spans) if (span.contains(family, key)) return true;
+    return false;
+  }
+
+  private List<RangeTombstone> tombstonesOutside(TableFile table) {
+    var kept = new ArrayList<RangeTombstone>();
+    for (int i = 0; i <= spans.size(); i++) {
+      var gap = new Span(i == 0 ? Span.ALL.start() : spans.get(i - 1).end(),
+          i == spans.size() ? Span.ALL.end() : spans.get(i).start());
+      for (RangeTombstone delete : table.rangeTombstones.all()) {
+        if (RangeTombstoneIndex.clip(delete, gap) instanceof RangeTombstone piece) kept.add(piece);
+      }
+    }
+    return kept;
   }
 }

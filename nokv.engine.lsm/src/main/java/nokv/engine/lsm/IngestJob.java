@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class IngestJob {
   /** Tables are split between families. A table across families would overlap every other table in between. */
-  private static final List<KeyBound> FAMILY_BOUNDARIES = IntStream.range(1, 256).mapToObj(KeyBound::startOf).toList();
+  static final List<KeyBound> FAMILY_BOUNDARIES = IntStream.range(1, 256).mapToObj(KeyBound::startOf).toList();
 
   private final EngineOptions options;
   private final ValueStore values;

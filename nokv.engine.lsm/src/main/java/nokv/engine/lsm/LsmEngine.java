@@ -47,6 +47,7 @@ import nokv.engine.lsm.read.KeySampler;
 import nokv.engine.lsm.read.PinnedSuperVersion;
 import nokv.engine.lsm.read.PointReader;
 import nokv.engine.lsm.read.Prefetcher;
+import nokv.engine.lsm.read.ReadAheadCursor;
 import nokv.engine.lsm.read.RecentVersions;
 import nokv.engine.lsm.read.ReverseCursor;
 import nokv.engine.lsm.read.RowCache;
@@ -61,6 +62,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
+import nokv.spi.StagedVersions;
 import nokv.spi.StorageEngine;
 import nokv.spi.ValueStore;
 import nokv.spi.Version;
@@ -103,6 +105,7 @@ final class LsmEngine implements StorageEngine {
   final TableEditor tables;
   private final CompactionQueue compactions;
   private final Compactor compactor;
+  private final TableStaging staging;
   /** Null if the store was opened read-only, like the following parts. */
   private final @Nullable Wal wal;
   private final @Nullable CommitQueue commitQueue;
@@ -164,6 +167,8 @@ final class LsmEngine implements StorageEngine {
     var boundaries = new SubcompactionBoundaries(options.parallelJobs());
     compactor = new Compactor(environment, options, versions, values, state, space, tables, compactions, retention::get,
         boundaries, shadowedValues, memtableWriter);
+    staging = new TableStaging(environment, options, values, state, versions, tables, scheduler, compactions, compactor,
+        memtableWriter);
     logRecycler = wal == null || commitQueue == null
         ? null
         : new LogRecycler(environment, options, manifest, versions, scheduler, space, state, wal, commitQueue,
@@ -293,7 +298,9 @@ final class LsmEngine implements StorageEngine {
     PinnedSuperVersion pinned = pinOrShare(pin);
     try {
       // A pinned cursor copies the whole range once, so its blocks are not worth caching. But a miss needs the cache.
-      return new AllVersionsCursor(reader, pinned, family, range, version, pin == null || MemoryOnly.isActive());
+      boolean cached = pin == null || MemoryOnly.isActive();
+      var cursor = new AllVersionsCursor(reader, pinned, family, range, version, cached);
+      return cached || version != AbstractCursor.NO_VERSION ? cursor : new ReadAheadCursor(cursor);
     } catch (RuntimeException e) {
       pinned.close();
       throw readFailure(e);
@@ -546,11 +553,26 @@ final class LsmEngine implements StorageEngine {
   @Override
   public CompletionStage<Void> ingest(Iterator<EngineBatch.Entry> entries) {
     LongConsumer job = sequence -> ingestJob(sequence, true).run(new VersionListIterator(entries, sequence));
+    return awaitIngestDelay().thenCompose(over -> runIngest(job));
+  }
+
+  @Override
+  public CompletionStage<StagedVersions> stage() {
+    return takeSequence().thenApply(sequence -> staging.begin(sequence,
+        () -> awaitIngestDelay().thenCompose(over -> flush()).thenCompose(flushed -> takeSequence())));
+  }
+
+  private CompletionStage<Void> awaitIngestDelay() {
     Duration delay = memtableWriter.ingestDelay();
-    if (delay.isZero()) return runIngest(job);
+    if (delay.isZero()) return CompletableFuture.completedFuture(null);
     var waited = new CompletableFuture<Void>();
     environment.timer().schedule(delay, () -> waited.completeAsync(() -> null, environment.io()));
-    return waited.thenCompose(over -> runIngest(job));
+    return waited;
+  }
+
+  /** Completes with a sequence that no write has. */
+  private CompletionStage<Long> takeSequence() {
+    return apply(new EngineBatch(0));
   }
 
   private IngestJob ingestJob(long sequence, boolean keysAreNew) {
@@ -558,17 +580,17 @@ final class LsmEngine implements StorageEngine {
         keysAreNew);
   }
 
-  /** Flushes all earlier writes, takes a sequence of its own by an empty batch, and passes it to the job. */
+  /** Flushes all earlier writes, takes a sequence of its own, and passes it to the job. */
   private CompletionStage<Void> runIngest(LongConsumer job) {
-    return flush().thenCompose(flushed -> apply(new EngineBatch(0)))
+    return flush().thenCompose(flushed -> takeSequence())
         .thenCompose(sequence -> scheduler.runOn(environment.io(), () -> job.accept(sequence)))
         .thenRun(scheduler::wake);
   }
 
   @Override
   public CompletionStage<Void> erase(int family, KeyRange range) {
-    var job = new ExciseJob(options, versions, tables, span(family, range));
-    return flush().thenCompose(flushed -> scheduler.request(() -> compactor.excise(job)));
+    var job = new ExciseJob(options, versions, tables, List.of(span(family, range)));
+    return flush().thenCompose(flushed -> scheduler.request(() -> compactor.excise(job.cover(), job::run)));
   }
 
   // State
@@ -594,6 +616,7 @@ final class LsmEngine implements StorageEngine {
     parts.add(tableFiles.fetcher());
     parts.add(this::closeQueue);
     parts.add(hotKeys);
+    parts.add(staging);
     parts.add(scheduler);
     parts.add(rowCache::close);
     parts.add(valueCache::close);

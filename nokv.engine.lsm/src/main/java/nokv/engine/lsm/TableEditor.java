@@ -70,9 +70,15 @@ final class TableEditor {
     /** The values that the job appends and drops. */
     final JobValueWriter values;
     private final List<TableFile> written = new ArrayList<>();
+    private final List<Edit> parts = new ArrayList<>(List.of(this));
 
     private Edit(JobValueWriter values) {
       this.values = values;
+    }
+
+    /** Declares that this edit also installs the tables of another, which keeps them if this one is given up. */
+    void include(Edit other) {
+      parts.add(other);
     }
 
     /**
@@ -117,12 +123,16 @@ final class TableEditor {
         versions.install(flushed, removed, added, further);
       } catch (ReadOnlyException e) {
         // The edit may be durable, so the files must stay. The next opening finds out.
-        written.forEach(TableFile::release);
-        written.clear();
+        for (Edit part : parts) {
+          part.written.forEach(TableFile::release);
+          part.written.clear();
+        }
         throw e;
       }
-      written.clear();
-      values.markInstalled();
+      for (Edit part : parts) {
+        part.written.clear();
+        part.values.markInstalled();
+      }
     }
 
     /** Like {@link #install}, for tables that add or remove versions without a write: invalidates the caches. */

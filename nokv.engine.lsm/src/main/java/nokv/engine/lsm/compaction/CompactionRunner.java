@@ -101,19 +101,37 @@ public final class CompactionRunner {
    */
   public List<TableFile> run(InternalIterator input) {
     try {
-      for (boolean valid = input.seekToFirst(); valid; valid = input.next()) {
-        if (++entriesRead % ENTRIES_BETWEEN_REPORTS == 0) reportProgress();
-        IteratorEntry entry = input.entry();
-        if (currentKeyLength == 0 || !entry.isOfUserKey(currentKey, currentKeyLength)) startKey(entry);
-        processEntry(entry);
-      }
-      finishTable(Span.ALL.end());
-      return outputs;
+      add(input);
+      return finish();
     } catch (Throwable e) {
-      if (currentTable != null) currentTable.abandon();
-      outputs.forEach(files::discard);
+      abandon();
       throw e;
     }
+  }
+
+  /** Writes one part of an input that arrives over time. End with {@link #run} or {@link #abandon}. */
+  public void add(InternalIterator input) {
+    for (boolean valid = input.seekToFirst(); valid; valid = input.next()) {
+      if (++entriesRead % ENTRIES_BETWEEN_REPORTS == 0) reportProgress();
+      IteratorEntry entry = input.entry();
+      if (currentKeyLength == 0 || !entry.isOfUserKey(currentKey, currentKeyLength)) startKey(entry);
+      processEntry(entry);
+    }
+  }
+
+  private List<TableFile> finish() {
+    finishTable(Span.ALL.end());
+    var finished = new ArrayList<>(outputs);
+    outputs.clear();
+    return finished;
+  }
+
+  /** Deletes the tables that {@link #run} has not returned. */
+  public void abandon() {
+    if (currentTable != null) currentTable.abandon();
+    currentTable = null;
+    outputs.forEach(files::discard);
+    outputs.clear();
   }
 
   private void reportProgress() {

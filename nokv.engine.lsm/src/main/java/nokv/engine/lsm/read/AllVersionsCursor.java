@@ -91,6 +91,10 @@ public final class AllVersionsCursor extends AbstractCursor {
     if (previous == null || previous.version() != next.version() || !previous.isFinal()) versions.add(next);
   }
 
+  VersionCopy current() {
+    return versions.get(index);
+  }
+
   @Override
   public byte[] key() {
     return rememberedKey();

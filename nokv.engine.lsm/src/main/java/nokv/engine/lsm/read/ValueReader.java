@@ -1,7 +1,14 @@
 package nokv.engine.lsm.read;
 
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import nokv.api.NoKVException;
 import nokv.engine.lsm.table.Fetcher;
 import nokv.spi.MemoryBudget;
 import nokv.spi.ValuePointer;
@@ -11,6 +18,9 @@ import nokv.spi.fetch.MissException;
 
 /** Reads values of the value store through the {@link ValueCache} and the {@link Fetcher}. Thread-safe. */
 public final class ValueReader {
+  /** Leaves most of the fetcher's workers to clients. */
+  private static final int PARALLEL_READS = 16;
+
   private final ValueStore values;
   private final ValueCache cache;
   private final Fetcher fetcher;
@@ -31,6 +41,29 @@ public final class ValueReader {
   /** Like {@link #read}, for a pass over many values. Only a miss adds the value to the cache. */
   byte[] readOnce(ValuePointer pointer) {
     return read(pointer, false);
+  }
+
+  /**
+   * Reads values in parallel, and caches none. Blocks.
+   *
+   * @return the values that were not in memory and could be read; {@link #readOnce} reports errors
+   */
+  Map<ValuePointer, byte[]> readMissing(List<ValuePointer> pointers) {
+    var missing = new ConcurrentLinkedQueue<ValuePointer>();
+    for (ValuePointer pointer : pointers) if (!values.isCached(pointer)) missing.add(pointer);
+    var found = new ConcurrentHashMap<ValuePointer, byte[]>();
+    Supplier<Object> drain = () -> {
+      try {
+        while (missing.poll() instanceof ValuePointer pointer) found.put(pointer, values.read(pointer));
+      } catch (NoKVException e) {
+        missing.clear();
+      }
+      return found;
+    };
+    List<Object> ids = Stream.generate(Object::new).limit(Math.min(PARALLEL_READS, missing.size())).toList();
+    for (Object id : ids) fetcher.start(id, drain);
+    for (Object id : ids) fetcher.fetch(id, drain);
+    return found;
   }
 
   private byte[] read(ValuePointer pointer, boolean worthCaching) {
