@@ -46,7 +46,7 @@ final class ProcessCommands {
     var health = new HealthSummary(answers);
     if (health.storesMayFail() >= 0) result.put("stores_may_fail", health.storesMayFail());
     if (health.primary() != 0) result.put("primary", health.primary());
-    result.put("processes", describe(answers));
+    result.put("processes", describe(answers, ids.get().size() <= replicas.getAsInt()));
     List<Long> silent = ids.get().stream().filter(store -> !answers.containsKey(store)).toList();
     if (!silent.isEmpty()) result.put("stores_that_do_not_answer", silent);
     Map<Long, Integer> regions = votersByRegion(answers);
@@ -73,7 +73,7 @@ final class ProcessCommands {
     return voters;
   }
 
-  private static List<Map<String, Object>> describe(Map<Long, StoreStatus> stores) {
+  private static List<Map<String, Object>> describe(Map<Long, StoreStatus> stores, boolean eachHasAll) {
     var committed = new HashMap<Long, Long>();
     for (StoreStatus store : stores.values()) {
       for (RegionStatus region : store.getRegionsList()) {
@@ -102,6 +102,8 @@ final class ProcessCommands {
       row.put("writable", !store.getUnwritable());
       row.put("lagging_regions", behind.size());
       row.put("lagging", lagging);
+      Map<String, Object> rebuild = RebuildProgress.describe(store, stores.values(), eachHasAll);
+      if (!rebuild.isEmpty()) row.put("rebuild", rebuild);
       rows.add(row);
     });
     return rows;

@@ -140,6 +140,7 @@ final class StoreCommands {
 
     private void awaitEmpty() {
       long total = 0;
+      long done = 0;
       while (true) {
         PlacementStatus status = completeStatus();
         PlacementStatus.Store now = find(status);
@@ -149,7 +150,11 @@ final class StoreCommands {
         if (now.getPeers() == 0) return;
         long left = Math.max(now.getBytes(), now.getPeers() * LEAST_REGION_BYTES);
         total = Math.max(total, left);
-        context.progress().report(total - left, total);
+        long copied = RebuildProgress.copiedBytes(store,
+            Stages.await(client.admin().pollStores(POLL_INTERVAL)).values());
+        // A region counts for neither between the end of its transfer and the removal of its old peer.
+        done = Math.clamp(total - left + copied, done, total);
+        context.progress().report(done, total);
         pause();
       }
     }

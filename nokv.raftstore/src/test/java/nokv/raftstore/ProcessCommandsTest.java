@@ -39,6 +39,22 @@ final class ProcessCommandsTest {
     assertFalse(warns(Map.of(1L, withPeer(1, false), 2L, empty), 1));
   }
 
+  @Test
+  void aRebuildCountsTheTransferAndTheRegionsThatStillWait() {
+    var source = withPeer(1, false).toBuilder().setStoreId(1);
+    source.addRegionsBuilder().setApproximateBytes(500).getRegionBuilder().setId(2);
+    var target = StoreStatus.newBuilder().setStoreId(2);
+    target.getSnapshotsBuilder().setReceivedBytes(100).setMillis(1000).addTransfersBuilder()
+        .setRegion(source.getRegions(0).getRegion()).setReceivedBytes(100).setRemainingBytes(300).setDiskBytes(200);
+    var answers = Map.of(1L, source.build(), 2L, target.build());
+    var rows = (List<?>) ProcessCommands.list(() -> answers, () -> List.of(1L, 2L), () -> 2).get("processes");
+    assertNull(((Map<?, ?>) rows.getFirst()).get("rebuild"));
+    assertEquals(Map.of("received_bytes", 100L, "remaining_bytes", 800L, "remaining_millis", 8000L),
+        ((Map<?, ?>) rows.getLast()).get("rebuild"));
+    assertEquals(50, RebuildProgress.copiedBytes(1, answers.values()));
+    assertEquals(0, RebuildProgress.copiedBytes(3, answers.values()));
+  }
+
   private static boolean warns(Map<Long, StoreStatus> answers, int replicas) {
     return ProcessCommands.list(() -> answers, () -> List.of(1L, 2L), () -> replicas).containsKey("warning");
   }

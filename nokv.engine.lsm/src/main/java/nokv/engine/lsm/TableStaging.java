@@ -105,7 +105,8 @@ final class TableStaging implements AutoCloseable {
         work.run();
       } catch (VfsException e) {
         if (e.kind() == VfsException.Cause.NO_SPACE) throw DiskSpace.diskFull(e);
-        if (e.kind() == VfsException.Cause.NO_DESCRIPTORS) throw new BusyException(e.getMessage());
+        if (e.kind() == VfsException.Cause.NO_DESCRIPTORS)
+          throw new BusyException("cannot open a table: " + e.getMessage());
         throw state.fail(e);
       } catch (ReadOnlyException e) {
         throw state.fail(e);
@@ -182,7 +183,8 @@ final class TableStaging implements AutoCloseable {
     @Override
     public CompletionStage<Void> install(Map<Integer, KeyRange> ranges, List<EngineBatch.Entry> records) {
       if (finished == null || !unfinished.contains(this)) {
-        return CompletableFuture.failedFuture(new InvalidArgumentException("install staged versions once, after finish"));
+        return CompletableFuture
+            .failedFuture(new InvalidArgumentException("install staged versions once, after finish"));
       }
       return flush.get().thenCompose(recordSequence -> replace(ranges, records, recordSequence)).thenRun(() -> {
         // The scheduler skips a request whose tables a compaction has dropped, or another ingest has claimed.

@@ -23,6 +23,8 @@ public final class ProgressPrinter implements LongConsumer, Command.Progress, Au
   private final long startNanos = System.nanoTime();
   private long lastPrintedNanos = startNanos;
   private boolean open;
+  /** Of the longest line, which a shorter one has to overwrite. */
+  private int width;
 
   /** @param total approximate number of expected bytes; 0 = unknown */
   public ProgressPrinter(PrintWriter err, String what, long total) {
@@ -54,7 +56,11 @@ public final class ProgressPrinter implements LongConsumer, Command.Progress, Au
         ? " MiB"
         : String.format(Locale.ROOT, " of about %d MiB, %d %%", expected >> 20, Math.min(99, 100 * bytes / expected));
     String line = String.format(Locale.ROOT, "%s: %d%s, %.0f s", what, bytes >> 20, of, (now - startNanos) / 1e9);
-    err.print(terminal ? "\r" + line : line + "\n");
+    if (bytes > 0 && bytes < expected) {
+      line += String.format(Locale.ROOT, ", about %.0f s left", (now - startNanos) / 1e9 * (expected - bytes) / bytes);
+    }
+    width = Math.max(width, line.length());
+    err.print(terminal ? "\r" + line + " ".repeat(width - line.length()) : line + "\n");
     err.flush();
     open = terminal;
   }

@@ -133,6 +133,11 @@ public final class RegionAdmin {
     return stores(StoreStatusRequest.getDefaultInstance());
   }
 
+  /** Like {@link #stores()}, but asks once, briefly, and for neither processes nor all regions. */
+  public CompletionStage<Map<Long, StoreStatus>> pollStores(Duration timeout) {
+    return router.status(StoreStatusRequest.newBuilder().setKey(ByteString.EMPTY).setRoutes(1).build(), timeout);
+  }
+
   private CompletionStage<Map<Long, StoreStatus>> stores(StoreStatusRequest request) {
     return storeStatuses(request, environment.clock().nanos() + STATUS_DEADLINE.toNanos());
   }

@@ -81,7 +81,8 @@ final class SnapshotSender implements AutoCloseable {
   }
 
   /**
-   * The transfer of one snapshot. Chunks are read and closed only by {@link #work}, in at most one I/O task at a time.
+   * The transfer of one snapshot. Chunks are read and closed only by {@link #work}, in at most one task at a time.
+   * That runs on a platform thread, because it would occupy a carrier that the store loop needs.
    */
   private final class Transfer implements ClientResponseObserver<SnapshotChunk, SnapshotAccepted> {
     final String store;
@@ -142,7 +143,7 @@ final class SnapshotSender implements AutoCloseable {
     }
 
     void pump() {
-      if (pendingRuns.getAndIncrement() == 0) transport.environment.io().execute(this::work);
+      if (pendingRuns.getAndIncrement() == 0) transport.environment.syncs().execute(this::work);
     }
 
     private void work() {

@@ -39,7 +39,7 @@ public interface StoreEndpoint {
      */
     CompletionStage<Void> chunk(SnapshotChunk chunk);
 
-    /** The stream broke before the end of the snapshot: discard it. */
+    /** The stream broke before the end of the snapshot. Another stream may resume it. */
     void aborted();
   }
 

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /** Executes the requests of administrators and of the placement service. */
 record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownStores stores, StorageEngine engine,
     String directory, RegionCatalog catalog, RegionSizes sizes, ReplicaMonitor replicas,
-    Executor io) implements RequestHandler {
+    SnapshotReceiver snapshots, Executor io) implements RequestHandler {
   /** Mailbox bytes charged for a request. */
   private static final long REQUEST_COST_BYTES = 256;
   private static final int MAX_ROUTES = 1024;
@@ -227,7 +227,7 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
 
   private StoreStatus.Builder storeStatus() {
     return StoreStatus.newBuilder().setStoreId(peers.storeId).setUnwritable(disk.problem() != null)
-        .setStores(stores.list());
+        .setStores(stores.list()).setSnapshots(snapshots.report());
   }
 
   private CompletionStage<Response> status(StoreStatusRequest asked) {

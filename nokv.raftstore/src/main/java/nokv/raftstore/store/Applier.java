@@ -62,7 +62,8 @@ final class Applier {
    *
    * @param displacedTombstones tombstones of regions that have ended because the snapshot contains their keys
    */
-  record InstallTask(RegionState snapshot, List<RegionState> displacedTombstones) implements ApplierTask {}
+  record InstallTask(StagedSnapshot staged, RegionState snapshot,
+      List<RegionState> displacedTombstones) implements ApplierTask {}
 
   private record BarrierTask(Runnable then) implements ApplierTask {}
 
@@ -238,7 +239,7 @@ final class Applier {
   }
 
   private void install(InstallTask install) {
-    snapshotInstaller.install(install.snapshot, state.region(), install.displacedTombstones)
+    snapshotInstaller.install(install.staged, install.snapshot, state.region(), install.displacedTombstones)
         .whenCompleteAsync((installed, error) -> {
           if (error != null) {
             stopAfterError(install, error);

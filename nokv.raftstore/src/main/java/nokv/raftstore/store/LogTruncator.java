@@ -56,7 +56,8 @@ final class LogTruncator {
     if (logWriter.isAppending() || loop.ticks() < nextTick) return;
     nextTick = loop.ticks() + TICKS_BETWEEN_TRUNCATIONS;
     long extraBytes = extraBytes();
-    boolean overLimit = logs.pinnedBytes() - extraBytes > options.pinnedBytes();
+    boolean overLimit = logs.pinnedBytes() - Math.max(extraBytes, peers.snapshotQueue.heldBytes()) > options
+        .pinnedBytes();
     boolean all = flushed || overLimit;
     var batch = logs.batch();
     if (overLimit) freeOldestSegment(batch);
@@ -79,6 +80,7 @@ final class LogTruncator {
       long durable = durableIndex(peer);
       long index = Math.max(peer.log.truncationIndex(Math.min(durable, replicatedIndex(peer)), keepBytes),
           peer.log.truncationIndex(durable, Math.max(keepBytes, KEEP_FOR_RUNNING * options.keepBytes())));
+      index = peer.snapshots.truncationIndex(index);
       if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
     }
     flushed = false;

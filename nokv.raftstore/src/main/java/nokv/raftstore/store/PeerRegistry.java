@@ -114,7 +114,7 @@ final class PeerRegistry {
         }
         case APPLYING -> {
           removedRegions.startErasing(state.region());
-          snapshotInstaller.install(state, state.region(), List.of())
+          snapshotInstaller.resume(state)
               .whenComplete((installed, error) -> loop.post(() -> resume(state.region(), installed, error)));
         }
       }

@@ -1,8 +1,9 @@
 package nokv.raftstore.store;
 
-import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import nokv.raftstore.net.MessageCodec;
 import nokv.raftstore.proto.Peer;
@@ -10,31 +11,18 @@ import nokv.raftstore.proto.SnapshotHeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.Ready;
 import nokv.raftstore.raft.SnapshotMetadata;
-import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Snapshots that a region's peer sends and receives. Used by the store loop only. */
 final class PeerSnapshots {
-  private static final Logger LOG = LoggerFactory.getLogger(PeerSnapshots.class);
-  /**
-   * Pause after a failed transfer. Without it, a store without space would be sent the beginning of a snapshot several
-   * times a second.
-   */
-  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
-
-  /** A snapshot that is ready to be sent. */
-  private record PreparedSnapshot(SnapshotMetadata snapshot, StoreMessenger.PinnedRegion pinned) {}
-
   private final StoreLoop loop;
   private final PeerRegistry peers;
   private final StoreMessenger messenger;
   private final RegionPeer peer;
-  private @Nullable PreparedSnapshot prepared;
-  private int transfers;
+  /** By the id of the receiving peer. */
+  private final Map<Long, OutgoingSnapshot> outgoing = new HashMap<>();
   /** A staged snapshot, while the node decides on it and while it is being installed. */
-  private @Nullable SnapshotHeader offered;
+  private @Nullable IncomingSnapshot offered;
   private @Nullable CompletableFuture<Void> offerCompletion;
   /**
    * Steps that wait until a snapshot is installed. The first one contains the snapshot; null if none is being
@@ -53,18 +41,12 @@ final class PeerSnapshots {
 
   // Sending
 
-  /** Pins a snapshot of the engine's current state, which may be slightly newer than the index known to the node. */
+  /** Describes the applied state from memory; {@link PinnedRegion} corrects this. Null = it is not this peer's turn. */
   @Nullable
   SnapshotMetadata prepare() {
     if (!peers.snapshotQueue.admit(peer)) return null;
-    var pinned = messenger.pin(peer.region().getId());
-    if (pinned == null) return null;
-    releasePrepared();
-    RegionState state = pinned.state();
-    var snapshot = new SnapshotMetadata(state.appliedIndex(), state.appliedTerm(),
-        RegionState.configuration(state.region()), new byte[0]);
-    prepared = new PreparedSnapshot(snapshot, pinned);
-    return snapshot;
+    return new SnapshotMetadata(peer.appliedIndex(), peer.log.term(peer.appliedIndex()),
+        RegionState.configuration(peer.region()), new byte[0]);
   }
 
   /** Returns true if this leader has to send a snapshot, and will be woken when it may. */
@@ -74,42 +56,27 @@ final class PeerSnapshots {
 
   /** Returns true if a snapshot of this peer is on its way, or waits for its turn. */
   boolean isSending() {
-    return transfers > 0 || isWaitingToSend();
+    return outgoing.values().stream().anyMatch(OutgoingSnapshot::isSending) || isWaitingToSend();
   }
 
-  private void releasePrepared() {
-    if (prepared != null) prepared.pinned.pin().close();
-    prepared = null;
-  }
-
-  @SuppressWarnings("ReferenceEquality")
   void send(@Nullable Peer to, Message.InstallSnapshot install) {
-    PreparedSnapshot taken = prepared;
-    prepared = null;
-    if (taken == null || to == null || taken.snapshot != install.snapshot()) {
-      if (taken != null) taken.pinned.pin().close();
+    if (to == null || install.term() != peer.node.term()) {
       loop.post(() -> report(install.to()));
       return;
     }
-    peers.snapshotQueue.onSending();
-    transfers++;
-    messenger.sendSnapshot(taken.pinned, peer.messageTo(to).setMessage(MessageCodec.encode(install)),
-        error -> onSent(to, error));
+    var snapshot = new OutgoingSnapshot(loop, peers.snapshotQueue, messenger.snapshots, peer, to, install);
+    if (outgoing.put(to.getPeerId(), snapshot) instanceof OutgoingSnapshot earlier) earlier.end();
+    snapshot.start();
   }
 
-  private void onSent(Peer to, @Nullable Throwable error) {
-    peers.snapshotQueue.onSent();
-    transfers--;
-    long id = to.getPeerId();
-    if (error == null) {
-      report(id);
-      return;
-    }
-    if (peers.snapshotQueue.isTimeToLog(to.getStoreId(), loop.ticks())) {
-      LOG.info("cannot send a snapshot of region {} to store {}, will retry: {}", peer.region().getId(),
-          to.getStoreId(), Stages.cause(error).getMessage());
-    }
-    loop.postLater(RETRY_DELAY, () -> report(id));
+  void onEnded(Peer to, OutgoingSnapshot snapshot) {
+    outgoing.remove(to.getPeerId(), snapshot);
+  }
+
+  /** Returns the index up to which the receivers of snapshots allow a truncation, at most {@code limit}. */
+  long truncationIndex(long limit) {
+    for (OutgoingSnapshot snapshot : outgoing.values()) limit = snapshot.truncationIndex(limit);
+    return limit;
   }
 
   private void report(long to) {
@@ -126,11 +93,12 @@ final class PeerSnapshots {
   }
 
   /** Passes a staged snapshot to the node, which decides if it needs it. */
-  void offer(SnapshotHeader header, Message message, CompletableFuture<Void> done) {
-    offered = header;
+  void offer(IncomingSnapshot snapshot, CompletableFuture<Void> done) {
+    SnapshotHeader header = snapshot.header;
+    offered = snapshot;
     offerCompletion = done;
     peer.rememberPeers(header.getRegion());
-    peer.receive(header.getMessage().getFrom(), message);
+    peer.receive(header.getMessage().getFrom(), MessageCodec.decode(header.getMessage().getMessage()));
   }
 
   /** Returns true if a step has to wait for the installation of a snapshot. It is appended to the log afterwards. */
@@ -143,16 +111,17 @@ final class PeerSnapshots {
   }
 
   private void install() {
-    SnapshotHeader header = offered;
-    if (header == null) {
+    IncomingSnapshot snapshot = offered;
+    if (snapshot == null) {
       throw new IllegalStateException("region " + peer.region().getId()
           + " should install a snapshot that is not staged");
     }
+    SnapshotHeader header = snapshot.header;
     dataIdentity = new Object();
     var state = new RegionState(header.getRegion(), peer.peerId, RegionState.Status.NORMAL, header.getIndex(),
         header.getTerm());
     peers.endMergedRegions(header.getRegion(), peer, tombstones -> {
-      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(state, tombstones));
+      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, tombstones));
     });
   }
 
@@ -190,7 +159,6 @@ final class PeerSnapshots {
   }
 
   void close(RegionException reason) {
-    releasePrepared();
     if (offerCompletion != null) loop.fail(offerCompletion, reason);
     offerCompletion = null;
   }

@@ -91,7 +91,7 @@ public final class RaftLogReplay {
       // The snapshot is completely staged; finish its installation.
       else
         if (state.status() == RegionState.Status.APPLYING)
-          opened = opened.thenCompose(before -> snapshotInstaller.install(state, state.region(), List.of()))
+          opened = opened.thenCompose(before -> snapshotInstaller.resume(state))
               .thenAccept(this::add);
     }
     return opened.thenCompose(added -> replayNext()).thenCompose(applied -> engine.flush())

@@ -6,7 +6,6 @@ import java.nio.ByteOrder;
 import java.util.Set;
 import java.util.zip.CRC32C;
 import nokv.api.CorruptException;
-import nokv.api.DiskFullException;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import org.jspecify.annotations.Nullable;
@@ -48,22 +47,10 @@ final class SnapshotFile {
   /** A chunk and the position of the next one. */
   record Chunk(byte[] bytes, long end) {}
 
-  /**
-   * Deletes all staged chunks and starts an empty file.
-   *
-   * @param expected approximate size of all chunks
-   * @throws DiskFullException if there is not enough space for them. Staging a part would take the space from the log
-   * of
-   *     all regions of the store
-   */
-  void create(long expected) {
+  /** Deletes all staged chunks and starts an empty file. */
+  void create() {
     delete();
     vfs.createDirectories(directory);
-    long free = vfs.freeBytes(directory);
-    if (free < expected) {
-      throw new DiskFullException("a snapshot of " + expected + " bytes does not fit on the disk of " + directory
-          + ", which has " + free + " bytes left");
-    }
     try (VfsFile file = vfs.open(path, Vfs.Mode.CREATE)) {
       file.write(0, MemorySegment.ofArray(HEADER));
     }

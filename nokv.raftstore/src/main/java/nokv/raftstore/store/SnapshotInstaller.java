@@ -2,7 +2,10 @@ package nokv.raftstore.store;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
@@ -18,18 +21,23 @@ import nokv.api.KeyRange;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SnapshotEntries;
 import nokv.raftstore.proto.SnapshotEntry;
+import nokv.raftstore.proto.SnapshotHeader;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
-import nokv.spi.Kind;
+import nokv.spi.StagedVersions;
 import nokv.spi.StorageEngine;
 import nokv.spi.txn.Stages;
 
 /*
  * How a snapshot is installed
  *
- * The received chunks are staged in a file while the peer continues unchanged, so a broken stream or a full disk does
- * no harm. When all chunks are durable, the raft node decides if it needs the snapshot. Installation then has these
- * steps:
+ * The received chunks are staged while the peer continues unchanged, so a broken stream or a full disk does no harm.
+ * When all chunks are durable, the raft node decides if it needs the snapshot.
+ *
+ * An engine that supports StagedVersions has written the chunks to its own files. It flushes, and replaces the region's
+ * keys and state in one atomic change. A crash before that change loses only the transfer.
+ *
+ * For other engines the chunks are staged in a file, and installation has these steps:
  * - flush the engine, so that the effects of all earlier entries are durable in tables
  * - write the region's state as APPLYING
  * - erase the old contents of the key range
@@ -39,7 +47,7 @@ import nokv.spi.txn.Stages;
  * After a crash, installation restarts from the beginning if the state is APPLYING. It needs neither memory contents
  * nor the sender, and no reader ever sees a mixture of old and new data.
  *
- * The flush also protects against replay. The effects of entries are not in the engine's log; after a crash, unflushed
+ * In both ways, the flush protects against replay. The effects of entries are not in the engine's log; after a crash, unflushed
  * entries are applied again. Entries of the region from which this one was once split off would then restore this
  * region's initial state and keys.
  */
@@ -51,8 +59,31 @@ record SnapshotInstaller(Environment environment, StorageEngine engine, String d
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   /** Returns the file in which a region's snapshot is staged. */
-  SnapshotFile file(long region) {
+  private SnapshotFile file(long region) {
     return new SnapshotFile(engine.vfs(), directory, region);
+  }
+
+  /**
+   * Begins to stage a snapshot. Fails with {@link DiskFullException} if it does not fit: staging a part would take the
+   * space from the log of all regions of the store.
+   */
+  CompletionStage<StagedSnapshot> stage(SnapshotHeader header) {
+    return Stages.on(environment.syncs(), () -> engine.vfs().freeBytes(directory)).thenComposeAsync(free -> {
+      if (free < header.getBytes()) {
+        throw new DiskFullException("a snapshot of " + header.getBytes() + " bytes does not fit on the disk of "
+            + directory + ", which has " + free + " bytes left");
+      }
+      CompletionStage<StagedVersions> begun = engine.stage();
+      if (begun != null) return begun.thenApply(versions -> new StagedSnapshot.InEngine(versions, environment.io()));
+      SnapshotFile file = file(header.getRegion().getId());
+      file.create();
+      return CompletableFuture.completedFuture(new StagedSnapshot.InFile(file, environment.syncs()));
+    }, environment.syncs());
+  }
+
+  /** Completes an installation from a file after a crash. */
+  CompletionStage<RegionState> resume(RegionState applying) {
+    return installFile(file(applying.region().getId()), applying, RegionState.range(applying.region()), List.of());
   }
 
   /**
@@ -62,10 +93,33 @@ record SnapshotInstaller(Environment environment, StorageEngine engine, String d
    *     peer here contains the rest
    * @param displaced tombstones of regions whose keys the snapshot contains
    */
-  CompletionStage<RegionState> install(RegionState snapshot, Region before, List<RegionState> displaced) {
+  CompletionStage<RegionState> install(StagedSnapshot staged, RegionState snapshot, Region before,
+      List<RegionState> displaced) {
     KeyRange held = RegionState
         .range(RegionTransitions.isInside(before, snapshot.region().getEndKey()) ? before : snapshot.region());
-    SnapshotFile file = file(snapshot.region().getId());
+    return switch (staged) {
+      case StagedSnapshot.InEngine inEngine -> installVersions(inEngine.versions(), snapshot, held, displaced);
+      case StagedSnapshot.InFile inFile -> installFile(inFile.file(), snapshot, held, displaced);
+    };
+  }
+
+  private CompletionStage<RegionState> installVersions(StagedVersions versions, RegionState snapshot, KeyRange held,
+      List<RegionState> displaced) {
+    var ranges = new HashMap<Integer, KeyRange>();
+    for (int family = 0; family <= LAST_FAMILY; family++) {
+      if (family != LOCAL) ranges.put(family, RegionState.rangeInFamily(held, family));
+    }
+    var states = addState(new EngineBatch(), snapshot);
+    displaced.forEach(tombstone -> tombstone.addTo(states));
+    List<EngineBatch.Entry> records = states.entries().stream()
+        .sorted(Comparator.comparing(EngineBatch.Entry::key, Arrays::compareUnsigned)).toList();
+    return retryWhileFull(() -> versions.install(ranges, records)).whenComplete((installed, error) -> {
+      if (error != null) versions.discard();
+    }).thenApply(installed -> snapshot);
+  }
+
+  private CompletionStage<RegionState> installFile(SnapshotFile file, RegionState snapshot, KeyRange held,
+      List<RegionState> displaced) {
     RegionState applying = snapshot.with(RegionState.Status.APPLYING);
     RegionState normal = snapshot.with(RegionState.Status.NORMAL);
     return flush().thenCompose(flushed -> write(() -> {
@@ -132,9 +186,7 @@ record SnapshotInstaller(Environment environment, StorageEngine engine, String d
       @Override
       public EngineBatch.Entry next() {
         if (!hasNext()) throw new NoSuchElementException();
-        SnapshotEntry e = chunk.next();
-        return new EngineBatch.Entry(e.getFamily(), e.getKey().toByteArray(), e.getVersion(), Kind.of(e.getKind()),
-            e.getStartVersion(), e.getExpiryMillis(), e.getValue().toByteArray());
+        return StagedSnapshot.decode(chunk.next());
       }
     };
   }

@@ -18,6 +18,7 @@ final class SnapshotQueue {
   /** By store id. */
   private final Map<Long, Long> nextLogTicks = new HashMap<>();
   private int sending;
+  private long heldBytes;
 
   /** Returns true if a leader may send a snapshot now. Otherwise it is woken in its turn. */
   boolean admit(RegionPeer leader) {
@@ -37,6 +38,15 @@ final class SnapshotQueue {
 
   void onSent() {
     sending--;
+  }
+
+  /** Returns the size of the log that all {@link OutgoingSnapshot}s together may hold. */
+  long heldBytes() {
+    return heldBytes;
+  }
+
+  void onHoldChanged(long addedBytes) {
+    heldBytes += addedBytes;
   }
 
   /** Returns true if a failed transfer should be logged. Those of other regions usually fail for the same reason. */

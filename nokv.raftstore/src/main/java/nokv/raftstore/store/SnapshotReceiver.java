@@ -6,22 +6,31 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import nokv.raftstore.net.MessageCodec;
 import nokv.raftstore.net.StoreEndpoint;
 import nokv.raftstore.proto.SnapshotChunk;
-import nokv.raftstore.proto.SnapshotEntries;
 import nokv.raftstore.proto.SnapshotHeader;
+import nokv.raftstore.proto.SnapshotReport;
+import nokv.raftstore.proto.SnapshotResume;
 import nokv.spi.Environment;
 import org.jspecify.annotations.Nullable;
 
-/** Receives snapshots of other stores: admits those that are needed, stages them, and offers them to their peers. */
+/**
+ * Receives snapshots of other stores: admits those that are needed, stages them, and offers them to their peers. Keeps
+ * the chunks of a broken stream, see {@link OutgoingSnapshot}. Used by the store loop only, except for the streams and
+ * {@link #report}.
+ */
 final class SnapshotReceiver {
   /** Maximum number of snapshots that are received at a time. */
   private static final int MAX_CONCURRENT_SNAPSHOTS = 2;
   /** Further ones wait this long for their turn. A refusal costs the sender a connection and the first chunks. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(5);
+  /** Maximum number that wait to be resumed. They take disk space, but no turn. */
+  private static final int MAX_SUSPENDED_SNAPSHOTS = 4;
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+  /** Snapshots with shorter pauses between them are reported as one rebuild. */
+  private static final long MAX_PAUSE_NANOS = Duration.ofSeconds(15).toNanos();
 
-  private record Admission(SnapshotHeader header, CompletableFuture<Void> done) {}
+  private record Admission(ChunkStream stream, SnapshotHeader header, CompletableFuture<Void> done) {}
 
   private final Environment environment;
   private final StoreLoop loop;
@@ -30,10 +39,13 @@ final class SnapshotReceiver {
   private final DiskHealth disk;
   private final SafePoint safePoint;
   private final SnapshotInstaller snapshotInstaller;
-  /** By region id. Used by the store loop only. */
-  private final Map<Long, SnapshotHeader> admitted = new HashMap<>();
-  /** The network limits their number. Used by the store loop only. */
+  /** By region id. */
+  private final Map<Long, IncomingSnapshot> admitted = new HashMap<>();
+  /** The network limits their number. */
   private final ArrayDeque<Admission> waiting = new ArrayDeque<>();
+  private long firstNanos;
+  private volatile long lastNanos;
+  private volatile SnapshotReport report = SnapshotReport.getDefaultInstance();
 
   SnapshotReceiver(Environment environment, StoreLoop loop, StoreIdentities identities,
       PeerRegistry peers, DiskHealth disk, SafePoint safePoint, SnapshotInstaller snapshotInstaller) {
@@ -46,13 +58,24 @@ final class SnapshotReceiver {
     this.snapshotInstaller = snapshotInstaller;
   }
 
-  /** Admits a snapshot in its turn. Fails if its peer does not need it or already receives one. */
-  private CompletionStage<Void> admit(SnapshotHeader header) {
-    var admission = new Admission(header, new CompletableFuture<>());
-    loop.post(() -> decide(admission));
-    return admission.done;
+  /** Returns the progress of the present snapshots; empty if there have been none lately. */
+  SnapshotReport report() {
+    SnapshotReport last = report;
+    boolean over = last.getTransfersCount() == 0 && environment.clock().nanos() - lastNanos > MAX_PAUSE_NANOS;
+    return over ? SnapshotReport.getDefaultInstance() : last;
   }
 
+  private void publish(long addedBytes) {
+    long before = report().getReceivedBytes();
+    lastNanos = environment.clock().nanos();
+    if (before == 0) firstNanos = lastNanos;
+    var next = SnapshotReport.newBuilder().setReceivedBytes(before + addedBytes)
+        .setMillis((lastNanos - firstNanos) / 1_000_000);
+    admitted.values().forEach(snapshot -> next.addTransfers(snapshot.progress()));
+    report = next.build();
+  }
+
+  /** Admits a snapshot in its turn. Refuses it if its peer does not need it or already receives one. */
   private void decide(Admission admission) {
     SnapshotHeader header = admission.header;
     long region = header.getRegion().getId();
@@ -60,19 +83,39 @@ final class SnapshotReceiver {
     RegionPeer peer = meant ? peers.findRegistered(region) : null;
     if (peer == null && meant && loop.stopReason() == null) peer = peers.createEmpty(header.getMessage());
     String unwritable = disk.problem();
-    if (unwritable != null) {
+    IncomingSnapshot earlier = admitted.get(region);
+    if (admission.stream.broken) {
+      refuse(admission, "has lost the stream");
+    } else if (unwritable != null) {
       refuse(admission, "takes no snapshots while it cannot write: " + unwritable);
-    } else if (admitted.containsKey(region) || !isNeeded(header, peer)) {
+    } else if ((earlier != null && earlier.stream != null) || !isNeeded(header, peer)) {
       refuse(admission, "does not need a snapshot of region " + region + " now");
-    } else if (admitted.size() < MAX_CONCURRENT_SNAPSHOTS) {
-      admitted.put(region, header);
-      loop.complete(admission.done, null);
+    } else if (earlier == null && hasTurn()) {
+      var snapshot = new IncomingSnapshot(header,
+          safePoint.raise(header.getSafePoint()).thenCompose(raised -> snapshotInstaller.stage(header)));
+      admitted.put(region, snapshot);
+      publish(0);
+      admission.stream.attach(snapshot, admission.done);
     } else {
+      // Its sender has given it up, or no longer leads.
+      if (earlier != null) end(earlier);
       waiting.add(admission);
       loop.postLater(MAX_WAIT, () -> {
         if (waiting.remove(admission)) refuse(admission, "is receiving other snapshots");
       });
     }
+  }
+
+  private boolean hasTurn() {
+    return admitted.size() - suspended() < MAX_CONCURRENT_SNAPSHOTS;
+  }
+
+  private long suspended() {
+    return admitted.values().stream().filter(snapshot -> snapshot.stream == null).count();
+  }
+
+  private void admitWaiting() {
+    for (int left = waiting.size(); left > 0 && hasTurn(); left--) decide(waiting.remove());
   }
 
   private void refuse(Admission admission, String why) {
@@ -85,118 +128,113 @@ final class SnapshotReceiver {
   }
 
   /** Offers a completely staged snapshot to its peer. Completes when it is installed durably. */
-  private CompletionStage<Void> offer(SnapshotHeader header) {
+  private CompletionStage<Void> offer(IncomingSnapshot snapshot) {
     var done = new CompletableFuture<Void>();
     loop.post(() -> {
-      RegionPeer peer = peers.findRegistered(header.getRegion().getId());
-      if (peer == null || !isNeeded(header, peer)) {
-        loop.fail(done, RegionErrors.busy("region " + header.getRegion().getId() + " no longer needs the snapshot"));
-        return;
-      }
-      peer.handle(() -> peer.snapshots.offer(header, MessageCodec.decode(header.getMessage().getMessage()), done));
+      RegionPeer peer = peers.findRegistered(snapshot.region());
+      if (peer != null && isNeeded(snapshot.header, peer)) peer.handle(() -> peer.snapshots.offer(snapshot, done));
+      else loop.fail(done, RegionErrors.busy("region " + snapshot.region() + " no longer needs the snapshot"));
     });
-    return done.whenComplete((taken, error) -> release(header));
+    return done.whenComplete((taken, error) -> loop.post(() -> end(snapshot)));
   }
 
-  private void release(SnapshotHeader header) {
-    loop.post(() -> {
-      admitted.remove(header.getRegion().getId(), header);
-      while (admitted.size() < MAX_CONCURRENT_SNAPSHOTS && !waiting.isEmpty()) decide(waiting.remove());
-    });
+  private void suspend(IncomingSnapshot snapshot) {
+    snapshot.stream = null;
+    if (!snapshot.isResumable() || suspended() > MAX_SUSPENDED_SNAPSHOTS) end(snapshot);
+    else awaitResume(snapshot, snapshot.entries(), OutgoingSnapshot.PATIENCE);
+    admitWaiting();
   }
 
-  /** Starts to receive a snapshot. */
+  private void awaitResume(IncomingSnapshot snapshot, long entries, Duration left) {
+    if (snapshot.stream != null || snapshot.entries() != entries || !snapshot.isOpen()) return;
+    if (!left.isPositive() || disk.problem() != null || loop.stopReason() != null) end(snapshot);
+    else loop.postLater(CHECK_INTERVAL, () -> awaitResume(snapshot, entries, left.minus(CHECK_INTERVAL)));
+  }
+
+  /** The next snapshot of the region waits until the chunks are gone: it needs their space, and perhaps their file. */
+  private void end(IncomingSnapshot snapshot) {
+    snapshot.end().whenComplete((discarded, error) -> loop.post(() -> {
+      admitted.remove(snapshot.region(), snapshot);
+      publish(0);
+      admitWaiting();
+    }));
+  }
+
+  /** Starts to receive a stream. */
   StoreEndpoint.SnapshotSink receive() {
-    return new Transfer();
+    return new ChunkStream();
   }
 
-  /** One snapshot being received. Its chunks arrive one at a time and are staged in a file. */
-  private final class Transfer implements StoreEndpoint.SnapshotSink {
-    private @Nullable SnapshotHeader header;
-    private @Nullable SnapshotFile file;
-    private long entries;
-    private volatile boolean ended;
-    /** True once the staged file belongs to the region's peer. */
-    private volatile boolean offered;
-    /** Completes when the last received chunk has been processed. */
-    private volatile CompletionStage<Void> lastChunk = CompletableFuture.completedFuture(null);
+  private final class ChunkStream implements StoreEndpoint.SnapshotSink {
+    private @Nullable IncomingSnapshot attached;
+    private boolean broken;
 
     @Override
     public CompletionStage<Void> chunk(SnapshotChunk chunk) {
-      var current = new CompletableFuture<Void>();
-      lastChunk = current;
-      CompletionStage<Void> taken = switch (chunk.getPartCase()) {
-        case HEADER -> begin(chunk.getHeader());
-        case ENTRIES -> add(chunk.getEntries());
-        case END -> finish(chunk.getEnd().getEntries());
-        case PART_NOT_SET -> CompletableFuture.failedFuture(RegionErrors.busy("unknown kind of snapshot chunk"));
-      };
-      return taken.whenComplete((done, error) -> {
-        current.complete(null);
-        if (error != null) endTransfer();
+      var done = new CompletableFuture<Void>();
+      long bytes = chunk.getSerializedSize();
+      loop.post(() -> onChunk(chunk, bytes, done));
+      return done;
+    }
+
+    private void onChunk(SnapshotChunk chunk, long bytes, CompletableFuture<Void> done) {
+      IncomingSnapshot snapshot = current();
+      if (attached == null && chunk.hasHeader()) {
+        decide(new Admission(this, chunk.getHeader(), done));
+      } else if (attached == null && chunk.hasResume()) {
+        resume(chunk.getResume(), done);
+      } else if (snapshot != null && chunk.hasEntries()) {
+        snapshot.add(chunk.getEntries(), bytes);
+        publish(bytes);
+        answer(snapshot, snapshot.written(), done);
+      } else if (snapshot != null && chunk.hasEnd() && chunk.getEnd().getEntries() == snapshot.entries()) {
+        answer(snapshot, snapshot.finish().thenCompose(durable -> offer(snapshot)), done);
+        publish(0);
+      } else {
+        if (snapshot != null) end(snapshot);
+        loop.fail(done, RegionErrors.busy("a snapshot chunk is missing, out of order or of an unknown kind"));
+      }
+    }
+
+    /** Returns the snapshot to which this stream may add, or null. */
+    private @Nullable IncomingSnapshot current() {
+      return attached != null && attached.isOpen() && equals(attached.stream) ? attached : null;
+    }
+
+    /** Replaces the earlier stream, whose end this store may not have noticed yet. */
+    private void resume(SnapshotResume resume, CompletableFuture<Void> done) {
+      IncomingSnapshot snapshot = admitted.get(resume.getRegionId());
+      if (snapshot != null && snapshot.isResumable() && snapshot.header.getId() == resume.getId()
+          && snapshot.entries() == resume.getEntries()) {
+        attach(snapshot, done);
+      } else {
+        loop.fail(done, RegionErrors.busy("the snapshot of region " + resume.getRegionId()
+            + " cannot be resumed after " + resume.getEntries() + " entries"));
+      }
+    }
+
+    private void attach(IncomingSnapshot snapshot, CompletableFuture<Void> done) {
+      attached = snapshot;
+      snapshot.stream = this;
+      answer(snapshot, snapshot.written(), done);
+    }
+
+    private void answer(IncomingSnapshot snapshot, CompletionStage<?> step, CompletableFuture<Void> done) {
+      step.whenComplete((result, error) -> {
+        if (error == null) {
+          done.complete(null);
+        } else {
+          loop.post(() -> end(snapshot));
+          done.completeExceptionally(error);
+        }
       });
-    }
-
-    private CompletionStage<Void> begin(SnapshotHeader begun) {
-      if (header != null) return unexpectedChunk();
-      SnapshotFile staged = snapshotInstaller.file(begun.getRegion().getId());
-      return admit(begun).thenCompose(needed -> {
-        header = begun;
-        file = staged;
-        return safePoint.raise(begun.getSafePoint());
-      }).thenCompose(raised -> run(() -> staged.create(begun.getBytes())));
-    }
-
-    private CompletionStage<Void> add(SnapshotEntries chunk) {
-      SnapshotFile staged = file;
-      if (staged == null || ended) return unexpectedChunk();
-      entries += chunk.getEntriesCount();
-      long began = environment.clock().nanos();
-      return run(() -> staged.add(chunk.toByteArray()))
-          .thenCompose(added -> yieldDisk(environment.clock().nanos() - began));
-    }
-
-    /** Pauses for as long as the last chunk took, to leave disk and CPU time to other work. */
-    private CompletionStage<Void> yieldDisk(long nanos) {
-      var over = new CompletableFuture<Void>();
-      environment.timer().schedule(Duration.ofNanos(nanos), () -> over.completeAsync(() -> null, environment.io()));
-      return over;
-    }
-
-    private CompletionStage<Void> finish(long expected) {
-      SnapshotHeader begun = header;
-      SnapshotFile staged = file;
-      if (begun == null || staged == null || ended || expected != entries) return unexpectedChunk();
-      return run(staged::sync).thenCompose(durable -> {
-        offered = true;
-        return offer(begun);
-      });
-    }
-
-    private CompletionStage<Void> run(Runnable fileAccess) {
-      return CompletableFuture.runAsync(fileAccess, environment.io());
-    }
-
-    private static CompletionStage<Void> unexpectedChunk() {
-      return CompletableFuture.failedFuture(RegionErrors.busy("a snapshot chunk is missing or out of order"));
     }
 
     @Override
     public void aborted() {
-      endTransfer();
-    }
-
-    /** Ends the transfer. Deletes an incomplete file at once, because the disk may be full. */
-    private void endTransfer() {
-      if (ended) return;
-      ended = true;
-      // Wait for the last chunk: it may be the one that is being admitted, and the next snapshot uses the same file.
-      lastChunk.thenRun(() -> {
-        SnapshotHeader begun = header;
-        SnapshotFile staged = file;
-        if (begun == null || staged == null) return;
-        (offered ? CompletableFuture.<Void>completedFuture(null) : run(staged::delete))
-            .whenComplete((discarded, error) -> release(begun));
+      loop.post(() -> {
+        broken = true;
+        if (current() instanceof IncomingSnapshot snapshot) suspend(snapshot);
       });
     }
   }

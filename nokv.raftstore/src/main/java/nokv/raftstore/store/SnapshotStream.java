@@ -1,106 +1,105 @@
 package nokv.raftstore.store;
 
+import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnsafeByteOperations;
-import nokv.api.ColumnFamily;
-import nokv.api.KeyRange;
+import java.util.Iterator;
 import nokv.raftstore.net.Network;
-import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.SnapshotChunk;
 import nokv.raftstore.proto.SnapshotEnd;
 import nokv.raftstore.proto.SnapshotEntries;
 import nokv.raftstore.proto.SnapshotEntry;
-import nokv.raftstore.proto.SnapshotHeader;
+import nokv.raftstore.proto.SnapshotPosition;
+import nokv.raftstore.proto.SnapshotResume;
 import nokv.spi.EngineCursor;
-import nokv.spi.StorageEngine;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads a region's versions of all replicated families from a pinned view, in chunks of bounded size. This is the
- * sending side of a snapshot.
- */
+/** Reads a pinned region in chunks of bounded size, from its beginning or from where another stream has broken. */
 final class SnapshotStream implements Network.Chunks {
   private static final int CHUNK_BYTES = 256 << 10;
-  private static final int LAST_FAMILY = 255;
+  /** The size is estimated after this many bytes, and again whenever they have doubled. */
+  private static final long FIRST_ESTIMATE_BYTES = 16 << 20;
 
-  private final StorageEngine engine;
-  private final StorageEngine.Pin pin;
-  private final RegionState state;
-  private final KeyRange range;
-  private final RaftMessage message;
-  private final long safePoint;
+  private final PinnedRegion region;
+  private final SnapshotPosition.Builder position;
+  private final Iterator<Integer> families;
   private boolean begun;
   private boolean ended;
-  private boolean closed;
   private int family;
   private @Nullable EngineCursor cursor;
-  private long entries;
+  private long nextEstimateBytes = FIRST_ESTIMATE_BYTES;
 
-  /**
-   * @param state the region's state in the pinned view
-   * @param message the InstallSnapshot message that the snapshot belongs to
-   * @param safePoint the safe point of this store, read after the pin was taken
-   */
-  SnapshotStream(StorageEngine engine, StorageEngine.Pin pin, RegionState state, RaftMessage message, long safePoint) {
-    this.engine = engine;
-    this.pin = pin;
-    this.state = state;
-    this.message = message;
-    this.safePoint = safePoint;
-    range = RegionState.range(state.region());
+  /** @param start without entries = the beginning */
+  SnapshotStream(PinnedRegion region, SnapshotPosition start) {
+    this.region = region;
+    position = start.toBuilder();
+    family = start.getFamily();
+    families = region.familyBytes().tailMap(family, start.getEntries() == 0).keySet().iterator();
+  }
+
+  /** Returns true if this stream or an earlier one has passed a full chunk, so that resuming can save work. */
+  boolean isWorthResuming() {
+    return position.getBytes() >= CHUNK_BYTES;
   }
 
   @Override
   public @Nullable SnapshotChunk next() {
     if (!begun) {
       begun = true;
-      var header = SnapshotHeader.newBuilder().setMessage(message).setRegion(state.region())
-          .setIndex(state.appliedIndex()).setTerm(state.appliedTerm()).setSafePoint(safePoint)
-          .setBytes(engine.approximateBytes(range));
-      return SnapshotChunk.newBuilder().setHeader(header).build();
+      return position.getEntries() == 0 ? SnapshotChunk.newBuilder().setHeader(region.header()).build() : resume();
     }
     if (ended) return null;
     var chunk = SnapshotEntries.newBuilder();
-    for (long bytes = 0; bytes < CHUNK_BYTES && advance(); entries++) {
-      var entry = entry();
-      bytes += entry.getSerializedSize();
-      chunk.addEntries(entry);
+    long limit = position.getBytes() + CHUNK_BYTES;
+    while (position.getBytes() < limit && advance() instanceof EngineCursor at) chunk.addEntries(read(at));
+    if (chunk.getEntriesCount() == 0) {
+      ended = true;
+      return SnapshotChunk.newBuilder().setEnd(SnapshotEnd.newBuilder().setEntries(position.getEntries())).build();
     }
-    if (chunk.getEntriesCount() > 0) return SnapshotChunk.newBuilder().setEntries(chunk).build();
-    ended = true;
-    return SnapshotChunk.newBuilder().setEnd(SnapshotEnd.newBuilder().setEntries(entries)).build();
+    chunk.setEnd(position);
+    if (position.getBytes() >= nextEstimateBytes) {
+      nextEstimateBytes = 2 * position.getBytes();
+      chunk.setTotalBytes(region.estimateBytes(chunk.getEnd()));
+    }
+    return SnapshotChunk.newBuilder().setEntries(chunk).build();
   }
 
-  private boolean advance() {
-    while (family <= LAST_FAMILY) {
-      if (cursor == null && family != ColumnFamily.LOCAL.id()) {
-        cursor = engine.versions(family, RegionState.rangeInFamily(range, family), pin);
-      }
-      if (cursor != null && cursor.next()) return true;
-      closeCursor();
-      family++;
+  private SnapshotChunk resume() {
+    cursor = region.versions(family, position.getKey().toByteArray());
+    for (long skipped = 0; skipped < position.getVersions(); skipped++) {
+      if (!cursor.next()) throw new IllegalStateException("the position is not in the snapshot");
     }
-    return false;
+    return SnapshotChunk.newBuilder().setResume(SnapshotResume.newBuilder().setId(region.header().getId())
+        .setRegionId(region.header().getRegion().getId()).setEntries(position.getEntries())).build();
   }
 
-  private SnapshotEntry entry() {
-    EngineCursor at = cursor;
-    if (at == null) throw new IllegalStateException("the cursor has no entry");
-    return SnapshotEntry.newBuilder().setFamily(family).setKey(UnsafeByteOperations.unsafeWrap(at.key()))
+  /** Returns a cursor at the next version, or null at the end. */
+  private @Nullable EngineCursor advance() {
+    while (cursor == null || !cursor.next()) {
+      close();
+      if (!families.hasNext()) return null;
+      family = families.next();
+      cursor = region.versions(family, null);
+    }
+    return cursor;
+  }
+
+  private SnapshotEntry read(EngineCursor at) {
+    var entry = SnapshotEntry.newBuilder().setFamily(family).setKey(UnsafeByteOperations.unsafeWrap(at.key()))
         .setVersion(at.version()).setKind(at.kind().code())
         .setStartVersion(at.startTimestamp()).setExpiryMillis(at.expiryMillis())
         .setValue(UnsafeByteOperations.unsafeWrap(at.value())).build();
+    boolean sameKey = position.getFamily() == family && position.getKey().equals(entry.getKey());
+    position.setFamily(family).setKey(entry.getKey()).setVersions(sameKey ? position.getVersions() + 1 : 1)
+        .setEntries(position.getEntries() + 1)
+        .setBytes(position.getBytes()
+            + CodedOutputStream.computeMessageSize(SnapshotEntries.ENTRIES_FIELD_NUMBER, entry));
+    return entry;
   }
 
-  private void closeCursor() {
-    if (cursor != null) cursor.close();
-    cursor = null;
-  }
-
+  /** Leaves the region pinned. */
   @Override
   public void close() {
-    if (closed) return;
-    closed = true;
-    closeCursor();
-    pin.close();
+    if (cursor != null) cursor.close();
+    cursor = null;
   }
 }

@@ -84,7 +84,8 @@ public final class Store implements AutoCloseable {
     loop = new StoreLoop(storeId, environment, tasks, ticks, options, this::endRound, this::stopRegions);
     identities = new StoreIdentities(loop, engine, own, known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
-    var messenger = new StoreMessenger(loop, network, identities, engine, safePoint, environment.metrics());
+    var messenger = new StoreMessenger(network, identities,
+        new SnapshotTransport(environment, network, identities, engine, config.directory(), safePoint));
     promise = new LeasePromise(loop, options, engine);
     agreement = new OptionAgreement(options, stores, events);
     liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise, !states.isEmpty());
@@ -114,7 +115,7 @@ public final class Store implements AutoCloseable {
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
     admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,
-        environment.io());
+        snapshots, environment.io());
     metrics = new OwnMetrics(environment.metrics());
     monitor = new RegionMonitor(options, peers, messages, identities, events, metrics);
     metrics.gauge("region.count", peers::regionCount);

@@ -64,7 +64,7 @@ final class HangingLog {
   }
 
   /** Returns a proxy that changes the result of one method and forwards all others. */
-  private static <T> T forward(Class<T> type, T to, String method, java.util.function.UnaryOperator<Object> change) {
+  static <T> T forward(Class<T> type, T to, String method, java.util.function.UnaryOperator<Object> change) {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
         (proxy, called, arguments) -> {
           try {

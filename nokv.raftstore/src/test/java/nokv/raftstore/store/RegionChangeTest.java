@@ -307,6 +307,7 @@ class RegionChangeTest {
     int resumed = 0;
     for (long seed = 60; seed < 66; seed++) {
       var cluster = new SimulatedCluster(seed, 4, Map.of(), "h");
+      cluster.stores.getLast().stagesVersions = false;
       cluster.start();
       StoreTest.load(cluster, 4000, false);
       cluster.healAndAwaitEqualReplicas();

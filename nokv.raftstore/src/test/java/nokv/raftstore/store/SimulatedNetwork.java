@@ -15,6 +15,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
+import java.util.function.UnaryOperator;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.net.MessageCodec;
@@ -55,6 +56,8 @@ final class SimulatedNetwork {
   final Set<Long> withoutIdentities = new HashSet<>();
   /** True = stores read prewrites as releases do that do not know the reads in them. */
   boolean ignoresPrewriteReads;
+  /** Sees each chunk of a snapshot, and returns what arrives. */
+  UnaryOperator<SnapshotChunk> onChunk = UnaryOperator.identity();
   /** Selects further messages that a script drops; null if none. */
   @Nullable
   MessageFilter filter;
@@ -257,7 +260,7 @@ final class SimulatedNetwork {
         done.complete(null);
         return;
       }
-      sink.chunk(chunk).whenComplete((taken, error) -> {
+      sink.chunk(onChunk.apply(chunk)).whenComplete((taken, error) -> {
         if (error == null) {
           stream(from, to, connected, sink, chunks, done);
         } else {

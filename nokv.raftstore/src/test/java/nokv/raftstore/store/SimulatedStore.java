@@ -73,6 +73,8 @@ final class SimulatedStore {
   int diskReads;
   /** Passes for commands whenever they look at the clock, as if they had waited for the disk in between. */
   long commandClockStepNanos;
+  /** False = from its next start on, the engine lacks {@link StorageEngine#stage}. */
+  boolean stagesVersions = true;
   private long stalledUntil;
   private @Nullable Runnable beforeLocalRead;
   private boolean faulty;
@@ -128,7 +130,9 @@ final class SimulatedStore {
     Network own = network.of(id, other -> known.address(other) != null);
     store = Store.open(environment, environment.io(), environment.timer(),
         StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions)), config(),
-        hangingLog.over(engine), known, own);
+        hangingLog
+            .over(stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null)),
+        known, own);
     regions = store.regionAccess();
     regions.listen(listener);
     Executor reads = stallable(life);

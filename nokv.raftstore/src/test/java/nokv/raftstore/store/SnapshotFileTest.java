@@ -32,7 +32,7 @@ final class SnapshotFileTest {
       random.nextBytes(chunk);
       chunks.add(chunk);
     }
-    file.create(0);
+    file.create();
     chunks.forEach(file::add);
     file.sync();
     return chunks;
@@ -57,7 +57,7 @@ final class SnapshotFileTest {
   @Test
   void anotherSnapshotBeginsWithoutChunks() {
     fill();
-    file.create(0);
+    file.create();
     assertEquals(List.of(), read(file));
   }
 

@@ -181,6 +181,14 @@ async function learnAddresses(stores) {
   for (const {id, addr, address} of list.stores) addresses.set(id, addr ?? address);
 }
 
+/** The data of a store, and how far it is with those that it receives. */
+function dataOf(process) {
+  if (!process?.rebuild) return bytes(process?.data_bytes);
+  const {received_bytes: received, remaining_bytes: remaining, remaining_millis: millis} = process.rebuild;
+  const time = millis ? `, about ${duration(millis)} left` : '';
+  return `received ${bytes(received)} of ${bytes(received + remaining)}${time}`;
+}
+
 function processTable(scheduler, processes, done) {
   const known = new Map(processes.map(process => [process.store, process]));
   const changes = changesOf('store', 'region');
@@ -204,7 +212,7 @@ function processTable(scheduler, processes, done) {
       process?.version || '–',
       count(store.peers),
       count(store.leaders),
-      bytes(process?.data_bytes),
+      dataOf(process),
       bytes(process?.disk_free_bytes),
       buttons(changes, {store: store.id}, done)
     ];
