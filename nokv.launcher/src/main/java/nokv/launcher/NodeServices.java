@@ -55,6 +55,7 @@ final class NodeServices {
       guardQuorum(process, node, stopWait);
       process.exitOnFailure(node.failure());
     }
+    if (both && frontends.contains("resp")) process.register(new FollowerWarmUp(node.environment()));
     var listening = new ArrayList<String>();
     if (config.storeId() != null) listening.add("store " + config.storeId());
     if (both || config.storeId() == null && !config.topology().embedded()) {
