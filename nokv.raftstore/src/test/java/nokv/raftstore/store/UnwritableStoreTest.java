@@ -210,7 +210,7 @@ class UnwritableStoreTest {
     RegionPeer leading = leader.store.peers.findActive(1);
     while (leading.log.truncatedIndex() <= last) {
       small.write(leader, leading.region(), small.world.random().nextInt(16));
-      for (int step = 0; step < 10; step++) small.step();
+      small.pass(Duration.ofMillis(1));
     }
     behind.start();
     small.pass(Duration.ofMillis(afterMillis));
