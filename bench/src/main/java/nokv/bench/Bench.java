@@ -8,10 +8,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine;
 
 /**
  * Runs rows on several engines in alternating rounds (A B A B …). Each engine has one process per row. Reports medians
@@ -19,7 +19,8 @@ import picocli.CommandLine;
  */
 @Command(name = "nokv-bench", mixinStandardHelpOptions = true, sortOptions = false,
     subcommands = {ClusterBench.class, RedisBench.class, FirstSecondsBench.class, ChurnBench.class, OpenBench.class,
-        FeedBench.class, CommandGrowthBench.class, BeyondMemoryBench.class, JmhCommand.class, PublishCommand.class},
+        FeedBench.class, CommandGrowthBench.class, BeyondMemoryBench.class, SteadyBench.class, RebuildBench.class,
+        PauseBench.class, JmhCommand.class, PublishCommand.class},
     description = "Compares NoKV with other engines. A miss or a wrong value fails the run.")
 public final class Bench implements Callable<Integer> {
   @Option(

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -28,9 +27,14 @@ final class BeyondMemoryBench implements Callable<Integer> {
   /** Parts in which a row is measured, so that one load of the data shows a spread. */
   private static final int SLICES = 3;
   private static final int TOGETHER = 1000;
-  private static final int MAX_SETTLE_SECONDS = 60;
   /** Visits the keys in a scattered order, each once, unless their number is a multiple of this prime. */
   private static final long STRIDE = 7_368_787;
+
+  @Mixin
+  private final ServerWarmUp jit = new ServerWarmUp(60);
+
+  @Mixin
+  private final Baseline baseline = new Baseline();
 
   @Mixin
   private final ServerBenchOptions options = new ServerBenchOptions();
@@ -64,16 +68,17 @@ final class BeyondMemoryBench implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    return options.run(engines, (work, report) -> {
+    return options.run(baseline.after(engines), (work, report) -> {
+      baseline.addTitle(report);
       for (int round = 0; round < rounds; round++) {
-        for (String engine : engines) {
+        for (String engine : baseline.after(engines)) {
           if (engine.equals("fio")) {
             measureDisk(work, report);
             continue;
           }
           try (var server = new ServerProcesses(work)) {
             start(server, engine, work.resolve("data"));
-            if (!engine.equals("nokv")) report.title(engine, Versions.program(kvrocks));
+            if (!RedisServers.isNoKv(engine)) report.title(engine, Versions.program(kvrocks));
             measure(server, engine, work.resolve("data"), report);
           }
           Bench.delete(work.resolve("data"));
@@ -85,9 +90,10 @@ final class BeyondMemoryBench implements Callable<Integer> {
   }
 
   private void start(ServerProcesses server, String engine, Path data) throws IOException, InterruptedException {
-    boolean own = engine.equals("nokv");
+    boolean own = RedisServers.isNoKv(engine);
+    Path home = baseline.home(engine, options.home);
     var command = own
-        ? new ProcessBuilder(options.home.resolve("bin/nokv-launcher").toAbsolutePath().toString(), "serve",
+        ? new ProcessBuilder(home.resolve("bin/nokv-launcher").toString(), "serve",
             "--workdir", data.toString(), "-Dengine.sync=none", "-Dengine.memory_budget=512MiB",
             "-Dresp.listen_addr=127.0.0.1:" + port, "-Dmetrics.listen_addr=127.0.0.1:0")
         // Its two memtables take the other 128 MiB.
@@ -95,7 +101,7 @@ final class BeyondMemoryBench implements Callable<Integer> {
             "2", "--rocksdb.block_cache_size", cold ? "32" : "384", "--log-dir", "stdout",
             "--pidfile", data + ".pid");
     if (own && cold) command.command().add("-Dengine.block_cache_size=32MiB");
-    command.environment().put("NOKV_OPTS", "-Xmx768m");
+    ServerProcesses.withJvmOption(command, "-Xmx768m");
     try {
       server.start(engine, command);
     } catch (IOException e) {
@@ -110,11 +116,7 @@ final class BeyondMemoryBench implements Callable<Integer> {
     double[] micros = load();
     double rate = keys / Figures.secondsSince(began);
     double cpuMicros = (server.cpuSeconds() - cpu) * 1e6 / keys;
-    // Compactions catch up.
-    for (int second = 0; second < MAX_SETTLE_SECONDS && server.cpuSeconds() - cpu > 0.1; second++) {
-      cpu = server.cpuSeconds();
-      TimeUnit.SECONDS.sleep(1);
-    }
+    server.awaitCompactions();
     if (cold) {
       measureCold(server, engine, data, report);
       return;
@@ -128,8 +130,7 @@ final class BeyondMemoryBench implements Callable<Integer> {
     run("get-pipelined", 2L * requests);
     for (String row : ROWS.subList(1, ROWS.size())) {
       long count = Math.ceilDiv(row.endsWith("pipelined") ? 4L * requests : requests, SLICES);
-      // The first slice warms up.
-      run(row, count);
+      jit.run(engine, server, report, () -> run(row, count));
       for (int slice = 0; slice < SLICES; slice++) {
         cpu = server.cpuSeconds();
         RedisBenchmark result = run(row, count);
@@ -142,13 +143,18 @@ final class BeyondMemoryBench implements Callable<Integer> {
     return "cold-get:" + clients;
   }
 
+  private long coldRequests(int clients) {
+    return Math.ceilDiv(requests, clients == 1 ? 4 * SLICES : SLICES);
+  }
+
   private void measureCold(ServerProcesses server, String engine, Path data, Report report) throws Exception {
     List<String> get = List.of("-r", "" + keys, "-t", "get");
     try (var _ = new PageCacheEvictor(data)) {
-      // Warms up.
-      RedisBenchmark.run(port, CLIENTS, 2L * requests, get);
+      jit.run(engine, server, report, () -> {
+        for (int clients : COLD_CLIENTS) RedisBenchmark.run(port, clients, coldRequests(clients), get);
+      });
       for (int clients : COLD_CLIENTS) {
-        long count = Math.ceilDiv(requests, clients == 1 ? 4 * SLICES : SLICES);
+        long count = coldRequests(clients);
         for (int slice = 0; slice < SLICES; slice++) {
           double cpu = server.cpuSeconds();
           RedisBenchmark result = RedisBenchmark.run(port, clients, count, get);

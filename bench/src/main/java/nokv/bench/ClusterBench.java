@@ -31,16 +31,11 @@ final class ClusterBench implements Callable<Integer> {
   private static final int IDLE_REGIONS = 100;
   /** Time until regions hibernate. */
   private static final int SETTLE_SECONDS = 60;
-  /**
-   * Length of a pause. The JIT compilers count as idle if they take less than a hundredth of it. Code that runs ten
-   * times a second is compiled only minutes after the start.
-   */
+  /** A round of warm-up while idle. Code that runs ten times a second is compiled only minutes after the start. */
   private static final int PAUSE_SECONDS = 20;
   /** Long enough to include periodic work, such as the search for locks in every region. */
   private static final int IDLE_MEASUREMENT_SECONDS = 60;
   private static final int[] WARM_UP_IN_FLIGHT = {64, 512, 64, 1};
-  /** The JIT compilers of all servers count as idle below this CPU time in a warm-up round of eight seconds. */
-  private static final double IDLE_COMPILER_SECONDS = 0.4;
   private static final int PORTS_EACH = 10;
 
   @Option(
@@ -71,9 +66,8 @@ final class ClusterBench implements Callable<Integer> {
           + "${DEFAULT-VALUE})")
   private double warmUp;
 
-  @Option(names = "--settle", defaultValue = "240",
-      description = "most seconds of further warm-up, until the JIT compilers are idle (default: ${DEFAULT-VALUE})")
-  private int settleSeconds;
+  @Mixin
+  private final ServerWarmUp jit = new ServerWarmUp(240);
 
   @Option(names = "--many", defaultValue = "10000", description = "regions of the row many (default: ${DEFAULT-VALUE})")
   private int manyRegions;
@@ -122,7 +116,7 @@ final class ClusterBench implements Callable<Integer> {
 
   private void compare(List<String> compared, List<String> loaded, Path work, Report report) throws Exception {
     if (compared.contains("etcd")) report.title("etcd", Versions.program("etcd"));
-    warmUp(compared, work);
+    warmUp(compared, work, report);
     for (int round = 0; round < rounds; round++) {
       for (String row : loaded)
         for (String engine : round % 2 == 0 ? compared : compared.reversed())
@@ -140,7 +134,7 @@ final class ClusterBench implements Callable<Integer> {
   }
 
   /** Starts the clusters that are not running yet, and warms them up. */
-  private void warmUp(List<String> compared, Path work) throws Exception {
+  private void warmUp(List<String> compared, Path work, Report report) throws Exception {
     var warming = new ArrayList<Callable<Object>>();
     for (String engine : compared) {
       if (loads.containsKey(engine)) continue;
@@ -157,14 +151,13 @@ final class ClusterBench implements Callable<Integer> {
     try (var threads = Executors.newThreadPerTaskExecutor(Thread.ofPlatform().factory())) {
       for (var warmed : threads.invokeAll(warming)) warmed.get();
     }
-    for (String engine : compared) settle(Objects.requireNonNull(loads.get(engine)));
+    for (String engine : compared) settle(engine, Objects.requireNonNull(loads.get(engine)), report);
   }
 
-  private void settle(ClusterLoad load) throws Exception {
-    load.cluster.servers().settle(IDLE_COMPILER_SECONDS, settleSeconds, () -> {
+  private void settle(String engine, ClusterLoad load, Report report) throws Exception {
+    jit.run(engine, load.cluster.servers(), report, () -> {
       for (int inFlight : WARM_UP_IN_FLIGHT)
-        for (boolean puts : new boolean[] {true, false}) load.run(puts, inFlight, 1);
-      return load;
+        for (boolean puts : new boolean[] {true, false}) load.run(puts, inFlight, seconds);
     });
   }
 
@@ -172,11 +165,9 @@ final class ClusterBench implements Callable<Integer> {
     String engine = "nokv-" + IDLE_REGIONS;
     try (var cluster = open(engine, work.resolve(engine))) {
       TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
-      cluster.servers().settle(PAUSE_SECONDS / 100.0, settleSeconds, () -> {
-        TimeUnit.SECONDS.sleep(PAUSE_SECONDS);
-        return cluster;
-      });
+      jit.run(engine, cluster.servers(), report, () -> TimeUnit.SECONDS.sleep(PAUSE_SECONDS));
       double before = cluster.servers().cpuSeconds();
+      double compiled = cluster.servers().compilerSeconds();
       TimeUnit.SECONDS.sleep(IDLE_MEASUREMENT_SECONDS);
       double percent = (cluster.servers().cpuSeconds() - before) * 100 / IDLE_MEASUREMENT_SECONDS;
       report.add(IDLE, engines.getFirst(), Map.of("cpuPercent", percent));
@@ -184,6 +175,9 @@ final class ClusterBench implements Callable<Integer> {
           String.format(
               Locale.ROOT, "%-17s  %d regions, three stores and the timestamp service: %.1f %% of one processor", IDLE,
               IDLE_REGIONS, percent));
+      new Figures(report, engines.getFirst()).add(IDLE, "cpuPercentCompiling",
+          (cluster.servers().compilerSeconds() - compiled) * 100 / IDLE_MEASUREMENT_SECONDS,
+          "% of one processor of that for the JVM's compilers");
     }
   }
 

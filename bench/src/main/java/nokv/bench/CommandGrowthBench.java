@@ -148,7 +148,8 @@ final class CommandGrowthBench implements Callable<Integer> {
     }
   }
 
-  private static void add(RespClient client, String command, int count, IntFunction<String> arguments)
+  /** Sends a command for {@code count} elements, {@value #TOGETHER} at a time. */
+  static void add(RespClient client, String command, int count, IntFunction<String> arguments)
       throws IOException {
     for (int from = 0; from < count; from += TOGETHER) {
       var line = new StringBuilder(command);

@@ -19,9 +19,16 @@ final class EqualStores implements AutoCloseable {
   private final Path home;
   private final Path directory;
   private final int firstPort;
+  private final String heap;
 
   /** @param proxied true = the stores reach each other through proxies, which {@link #links} can delay */
   EqualStores(Path home, Path directory, int firstPort, boolean proxied) throws IOException, InterruptedException {
+    this(home, directory, firstPort, proxied, "-Xmx1g");
+  }
+
+  EqualStores(Path home, Path directory, int firstPort, boolean proxied, String heap)
+      throws IOException, InterruptedException {
+    this.heap = heap;
     this.home = home;
     this.directory = directory;
     this.firstPort = firstPort;
@@ -53,9 +60,12 @@ final class EqualStores implements AutoCloseable {
   void start(int id) throws IOException {
     var store = new ProcessBuilder(home.resolve("bin/nokv-launcher").toAbsolutePath().toString(), "serve", "--config",
         directory.resolve("cluster.conf").toString(), "--store-id", Integer.toString(id), "--workdir",
-        directory.resolve("store-" + id).toString(), "-Dresp.listen_addr=127.0.0.1:" + port(id));
-    store.environment().merge("JAVA_OPTS", "-Xmx1g", (given, added) -> added + " " + given);
-    servers.start("store-" + id, store);
+        data(id).toString(), "-Dresp.listen_addr=127.0.0.1:" + port(id));
+    servers.start("store-" + id, ServerProcesses.withJvmOption(store, heap));
+  }
+
+  Path data(int id) {
+    return directory.resolve("store-" + id);
   }
 
   /** Returns the Redis port of a store. */

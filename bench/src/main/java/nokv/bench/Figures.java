@@ -1,5 +1,6 @@
 package nokv.bench;
 
+import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -25,13 +26,17 @@ record Figures(Report report, String engine) {
    * @throws IllegalStateException if that takes an hour
    */
   static void await(String what, Callable<Boolean> condition) throws Exception {
+    await(what, condition, Duration.ofMillis(500));
+  }
+
+  static void await(String what, Callable<Boolean> condition, Duration shortestInterval) throws Exception {
     long began = System.nanoTime();
     while (!condition.call()) {
       if (secondsSince(began) > TimeUnit.MINUTES.toSeconds(MAX_WAIT_MINUTES)) {
         throw new IllegalStateException("waited " + MAX_WAIT_MINUTES + " minutes for " + what);
       }
       // A scrape costs the servers processor time, so a long wait asks less often.
-      TimeUnit.MILLISECONDS.sleep(Math.clamp((long) (secondsSince(began) * 20), 500, 5000));
+      TimeUnit.MILLISECONDS.sleep(Math.clamp((long) (secondsSince(began) * 20), shortestInterval.toMillis(), 5000));
     }
   }
 }

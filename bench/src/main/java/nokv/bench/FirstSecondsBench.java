@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.HdrHistogram.Histogram;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -62,9 +63,12 @@ final class FirstSecondsBench implements Callable<Integer> {
         run("redis", requests, CLIENT_SECONDS, work);
         for (int round = 0; round < rounds; round++) {
           for (String engine : RedisServers.ENGINES) {
-            long[] counts = run(engine, requests, seconds, work);
+            Histogram[] bySecond = run(engine, requests, seconds, work);
             for (Part part : parts) {
-              long count = Arrays.stream(counts, part.from, part.to).sum();
+              var micros = new Histogram(3);
+              Arrays.stream(bySecond, part.from, part.to).forEach(micros::add);
+              long count = micros.getTotalCount();
+              report.add(row + part.suffix, engine, Report.percentiles(micros));
               report.add(row + part.suffix, engine, Map.of(Report.RATE, (double) count / (part.to - part.from)));
             }
           }
@@ -98,25 +102,27 @@ final class FirstSecondsBench implements Callable<Integer> {
     };
   }
 
-  /** Starts a server and runs requests on it. Returns their number in each second since the server was ready. */
-  private long[] run(String engine, Requests row, int duration, Path work) throws IOException, InterruptedException {
+  /** Starts a server and runs requests on it. Returns their microseconds, by second since the server was ready. */
+  private Histogram[] run(String engine, Requests row, int duration, Path work)
+      throws IOException, InterruptedException {
     Path directory = work.resolve(engine);
     int own = port + RedisServers.ENGINES.indexOf(engine);
-    var counts = new long[duration];
+    var bySecond = Stream.generate(() -> new Histogram(3)).limit(duration).toArray(Histogram[]::new);
     try (var _ = RedisServers.start(engine, "none", runs.home, runs.redis, own, directory)) {
       long start = System.nanoTime();
       try (var client = new RespClient(own)) {
         for (Object[] request : row.preparation) client.send(request);
         client.await();
         for (long second; (second = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start)) < duration;) {
+          long sent = System.nanoTime();
           client.send(row.request);
           client.await();
-          counts[(int) second]++;
+          bySecond[(int) second].recordValue((System.nanoTime() - sent) / 1000);
         }
       }
     } finally {
       Bench.delete(directory);
     }
-    return counts;
+    return bySecond;
   }
 }

@@ -2,12 +2,13 @@ package nokv.bench;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.SplittableRandom;
-import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.stream.Stream;
@@ -23,12 +24,16 @@ import picocli.CommandLine.Option;
     description = "Compares three stores with one node and with redis-server: redis-benchmark with 50 "
         + "clients and 100,000 keys, every write synced. Needs redis-server and redis-benchmark.")
 final class GatewayBench implements Callable<Integer> {
-  private static final List<String> ENGINES = List.of("cluster", "node", "redis");
+  private static final String CLUSTER = "cluster";
   private static final String TWO_GATEWAYS = "two-gateways";
   private static final int CLIENTS = 50;
   /** A multiple of the requests that all clients have in flight, so that exactly the given number is sent. */
   private static final int LEAST_REQUESTS = 800;
-  private static final int NODE_WARM_UP_ROUNDS = 3;
+  private static final int PORTS_EACH = 20;
+  private static final int TWO_GATEWAYS_WARM_UP_ROUNDS = 24;
+  private static final List<Report.Column> CPU_COLUMNS = List.of(
+      new Report.Column("CPU µs per command, all processes", "cpuMicrosPerOp", 1),
+      new Report.Column("JIT compilers in addition, µs", "cpuMicrosPerOp:compilers", 1));
   private static final String JOB = "local id = redis.call('INCR', KEYS[1]) redis.call('HSET', KEYS[2], id % 1000, "
       + "ARGV[1]) redis.call('ZADD', KEYS[3], id, id) return redis.call('ZPOPMIN', KEYS[3])";
 
@@ -58,15 +63,21 @@ final class GatewayBench implements Callable<Integer> {
   @Option(names = "--rounds", defaultValue = "5", description = "rounds of a second (default: ${DEFAULT-VALUE})")
   private int rounds;
 
-  @Option(names = "--warm-up", defaultValue = "8",
-      description = "rounds of all rows before the first measurement (default: ${DEFAULT-VALUE})")
+  @Option(names = "--warm-up", defaultValue = "2",
+      description = "rounds of all rows before those of --settle (default: ${DEFAULT-VALUE})")
   private int warmUp;
+
+  @Mixin
+  private final ServerWarmUp jit = new ServerWarmUp(240);
+
+  @Mixin
+  private final Baseline baseline = new Baseline();
 
   @Mixin
   private final ServerBenchOptions runs = new ServerBenchOptions();
 
   @Option(names = "--port", defaultValue = "21200",
-      description = "the first of twenty ports to use (default: ${DEFAULT-VALUE})")
+      description = "the first of forty ports to use (default: ${DEFAULT-VALUE})")
   private int port;
 
   /** The last rate by port and row. */
@@ -105,30 +116,46 @@ final class GatewayBench implements Callable<Integer> {
   }
 
   private List<String> engines() {
-    return noNode ? List.of("cluster", "redis") : ENGINES;
+    return baseline.after(noNode ? List.of(CLUSTER, "redis") : List.of(CLUSTER, "node", "redis"));
+  }
+
+  /** @param running closes the processes */
+  private record Server(String engine, int port, ServerProcesses processes, AutoCloseable running) {
+    boolean isCluster() {
+      return engine.equals(CLUSTER) || engine.equals(Baseline.ENGINE);
+    }
   }
 
   private void measure(Path work, Report report) throws Exception {
-    Path home = runs.home.toAbsolutePath();
-    try (var _ = noNode
-        ? null
-        : RedisServers.start("nokv", "always", home, runs.redis, port + 1, work.resolve("node"));
-        var _ = RedisServers.start("redis", "always", home, runs.redis, port + 2, work.resolve("redis"))) {
-      if (form == Form.primary) {
-        try (var cluster = new EqualStores(home, work.resolve("cluster"), port + 4, false)) {
-          compare(cluster.primaryPort(), cluster.servers, report);
-          if (gigabytes > 0) RollingRestart.measure(cluster, report);
-        }
-        return;
-      }
-      try (var cluster = new NoKvCluster(home, work.resolve("cluster"), port + 4, 1, false,
-          form == Form.regions ? "raft.region_max_size = 2MiB\n" : "")) {
-        cluster.startGateway(port);
-        if (form == Form.regions) for (String kind : List.of("k", "n", "h")) fill(port, kind, 100_000, 100_000, 600);
-        compare(port, cluster.servers(), report);
-        if (rows.contains(TWO_GATEWAYS)) measureTwoGateways(cluster, report);
-      }
+    baseline.addTitle(report);
+    var servers = new ArrayList<Server>();
+    try {
+      for (String engine : engines()) servers.add(start(engine, work.resolve(engine)));
+      compare(servers, report);
+      AutoCloseable own = servers.getFirst().running;
+      if (own instanceof EqualStores cluster && gigabytes > 0) RollingRestart.measure(cluster, report);
+      if (own instanceof NoKvCluster cluster && rows.contains(TWO_GATEWAYS)) measureTwoGateways(cluster, report);
+    } finally {
+      for (Server server : servers) server.running.close();
     }
+  }
+
+  private Server start(String engine, Path work) throws IOException, InterruptedException {
+    Path home = baseline.home(engine, runs.home);
+    if (engine.equals("node") || engine.equals("redis")) {
+      boolean node = engine.equals("node");
+      int own = port + (node ? 1 : 2);
+      var server = RedisServers.start(node ? "nokv" : engine, "always", home, runs.redis, own, work);
+      return new Server(engine, own, server, server);
+    }
+    int first = engine.equals(CLUSTER) ? port : port + PORTS_EACH;
+    if (form == Form.primary) {
+      var cluster = new EqualStores(home, work, first + 4, false);
+      return new Server(engine, cluster.primaryPort(), cluster.servers, cluster);
+    }
+    var cluster = new NoKvCluster(home, work, first + 4, 1, false,
+        form == Form.regions ? "raft.region_max_size = 2MiB\n" : "", first);
+    return new Server(engine, first, cluster.servers(), cluster);
   }
 
   /** Writes random values whose keys lie among those of one kind, of which there are {@code keys}. */
@@ -144,45 +171,56 @@ final class GatewayBench implements Callable<Integer> {
     }
   }
 
-  private void compare(int cluster, ServerProcesses processes, Report report) throws Exception {
+  private void compare(List<Server> servers, Report report) throws Exception {
     List<String> compared = rows.stream().filter(row -> !row.equals(TWO_GATEWAYS)).toList();
-    fill(cluster, "k", 100_000, gigabytes * 1_000_000L, 1000);
-    for (int round = 0; round < warmUp; round++) {
-      for (String row : compared) {
-        slice(cluster, row, 1.5);
-        if (round >= NODE_WARM_UP_ROUNDS) continue;
-        if (!noNode) slice(port + 1, row, 1);
-        // Redis compiles nothing, but needs its keys, and a rate that gives its first slice the full length.
-        slice(port + 2, row, 0.3);
-      }
-    }
+    for (Server server : servers) prepare(server, compared, report);
     var times = new ProcessorTimes();
     for (String row : compared) {
-      var seconds = new LinkedHashMap<String, Double>();
-      long commands = 0;
       for (int round = 0; round < rounds; round++) {
-        for (String engine : round % 2 == 0 ? engines() : engines().reversed()) {
-          boolean counted = engine.equals(ENGINES.getFirst());
-          if (counted) commands += requests(cluster, row, 1);
-          if (counted) processes.cpuSecondsByName().forEach((name, used) -> seconds.merge(name, -used, Double::sum));
-          RedisBenchmark result = slice(counted ? cluster : port + ENGINES.indexOf(engine), row, 1);
-          if (counted) processes.cpuSecondsByName().forEach((name, used) -> seconds.merge(name, used, Double::sum));
-          report.add(row, engine,
-              Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros", result.p99Micros()));
-        }
+        for (Server server : round % 2 == 0 ? servers : servers.reversed()) measureSlice(server, row, report);
       }
-      var costs = new StringJoiner(", ", " ".repeat(19) + "processor time per command, us: ", "");
-      for (var each : seconds.entrySet()) {
-        double micros = 1e6 * each.getValue() / commands;
-        report.add(row, ENGINES.getFirst(), Map.of("cpuMicrosPerOp:" + each.getKey(), micros));
-        if (row.equals("set") || row.equals("get")) times.add(row, each.getKey(), micros);
-        costs.add(String.format(Locale.ROOT, "%s %.1f", each.getKey(), micros));
+      System.out.println(report.text(row));
+      if (!row.equals("set") && !row.equals("get")) continue;
+      for (String process : servers.getFirst().processes.cpuSecondsByName().keySet()) {
+        times.add(row, process, report.median(row, CLUSTER, "cpuMicrosPerOp:" + process));
       }
-      System.out.println(report.text(row) + System.lineSeparator() + costs);
     }
-    report.titleOfCluster("cluster", processes.regions());
+    for (Server server : servers) {
+      if (server.isCluster()) report.titleOfCluster(server.engine, server.processes.regions());
+    }
     report.append(times.measured());
-    if (form == Form.regions) report.append(times.calculated());
+    if (baseline.isGiven()) report.append(report.table("workload", CPU_COLUMNS));
+    else if (form == Form.regions) report.append(times.calculated());
+  }
+
+  private void prepare(Server server, List<String> compared, Report report) throws Exception {
+    if (server.isCluster()) {
+      if (form == Form.regions) {
+        for (String kind : List.of("k", "n", "h")) fill(server.port, kind, 100_000, 100_000, 600);
+      }
+      fill(server.port, "k", 100_000, gigabytes * 1_000_000L, 1000);
+    }
+    if (compared.isEmpty()) return;
+    // Redis compiles nothing, but needs its keys, and a rate that gives its first slice the full length.
+    ServerWarmUp.Round round = () -> {
+      for (String row : compared) slice(server.port, row, server.engine.equals("redis") ? 0.3 : 1.5);
+    };
+    for (int i = 0; i < warmUp; i++) round.run();
+    jit.run(server.engine, server.processes, report, round);
+  }
+
+  private void measureSlice(Server server, String row, Report report) throws IOException, InterruptedException {
+    long commands = requests(server.port, row, 1);
+    Map<String, Double> before = server.processes.cpuSecondsByName();
+    RedisBenchmark result = slice(server.port, row, 1);
+    var metrics = new HashMap<>(
+        Map.of(Report.RATE, result.rate(), "p50Micros", result.p50Micros(), "p99Micros", result.p99Micros()));
+    server.processes.cpuSecondsByName().forEach((process, seconds) -> {
+      double micros = 1e6 * (seconds - before.getOrDefault(process, 0.0)) / commands;
+      metrics.put("cpuMicrosPerOp:" + process, micros);
+      if (!process.equals("compilers")) metrics.merge("cpuMicrosPerOp", micros, Double::sum);
+    });
+    report.add(row, server.engine, metrics);
   }
 
   private long requests(int server, String row, double seconds) {
@@ -200,7 +238,7 @@ final class GatewayBench implements Callable<Integer> {
     int second = port + 3;
     cluster.startGateway(second);
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
-      for (int round = -3 * warmUp; round < rounds; round++) {
+      for (int round = -TWO_GATEWAYS_WARM_UP_ROUNDS; round < rounds; round++) {
         double alone = slice(round % 2 == 0 ? port : second, "hot-incr", 1).rate();
         long each = (long) alone / 2 + LEAST_REQUESTS;
         var other = threads.submit(() -> RedisBenchmark.run(second, CLIENTS / 2, each, arguments("hot-incr")).rate());

@@ -56,7 +56,7 @@ final class NoKvCluster implements Cluster {
     this(home, directory, firstPort, regions, false, ClusterBench.FIXED_REGIONS, gatewayPort);
   }
 
-  private NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed, String settings,
+  NoKvCluster(Path home, Path directory, int firstPort, int regions, boolean followed, String settings,
       int gatewayPort) throws IOException, InterruptedException {
     this.gatewayPort = gatewayPort;
     servers = new ServerProcesses(directory);
@@ -127,8 +127,7 @@ final class NoKvCluster implements Cluster {
     command.addAll(
         java.util.List.of("--config", config.toString(), "-Dmetrics.listen_addr=127.0.0.1:" + adminPort));
     var builder = new ProcessBuilder(command).directory(file.resolveSibling(".").toFile());
-    builder.environment().merge("JAVA_OPTS", jvm, (own, added) -> added + " " + own);
-    servers.start(name, builder);
+    servers.start(name, ServerProcesses.withJvmOption(builder, jvm));
   }
 
   private static String config(int firstPort, int regions) {

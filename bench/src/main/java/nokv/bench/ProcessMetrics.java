@@ -48,7 +48,8 @@ final class ProcessMetrics {
     return field(Path.of("/proc/self/status"), "VmHWM:") * 1024.0;
   }
 
-  private static long field(Path file, String name) throws IOException {
+  /** Returns a number from a file of {@code /proc}. */
+  static long field(Path file, String name) throws IOException {
     for (String line : Files.readAllLines(file)) {
       if (line.startsWith(name)) return Long.parseLong(line.substring(name.length()).replace("kB", "").trim());
     }

@@ -20,7 +20,7 @@ final class ProcessorTimes {
   }
 
   Table measured() {
-    var table = new Table(new ArrayList<>(List.of("processor µs/command")));
+    var table = new Table(new ArrayList<>(List.of("CPU µs per command, by process")));
     micros.forEach((row, byProcess) -> {
       if (table.rows().isEmpty()) table.header().addAll(byProcess.keySet());
       var cells = new ArrayList<>(List.of(row));
@@ -35,7 +35,8 @@ final class ProcessorTimes {
    * share the work that three did. Gateways can be added, but there is one timestamp service.
    */
   Table calculated() {
-    var table = new Table(List.of("**calculated, not measured**", "3 stores", "9 stores", "27 stores", "each gateway"));
+    var table = new Table(List.of("ops/s and the bottleneck: **calculated, not measured**",
+        "3 stores", "9 stores", "27 stores", "each gateway"));
     micros.forEach((row, byProcess) -> {
       double inStores = byProcess.entrySet().stream().filter(each -> each.getKey().startsWith("store"))
           .mapToDouble(Map.Entry::getValue).sum();

@@ -47,11 +47,15 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
     return ratios.size() < 2 ? String.join("", ratios) : ratios.getFirst() + " to " + ratios.getLast();
   }
 
+  private static String title(Table table, int engine) {
+    return table.header().get(1 + engine).replace(Report.RATE_UNIT, "");
+  }
+
   /** Returns a throughput without its spread, followed by the p99 latency if the table has one. */
   private static String result(Table table, List<String> row, int engine) {
     String rate = row.get(1 + engine).replaceFirst("±.*", "") + "/s";
-    int latencies = table.header().indexOf(Report.P99_COLUMN);
-    return latencies < 0 ? rate : rate + ", p99 " + row.get(latencies).split(" / ")[engine] + " ms";
+    int latencies = table.header().indexOf(title(table, engine) + Report.LATENCY_UNIT);
+    return latencies < 0 ? rate : rate + ", p99 " + row.get(latencies).split(" / ", -1)[1] + " ms";
   }
 
   /** Returns the README's block. */
@@ -66,7 +70,8 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
       for (List<String> row : table.rows()) {
         String words = published.headlines().get(row.getFirst());
         if (words == null) continue;
-        String other = table.header().get(2) + ": " + result(table, row, 1);
+        if (block.contains(ServerWarmUp.NOT_QUIET)) words += " (JVM not fully warm)";
+        String other = title(table, 1) + ": " + result(table, row, 1);
         summary.rows().add(List.of(words, result(table, row, 0), other, row.get(3) + "×", ratioRange(table)));
       }
       namesByOrigin.computeIfAbsent(block.lines().toList().getLast(), _ -> new ArrayList<>())

@@ -5,8 +5,11 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -17,12 +20,13 @@ import picocli.CommandLine.Parameters;
 /** Runs the benchmark of each table in a process of its own, so that none inherits the threads or code of another. */
 @Command(name = "publish", mixinStandardHelpOptions = true, sortOptions = false,
     description = "Measures the tables of docs/internals/benchmarks.md, and writes them there and into README.md. "
-        + "Needs redis-server, redis-benchmark, etcd and kvrocks on the PATH.")
+        + "Needs redis-server, redis-benchmark, etcd, kvrocks and fio on the PATH.")
 final class PublishCommand implements Callable<Integer> {
-  /** A benchmark counts as hung after this multiple of its usual duration. */
+  /** A benchmark counts as hung after this multiple of its planned duration. */
   private static final long TIMEOUT_FACTOR = 4;
 
-  @Parameters(paramLabel = "TABLE", description = "names as in the README; default: all")
+  @Parameters(paramLabel = "TABLE", completionCandidates = Names.class,
+      description = "${COMPLETION-CANDIDATES}; default: all")
   private List<String> names = new ArrayList<>();
 
   @Option(names = "--trial", description = "check the setup: measure at tiny sizes, and write to copies of the pages")
@@ -30,6 +34,22 @@ final class PublishCommand implements Callable<Integer> {
 
   @Option(names = "--home", description = "the distribution to start, built from this commit")
   private @Nullable Path home;
+
+  @Option(names = "--baseline", paramLabel = "DIR",
+      description = "another distribution, for the tables that can compare with an earlier release")
+  private @Nullable Path baseline;
+
+  @Option(names = "--with", paramLabel = "OPTION=VALUE",
+      description = "sets an option of the chosen benchmarks, as in --with runs=1; the page shows it in the command")
+  private Map<String, String> overrides = new LinkedHashMap<>();
+
+  /** The names of the tables, for the help. */
+  static final class Names implements Iterable<String> {
+    @Override
+    public Iterator<String> iterator() {
+      return PublishedTable.ALL.stream().map(PublishedTable::name).iterator();
+    }
+  }
 
   @Override
   public Integer call() throws IOException, InterruptedException {
@@ -59,7 +79,7 @@ final class PublishCommand implements Callable<Integer> {
   }
 
   private String measure(PublishedTable table) throws IOException, InterruptedException {
-    String arguments = table.arguments(trial);
+    String arguments = table.arguments(trial, overrides);
     System.out.println("== " + table.name() + ": " + arguments);
     Path work = Files.createTempDirectory("nokv-bench");
     Path result = work.resolve("tables.md");
@@ -69,12 +89,13 @@ final class PublishCommand implements Callable<Integer> {
     command.addAll(List.of(arguments.split(" ")));
     command.addAll(List.of("--directory", work.toString(), "--markdown", result.toString()));
     if (home != null && table.startsServers()) command.addAll(List.of("--home", home.toString()));
+    if (baseline != null && table.hasBaseline()) {
+      command.addAll(List.of("--baseline", baseline.toString()));
+      arguments += " --baseline DIR";
+    }
     long began = System.nanoTime();
     long limit = TIMEOUT_FACTOR * table.seconds();
-    var builder = new ProcessBuilder(command).inheritIO();
-    // A server would otherwise make its AOT cache during the measurement.
-    builder.environment().put("NOKV_TRAINING", "none");
-    Process process = builder.start();
+    Process process = new ProcessBuilder(command).inheritIO().start();
     try {
       if (!process.waitFor(limit, TimeUnit.SECONDS)) throw new IllegalStateException("no result in " + limit + " s");
       if (process.exitValue() != 0) throw new IllegalStateException("ended with code " + process.exitValue());

@@ -25,7 +25,6 @@ import picocli.CommandLine.Option;
         + "keys. Needs "
         + "Debian's redis-server and redis-tools.")
 final class RedisBench implements Callable<Integer> {
-  private static final List<String> ENGINES = RedisServers.ENGINES;
   private static final String CONNECTIONS = "connections:";
   private static final String PING = "*1\r\n$4\r\nPING\r\n";
   private static final int PRELOAD_PIPELINE = 64;
@@ -37,8 +36,6 @@ final class RedisBench implements Callable<Integer> {
   private static final double MIN_RUN_SECONDS = 0.1;
   private static final double IDLE_CPU_SHARE = 0.2;
   private static final int IDLE_CHECK_MILLIS = 50;
-  /** The JIT compilers count as idle below this share of the time. */
-  private static final double IDLE_COMPILER_SHARE = 0.05;
   private static final int MAX_IDLE_WAIT_MILLIS = 3_000;
 
   @Option(names = "--sync", split = ",", defaultValue = "none,interval,always",
@@ -75,24 +72,27 @@ final class RedisBench implements Callable<Integer> {
   @Option(names = "--value-bytes", defaultValue = "100", description = "length of a value (default: ${DEFAULT-VALUE})")
   private int valueBytes;
 
-  @Option(names = "--settle", defaultValue = "60",
-      description = "most seconds of further warm-up, until the JIT compilers are idle (default: ${DEFAULT-VALUE})")
-  private int settleSeconds;
+  @Mixin
+  private final ServerWarmUp jit = new ServerWarmUp(60);
+
+  @Mixin
+  private final Baseline baseline = new Baseline();
 
   @Mixin
   private final ServerBenchOptions runs = new ServerBenchOptions();
 
   @Option(
       names = "--port", defaultValue = "21100",
-      description = "the first of two ports to use (default: ${DEFAULT-VALUE})")
+      description = "the first of three ports to use (default: ${DEFAULT-VALUE})")
   private int port;
 
   @Override
   public Integer call() throws Exception {
-    return runs.run(ENGINES, (work, report) -> {
+    return runs.run(engines(), (work, report) -> {
+      baseline.addTitle(report);
       for (String row : rows)
         if (row.startsWith(CONNECTIONS))
-          for (String engine : ENGINES) report.add(row, engine, connections(row, engine, work.resolve("connections")));
+          for (String engine : engines()) report.add(row, engine, connections(row, engine, work.resolve("connections")));
       List<String> loaded = rows.stream().filter(row -> !row.startsWith(CONNECTIONS)).toList();
       if (!loaded.isEmpty()) for (String policy : policies) measure(policy, loaded, work.resolve(policy), report);
     });
@@ -108,11 +108,15 @@ final class RedisBench implements Callable<Integer> {
   private void measure(String policy, List<String> loaded, Path work, Report report) throws Exception {
     var servers = new ArrayList<Server>();
     try {
-      for (String engine : ENGINES)
+      for (String engine : engines())
         servers.add(new Server(engine, start(engine, policy, work.resolve(engine)), new ArrayList<>()));
       int depth = Math.clamp(PRELOAD_PIPELINE_BYTES / Math.max(1, valueBytes), 1, PRELOAD_PIPELINE);
-      for (String engine : ENGINES) benchmark(engine, "set:" + depth, keys);
-      for (Server server : servers) settle(server, loaded);
+      for (String engine : engines()) benchmark(engine, "set:" + depth, keys);
+      for (Server server : servers) {
+        jit.run(server.engine, server.processes, report, () -> {
+          for (String row : loaded) warmUp(server.engine, row);
+        });
+      }
       for (Server server : servers)
         for (String row : loaded) server.requests.add((int) (warmUp(server.engine, row) * seconds) + 1);
       awaitIdle(servers);
@@ -129,11 +133,8 @@ final class RedisBench implements Callable<Integer> {
     }
   }
 
-  private void settle(Server server, List<String> loaded) throws Exception {
-    server.processes.settle(IDLE_COMPILER_SHARE * warmUp * loaded.size(), settleSeconds, () -> {
-      for (String row : loaded) warmUp(server.engine, row);
-      return server;
-    });
+  private List<String> engines() {
+    return baseline.after(RedisServers.ENGINES);
   }
 
   /** Runs a row for the warm-up time. Returns the last rate. */
@@ -179,11 +180,11 @@ final class RedisBench implements Callable<Integer> {
   }
 
   private ServerProcesses start(String engine, String policy, Path work) throws IOException, InterruptedException {
-    return RedisServers.start(engine, policy, runs.home, runs.redis, port(engine), work);
+    return RedisServers.start(engine, policy, baseline.home(engine, runs.home), runs.redis, port(engine), work);
   }
 
   private int port(String engine) {
-    return port + ENGINES.indexOf(engine);
+    return port + engines().indexOf(engine);
   }
 
   private RedisBenchmark benchmark(String engine, String row, int requests) throws IOException, InterruptedException {

@@ -35,9 +35,12 @@ final class ReplicasBench implements Callable<Integer> {
   @Option(names = "--rounds", defaultValue = "3", description = "rounds of a second (default: ${DEFAULT-VALUE})")
   private int rounds;
 
-  @Option(names = "--warm-up", defaultValue = "10",
-      description = "rounds of all rows before the first measurement (default: ${DEFAULT-VALUE})")
+  @Option(names = "--warm-up", defaultValue = "1",
+      description = "rounds of all rows before those of --settle (default: ${DEFAULT-VALUE})")
   private int warmUp;
+
+  @Mixin
+  private final ServerWarmUp jit = new ServerWarmUp(180);
 
   @Mixin
   private final ServerBenchOptions runs = new ServerBenchOptions();
@@ -68,6 +71,9 @@ final class ReplicasBench implements Callable<Integer> {
       }
       int primary = cluster.primaryPort();
       for (int round = 0; round < warmUp; round++) for (String row : compared) load(primary, row, CLIENTS, false);
+      jit.run("nokv", cluster.servers, report, () -> {
+        for (String row : compared) load(primary, row, CLIENTS, false);
+      });
       // Redis gets its keys too, or its reads would miss.
       for (String row : compared) load(port, row, CLIENTS, true);
       for (String row : compared) {
@@ -87,15 +93,18 @@ final class ReplicasBench implements Callable<Integer> {
     var compared = new Report(List.of("delayed", "undelayed"));
     try (var cluster = new EqualStores(runs.home, work.resolve("delayed"), port + 3, true)) {
       int primary = cluster.primaryPort();
-      for (int round = -3 * warmUp; round < rounds; round++) {
+      jit.run("The stores of the workload `delay`", cluster.servers, report,
+          () -> load(primary, "set", DELAYED_CLIENTS, false));
+      for (int round = -warmUp; round < rounds; round++) {
         cluster.links.repair();
-        double near = load(primary, "set", DELAYED_CLIENTS, false).getOrDefault(Report.RATE, 0.0);
+        Map<String, Double> near = load(primary, "set", DELAYED_CLIENTS, false);
         cluster.links.delay(Duration.ofMillis(1));
-        double far = load(primary, "set", DELAYED_CLIENTS, false).getOrDefault(Report.RATE, 0.0);
+        Map<String, Double> far = load(primary, "set", DELAYED_CLIENTS, false);
         if (round < 0) continue;
-        report.add(DELAY, "nokv", Map.of(Report.RATE, far, "ofUndelayed", far / near));
-        compared.add(DELAY, "delayed", Map.of(Report.RATE, far));
-        compared.add(DELAY, "undelayed", Map.of(Report.RATE, near));
+        double rate = far.getOrDefault(Report.RATE, 0.0);
+        report.add(DELAY, "nokv", Map.of(Report.RATE, rate, "ofUndelayed", rate / near.getOrDefault(Report.RATE, 0.0)));
+        compared.add(DELAY, "delayed", far);
+        compared.add(DELAY, "undelayed", near);
       }
     }
     report.append(compared.rates());

@@ -11,19 +11,33 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.HdrHistogram.Histogram;
 
 /** Metrics of all rounds, as text, tables, JSON and an HTML page. Compares the first engine with each other one. */
 final class Report {
   static final String RATE = "opsPerSecond";
-  static final String P99_COLUMN = "p99 of each, ms";
+  /** Ends of the headings of an engine's columns. */
+  static final String RATE_UNIT = ", ops/s";
+  static final String LATENCY_UNIT = ", p50 / p99 in ms";
+  private static final String P50 = "p50Micros";
   private static final String P99 = "p99Micros";
 
   /**
-   * Column of the page.
+   * Column of the page or of a table.
    *
    * @param unit divisor for display
+   * @param worst true = shows the greatest value of all rounds, false = their median
    */
-  private record Column(String title, String metric, double unit) {}
+  record Column(String title, String metric, double unit, boolean worst) {
+    Column(String title, String metric, double unit) {
+      this(title, metric, unit, false);
+    }
+
+    /** For stalls and errors, which a median would hide. */
+    static Column ofWorstRun(String title, String metric, double unit) {
+      return new Column(title, metric, unit, true);
+    }
+  }
 
   private static final List<Column> COLUMNS = List.of(new Column("operations / s", RATE, 1),
       new Column("p50, µs", "p50Micros", 1),
@@ -38,9 +52,27 @@ final class Report {
   private final Map<String, Map<String, Map<String, List<Double>>>> metricsByRow = new LinkedHashMap<>();
   private final Map<String, String> titles = new HashMap<>(Map.of("nokv", "NoKV"));
   private final List<Table> appended = new ArrayList<>();
+  /** The least complete warm-up of each engine. */
+  private final Map<String, ServerWarmUp.Outcome> warmUps = new LinkedHashMap<>();
+  private boolean requiresWarmUp;
 
   Report(List<String> engines) {
     this.engines = engines;
+  }
+
+  /** Returns the latency metrics of a round. */
+  static Map<String, Double> percentiles(Histogram micros) {
+    if (micros.getTotalCount() == 0) return Map.of();
+    return Map.of(P50, (double) micros.getValueAtPercentile(50), P99, (double) micros.getValueAtPercentile(99));
+  }
+
+  void warmedUp(String engine, ServerWarmUp.Outcome outcome) {
+    warmUps.merge(engine, outcome, (one, other) -> one.compilerShare() > other.compilerShare() ? one : other);
+  }
+
+  /** Makes the tables say so if no server was warmed up. */
+  void requireWarmUp() {
+    requiresWarmUp = true;
   }
 
   void add(String row, String engine, Map<String, Double> measured) {
@@ -54,8 +86,12 @@ final class Report {
     titles.put(engine, title);
   }
 
+  String titleOf(String engine) {
+    return titles.getOrDefault(engine, engine);
+  }
+
   void titleOfCluster(String engine, long regions) {
-    title(engine, "NoKV, " + regions + (regions == 1 ? " region" : " regions"));
+    title(engine, titles.getOrDefault(engine, "NoKV") + " with " + regions + (regions == 1 ? " region" : " regions"));
   }
 
   /** Adds a table below that of the rates. */
@@ -79,17 +115,43 @@ final class Report {
 
   String markdown() {
     return Stream.concat(Stream.of(rates()), appended.stream()).filter(table -> !table.rows().isEmpty())
-        .map(Table::markdown).collect(Collectors.joining("\n"));
+        .map(Table::markdown).collect(Collectors.joining("\n")) + warmUpNote();
   }
 
-  /** Returns the rates, their ratios and any p99 latencies, for the rows in which a peer has a rate. */
+  private String warmUpNote() {
+    if (warmUps.isEmpty()) return requiresWarmUp ? "\nThis benchmark does not wait for the JIT compilers.\n" : "";
+    var note = new StringBuilder("\n");
+    warmUps.forEach((engine, outcome) -> note.append(titleOf(engine) + ": " + outcome.text() + ".\n"));
+    return note.toString();
+  }
+
+  /** Returns a line for each row and engine that has the metric of the first column. */
+  Table table(String rowTitle, List<Column> columns) {
+    var table = new Table(Stream.concat(Stream.of(rowTitle, "server"), columns.stream().map(Column::title)).toList());
+    for (String row : metricsByRow.keySet()) {
+      for (String engine : engines) {
+        if (values(row, engine, columns.getFirst().metric).isEmpty()) continue;
+        var cells = new ArrayList<>(List.of(row, titleOf(engine)));
+        for (Column column : columns) {
+          double value = column.worst
+              ? values(row, engine, column.metric).stream().max(Double::compare).orElse(Double.NaN)
+              : median(row, engine, column.metric);
+          cells.add(Table.figure(value / column.unit));
+        }
+        table.rows().add(cells);
+      }
+    }
+    return table;
+  }
+
+  /** Returns the rates, their ratios and any latencies, for the rows in which a peer has a rate. */
   Table rates() {
-    var header = new ArrayList<>(List.of("row"));
-    for (String engine : engines) header.add(titles.getOrDefault(engine, engine));
-    for (String peer : peers()) header.add(peers().size() == 1 ? "ratio" : "ratio to " + peer);
-    boolean hasLatencies = metricsByRow.keySet().stream()
-        .anyMatch(row -> !values(row, engines.getFirst(), P99).isEmpty());
-    if (hasLatencies) header.add(P99_COLUMN);
+    var header = new ArrayList<>(List.of("workload"));
+    for (String engine : engines) header.add(titleOf(engine) + RATE_UNIT);
+    for (String peer : peers()) header.add("throughput relative to " + titleOf(peer));
+    List<String> timed = engines.stream()
+        .filter(engine -> metricsByRow.keySet().stream().anyMatch(row -> !values(row, engine, P99).isEmpty())).toList();
+    for (String engine : timed) header.add(titleOf(engine) + LATENCY_UNIT);
     var table = new Table(header);
     for (String row : metricsByRow.keySet()) {
       if (peers().stream().allMatch(peer -> values(row, peer, RATE).isEmpty())) continue;
@@ -97,15 +159,14 @@ final class Report {
       var cells = new ArrayList<>(List.of(row));
       for (String engine : engines) cells.add(rateAndSpread(row, engine));
       for (String peer : peers()) cells.add(Table.ratio(own, median(row, peer, RATE)));
-      if (hasLatencies) cells.add(p99Millis(row));
+      for (String engine : timed) cells.add(latencyMillis(row, engine));
       table.rows().add(cells);
     }
     return table;
   }
 
-  private String p99Millis(String row) {
-    return engines.stream().map(engine -> Table.figure(median(row, engine, P99) / 1000))
-        .collect(Collectors.joining(" / "));
+  private String latencyMillis(String row, String engine) {
+    return Table.figure(median(row, engine, P50) / 1000) + " / " + Table.figure(median(row, engine, P99) / 1000);
   }
 
   /** The spread is the largest deviation of a round from the median. A single round has none. */

@@ -9,10 +9,15 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/** Connection to a Redis server on this machine. Sends requests together, then reads all replies. Not thread-safe. */
+/**
+ * Connection to a Redis server on this machine. Sends requests together, then reads all replies. Not thread-safe, except
+ * that one thread may call {@link #sendNow} while another calls {@link #receive}.
+ */
 final class RespClient implements AutoCloseable {
   private static final int BUFFER_BYTES = 1 << 16;
   private static final byte[] LINE_END = {'\r', '\n'};
@@ -23,8 +28,14 @@ final class RespClient implements AutoCloseable {
   private int unanswered;
 
   RespClient(int port) throws IOException {
+    this(port, Duration.ofMinutes(15));
+  }
+
+  /** @param timeout for each reply */
+  RespClient(int port, Duration timeout) throws IOException {
     socket = new Socket(InetAddress.getLoopbackAddress(), port);
     socket.setTcpNoDelay(true);
+    socket.setSoTimeout((int) timeout.toMillis());
     in = new BufferedInputStream(socket.getInputStream(), BUFFER_BYTES);
     out = new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES);
   }
@@ -35,6 +46,17 @@ final class RespClient implements AutoCloseable {
    * @param words the command and its arguments, as text or {@code byte[]}
    */
   void send(Object... words) throws IOException {
+    write(words);
+    unanswered++;
+  }
+
+  /** Sends a request whose reply {@link #receive} will read. */
+  void sendNow(Object... words) throws IOException {
+    write(words);
+    out.flush();
+  }
+
+  private void write(Object... words) throws IOException {
     header('*', words.length);
     for (Object word : words) {
       byte[] bytes = word instanceof byte[] given ? given : String.valueOf(word).getBytes(StandardCharsets.UTF_8);
@@ -42,7 +64,6 @@ final class RespClient implements AutoCloseable {
       out.write(bytes);
       out.write(LINE_END);
     }
-    unanswered++;
   }
 
   private void header(char type, int number) throws IOException {
@@ -59,31 +80,36 @@ final class RespClient implements AutoCloseable {
     out.flush();
     while (unanswered > 0) {
       unanswered--;
-      skipReply();
+      String error = receive();
+      if (error != null) throw new IllegalStateException("the server answered " + error);
     }
   }
 
   /** Executes a request whose reply is an array of texts without line ends. No other reply may be outstanding. */
   List<String> strings(Object... words) throws IOException {
-    send(words);
-    out.flush();
-    unanswered--;
+    sendNow(words);
+    String header = line();
+    if (!header.matches("\\*\\d+")) throw new IllegalStateException("the server answered " + header);
     var texts = new ArrayList<String>();
-    for (int left = Integer.parseInt(line().substring(1)); left > 0; left--) {
+    for (int left = Integer.parseInt(header.substring(1)); left > 0; left--) {
       line();
       texts.add(line());
     }
     return texts;
   }
 
-  private void skipReply() throws IOException {
+  /** Reads one reply. Returns its error, or null. */
+  @Nullable
+  String receive() throws IOException {
     String line = line();
     char type = line.charAt(0);
-    if (type == '-') throw new IllegalStateException("the server answered " + line);
-    if (type != '$' && type != '*') return;
+    if (type == '-') return line;
+    if (type != '$' && type != '*') return null;
     int count = Integer.parseInt(line.substring(1));
     if (type == '$' && count >= 0) in.skipNBytes(count + (long) LINE_END.length);
-    if (type == '*') for (int i = 0; i < count; i++) skipReply();
+    String error = null;
+    if (type == '*') for (int i = 0; i < count; i++) if (receive() instanceof String inner) error = inner;
+    return error;
   }
 
   private String line() throws IOException {

@@ -47,6 +47,7 @@ final class ServerBenchOptions {
     } finally {
       Bench.delete(work);
     }
+    report.requireWarmUp();
     output.write(report);
     return 0;
   }

@@ -5,10 +5,11 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -21,10 +22,19 @@ final class ServerProcesses implements AutoCloseable {
   private static final int RESIDENT_PAGES = 21;
   private static final double PAGE_BYTES = 4096;
   private static final int TIMEOUT_SECONDS = 120;
+  private static final int MAX_COMPACTION_SECONDS = 60;
+  private static final double IDLE_CPU_SHARE = 0.1;
   private static final Pattern COMPILER = Pattern.compile("^\\d+ \\(C[12] Compiler");
 
   private final Path directory;
   private final Map<String, Process> processes = new LinkedHashMap<>();
+  private final Map<String, ProcessBuilder> commands = new HashMap<>();
+
+  /** A figure of the server with a name. */
+  @FunctionalInterface
+  interface Gauge {
+    long read(String name) throws IOException;
+  }
 
   /**
    * Creates an empty set.
@@ -35,9 +45,28 @@ final class ServerProcesses implements AutoCloseable {
     this.directory = directory;
   }
 
+  /** Adds an option for a server's JVM. Those of the user's {@code JAVA_OPTS} and {@code NOKV_OPTS} override it. */
+  static ProcessBuilder withJvmOption(ProcessBuilder command, String option) {
+    command.environment().merge("JAVA_OPTS", option, (given, added) -> added + " " + given);
+    return command;
+  }
+
   void start(String name, ProcessBuilder command) throws IOException {
     Files.createDirectories(directory);
+    // A server would otherwise make its AOT cache during the measurement.
+    command.environment().put("NOKV_TRAINING", "none");
+    // The JVM would end idle compiler threads, whose time could then no longer be told from the server's.
+    commands.put(name, withJvmOption(command, "-XX:-UseDynamicNumberOfCompilerThreads"));
     processes.put(name, command.redirectErrorStream(true).redirectOutput(log(name).toFile()).start());
+  }
+
+  /** Starts a server that was stopped or killed, with its earlier command. */
+  void startAgain(String name) throws IOException {
+    start(name, Objects.requireNonNull(commands.get(name)));
+  }
+
+  List<String> names() {
+    return List.copyOf(processes.keySet());
   }
 
   /** Ends a server by SIGTERM. */
@@ -49,11 +78,43 @@ final class ServerProcesses implements AutoCloseable {
 
   /** Returns a counter of a NoKV process, by its name for Prometheus. */
   long counter(String name, String counter) throws IOException {
-    var metrics = URI.create(find("admin on (http://[\\d.:]+)", Files.readString(log(name))) + "/metrics");
-    try (var page = metrics.toURL().openStream()) {
+    try (var page = route(name, "/metrics").toURL().openStream()) {
       String text = new String(page.readAllBytes(), StandardCharsets.UTF_8);
       return (long) Double.parseDouble(find("(?m)^" + counter + "(?:\\{.*})? (.*)", text));
     }
+  }
+
+  /** Returns true if a NoKV process serves, and has no warning. */
+  boolean isHealthy(String name) {
+    try (var page = route(name, "/health").toURL().openStream()) {
+      return !new String(page.readAllBytes(), StandardCharsets.UTF_8).contains("\"warning\"");
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private URI route(String name, String path) throws IOException {
+    return URI.create(find("admin on (http://[\\d.:]+)", Files.readString(log(name))) + path);
+  }
+
+  double largest(Gauge gauge) throws IOException {
+    long largest = 0;
+    for (String name : processes.keySet()) largest = Math.max(largest, gauge.read(name));
+    return (double) largest;
+  }
+
+  /** Returns the bytes that a server has written to the block layer, including dirty pages. */
+  long writtenBytes(String name) throws IOException {
+    return ProcessMetrics.field(procFile(name, "io"), "write_bytes:");
+  }
+
+  /** Returns a server's resident memory without mapped files. */
+  long anonymousBytes(String name) throws IOException {
+    return ProcessMetrics.field(procFile(name, "status"), "RssAnon:") << 10;
+  }
+
+  private Path procFile(String name, String file) {
+    return Path.of("/proc", Long.toString(Objects.requireNonNull(processes.get(name)).pid()), file);
   }
 
   /** Returns the number of regions of a cluster of three stores, each of which has all. */
@@ -94,32 +155,33 @@ final class ServerProcesses implements AutoCloseable {
   void await(String name, String word) throws IOException, InterruptedException {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
     while (!Files.readString(log(name)).contains(word)) {
-      for (var server : processes.entrySet())
-        if (!server.getValue().isAlive())
-          throw new IllegalStateException(server.getKey() + " has exited: " + Files.readString(log(server.getKey())));
+      checkRunning();
       if (System.nanoTime() > end)
         throw new IllegalStateException(name + " did not start: " + Files.readString(log(name)));
       TimeUnit.MILLISECONDS.sleep(20);
     }
   }
 
+  /** Throws {@link IllegalStateException} with the log of a server that has exited. */
+  void checkRunning() throws IOException {
+    for (var server : processes.entrySet()) {
+      if (server.getValue().isAlive()) continue;
+      throw new IllegalStateException(server.getKey() + " has exited: " + Files.readString(log(server.getKey())));
+    }
+  }
+
+  /** Waits until the servers are nearly idle after a load, for at most a minute. */
+  void awaitCompactions() throws InterruptedException {
+    for (int second = 0; second < MAX_COMPACTION_SECONDS; second++) {
+      double before = cpuSeconds();
+      TimeUnit.SECONDS.sleep(1);
+      if (cpuSeconds() - before <= IDLE_CPU_SHARE) return;
+    }
+  }
+
   /** Returns the CPU time of all servers. */
   double cpuSeconds() {
     return sumStatFields(USER_TIME, USER_TIME + 1) / TICKS_PER_SECOND;
-  }
-
-  /**
-   * Runs rounds of work until the JIT compilers of all servers take at most {@code restingSeconds} of CPU time in one
-   * round. A JVM gets faster for minutes, and the benchmark measures its final speed.
-   */
-  void settle(double restingSeconds, int mostSeconds, Callable<?> round) throws Exception {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(mostSeconds);
-    double compiled = compilerSeconds();
-    for (double before = -1; compiled - before > restingSeconds
-        && System.nanoTime() < end; compiled = compilerSeconds()) {
-      before = compiled;
-      round.call();
-    }
   }
 
   /** Returns the part of {@link #cpuSeconds} that the JIT compilers have taken. */

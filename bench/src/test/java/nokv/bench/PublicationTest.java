@@ -106,12 +106,36 @@ final class PublicationTest {
   @Test
   void measuredLatenciesReachBothPages() throws Exception {
     Report report = report(3, 1);
-    report.add("set", "nokv", Map.of("p99Micros", 2500.0));
-    report.add("set", "peer", Map.of("p99Micros", 12.0));
+    report.add("set", "nokv", Map.of("p50Micros", 700.0, "p99Micros", 2500.0));
+    report.add("set", "peer", Map.of("p50Micros", 9.0, "p99Micros", 12.0));
     var pages = publication(block("summary"));
     pages.publish(TABLES, "new", _ -> report.markdown());
-    assertTrue(pages.manual().read("a").contains("| 3.00 | 2.5 / 0.012 |"));
+    assertTrue(pages.manual().read("a").contains("| 3.00 | 0.7 / 2.5 | 0.009 / 0.012 |"));
     assertTrue(pages.readme().read("summary").contains("| 3/s, p99 2.5 ms | peer: 1/s, p99 0.012 ms |"));
+  }
+
+  @Test
+  void oneUnfinishedWarmUpShowsOnBothPages() throws Exception {
+    Report report = report(3, 1);
+    for (double share : List.of(0.01, 0.4, 0.02)) report.warmedUp("nokv", new ServerWarmUp.Outcome(60, share));
+    var pages = publication(block("summary"));
+    pages.publish(TABLES, "new", _ -> report.markdown());
+    assertTrue(pages.manual().read("a").contains("NoKV: **still compiling** after 60 s (the JIT compilers used 40 %"));
+    assertTrue(pages.readme().read("summary").contains("not fully warm"));
+  }
+
+  @Test
+  void aMedianDoesNotHideTheErrorsOfOneRun() {
+    Report report = report();
+    for (double value : List.of(0.0, 7.0, 0.0)) report.add("load", "nokv", Map.of("x", value));
+    var columns = List.of(new Report.Column("", "x", 1), Report.Column.ofWorstRun("", "x", 1));
+    assertEquals(List.of(List.of("load", "NoKV", "0", "7")), report.table("phase", columns).rows());
+  }
+
+  @Test
+  void anOverrideReplacesOrAddsItsOption() {
+    var table = new PublishedTable("a", 1, "steady", "--runs 3", "", Map.of());
+    assertEquals("steady --runs 1 --rate 5", table.arguments(false, Map.of("runs", "1", "rate", "5")));
   }
 
   @Test
@@ -134,7 +158,8 @@ final class PublicationTest {
   void theBenchmarksAcceptThePublishedCommands() {
     for (PublishedTable table : PublishedTable.ALL) {
       for (boolean trial : List.of(false, true)) {
-        var parsed = new CommandLine(new Bench()).parseArgs((table.arguments(trial) + " --markdown x").split(" "));
+        String arguments = table.arguments(trial, Map.of()) + (table.hasBaseline() ? " --baseline x" : "");
+        var parsed = new CommandLine(new Bench()).parseArgs((arguments + " --markdown x").split(" "));
         assertEquals(table.startsServers(), parsed.hasSubcommand(), table.name());
       }
     }
