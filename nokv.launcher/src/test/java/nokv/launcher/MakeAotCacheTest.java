@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import nokv.testkit.Await;
 import nokv.testkit.Program;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,7 +25,7 @@ final class MakeAotCacheTest {
   private static final String STAND_IN = """
       #!/bin/sh
       for option in $NOKV_OPTS; do
-        case $option in -XX:AOTCacheOutput=*) echo cache >"${option#*=}" ;; esac
+        case $option in -XX:AOTCache=*) echo cache >"${option#*=}" ;; esac
       done
       mkdir -p "$2"
       """;
@@ -73,6 +74,40 @@ final class MakeAotCacheTest {
     assertTrue(Files.exists(home.resolve("nokv.aot")));
   }
 
+  /** Runs the start script with a stand-in for the JVM, which prints its options and exits at the end of its input. */
+  private static Process startServer(Path home) throws IOException {
+    Path script = Files.copy(Path.of("src/main/dist/bin/nokv-launcher"), home.resolve("bin/start"));
+    Files.writeString(home.resolve("built"), "1\n");
+    Files.writeString(home.resolve("bin/find-jdk.sh"), "JAVA_HOME=$home");
+    Path java = Files.writeString(home.resolve("bin/java"), "#!/bin/sh\necho \"$@\"; read -r line");
+    assertTrue(java.toFile().setExecutable(true));
+    var server = new ProcessBuilder("/bin/sh", script.toString(), "serve");
+    server.environment().keySet().retainAll(List.of("PATH"));
+    return server.start();
+  }
+
+  /** The stand-in hangs in one step of the training. */
+  @Tag("slow")
+  @ParameterizedTest
+  @ValueSource(strings = {"TieredStopAtLevel", "AOTMode=record", "AOTMode=create"})
+  void theTrainingDoesNotOutliveAKilledServer(String step) throws Exception {
+    Path home = distribution("nokv").toRealPath();
+    Files.writeString(home.resolve("bin/nokv-launcher"),
+        STAND_IN + "case $NOKV_OPTS in *" + step + "*) touch hangs; exec sleep 600 ;; esac\n");
+    Process server = startServer(home);
+    List<ProcessHandle> started;
+    try {
+      Await.until("the step", () -> Files.exists(home.resolve("nokv.aot.new/hangs")));
+      started = server.descendants().toList();
+    } finally {
+      server.destroyForcibly();
+    }
+    assertTrue(started.size() >= 2, started.toString());
+    // An orphan that has exited counts as alive until it is reaped, but has no command.
+    Await.until("the end of the training", () -> started.stream().allMatch(each -> each.info().command().isEmpty()));
+    assertEquals(Set.of("bin", "built"), names(home));
+  }
+
   @Test
   void aShortCacheIsUsedUntilTheFirstServerHasReplacedIt() throws Exception {
     Path home = distribution("nokv").toRealPath();
@@ -81,15 +116,14 @@ final class MakeAotCacheTest {
     Program.run(new ProcessBuilder(home + "/bin/make-aot-cache", home + "/nokv.aot", fitting.strip(), "short"))
         .successfulOutput();
     assertEquals(fitting + "short\n", Files.readString(key));
-    Path script = Files.copy(Path.of("src/main/dist/bin/nokv-launcher"), home.resolve("bin/start"));
-    Files.writeString(home.resolve("built"), "1\n");
-    Files.writeString(home.resolve("bin/find-jdk.sh"), "JAVA_HOME=$home");
-    assertTrue(Files.writeString(home.resolve("bin/java"), "#!/bin/sh\necho \"$@\"").toFile().setExecutable(true));
-    var server = new ProcessBuilder("/bin/sh", script.toString(), "serve");
-    server.environment().keySet().retainAll(List.of("PATH"));
-    assertTrue(Program.run(server).successfulOutput().contains("-XX:AOTCache=" + home + "/nokv.aot"));
-    Await.until("the full cache",
-        () -> key.toFile().length() == fitting.length() && !Files.exists(home.resolve("nokv.aot.new")));
+    Process server = startServer(home);
+    try {
+      assertTrue(server.inputReader().readLine().contains("-XX:AOTCache=" + home + "/nokv.aot"));
+      Await.until("the full cache",
+          () -> key.toFile().length() == fitting.length() && !Files.exists(home.resolve("nokv.aot.new")));
+    } finally {
+      server.destroyForcibly();
+    }
     assertEquals(fitting, Files.readString(key));
   }
 

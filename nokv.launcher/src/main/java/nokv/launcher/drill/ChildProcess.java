@@ -28,7 +28,7 @@ final class ChildProcess {
   ChildProcess(String name, Path program, String jvmOptions, List<String> arguments) throws IOException {
     this.name = name;
     var builder = ProcessSupervisor.child(program, jvmOptions, arguments);
-    // Without an AOT cache, the start script would begin to create one, which would outlive the drill.
+    // Without an AOT cache, the start script would begin to create one, which would take CPU time from the drill.
     if (!HAS_AOT_CACHE) builder.environment().put("NOKV_AOT", "");
     // The drill's files select no file system, and no plain store is created beside a key.
     if (builder.environment().getOrDefault("NOKV_PLUGINS_VFS", "").isEmpty()) {
