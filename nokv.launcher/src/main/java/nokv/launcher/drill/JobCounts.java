@@ -30,6 +30,10 @@ record JobCounts(int acknowledged, int done, long lost, int runTwice) {
   }
 
   String summary() {
-    return "Jobs: " + acknowledged + " acknowledged, " + done + " done, " + lost + " lost, " + runTwice + " run twice.";
+    String counts = "Jobs: " + acknowledged + " acknowledged, " + lost + " lost, " + runTwice + " run twice.";
+    long unacknowledged = done - (acknowledged - lost);
+    if (unacknowledged == 0) return counts;
+    return counts + " Another " + unacknowledged + " ran without an acknowledgement, which is expected: a failure can "
+        + "cut off the reply after the commit.";
   }
 }
