@@ -33,7 +33,9 @@ final class PauseBench implements Callable<Integer>, AlternatingRuns.Scenario {
       Column.ofWorstRun("failed large requests", "largeErrors", 1));
 
   /** Names as on the command line. */
-  private enum Work { values, lrem, ltrim, sort, sunionstore, zunionstore, hgetall, hexpire }
+  private enum Work {
+    values, lrem, ltrim, sort, sunionstore, zunionstore, hgetall, hexpire
+  }
 
   @Option(names = "--rows", split = ",", description = "${COMPLETION-CANDIDATES}; default: all")
   private List<Work> rows = List.of(Work.values());

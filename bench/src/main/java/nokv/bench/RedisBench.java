@@ -92,7 +92,8 @@ final class RedisBench implements Callable<Integer> {
       baseline.addTitle(report);
       for (String row : rows)
         if (row.startsWith(CONNECTIONS))
-          for (String engine : engines()) report.add(row, engine, connections(row, engine, work.resolve("connections")));
+          for (String engine : engines())
+            report.add(row, engine, connections(row, engine, work.resolve("connections")));
       List<String> loaded = rows.stream().filter(row -> !row.startsWith(CONNECTIONS)).toList();
       if (!loaded.isEmpty()) for (String policy : policies) measure(policy, loaded, work.resolve(policy), report);
     });

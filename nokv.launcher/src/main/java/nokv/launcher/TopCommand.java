@@ -77,7 +77,7 @@ final class TopCommand extends AbstractNodeCommand {
       Map<String, Object> now = node.stats();
       long end = System.nanoTime();
       var frame = frame(before, now, (end - start) / 1e9);
-      if (repeat) out.print(CLEAR_SCREEN + "NoKV on " + node.address() + "; Ctrl-C ends\n\n");
+      if (repeat) out.print(CLEAR_SCREEN + "NoKV on " + node.address() + "; Ctrl-C exits\n\n");
       if (repeat) ResultPrinter.print(out, frame, false);
       else ResultPrinter.print(spec.commandLine(), new StoreAccess.Used<>(frame, source), json);
       before = now;

@@ -67,7 +67,7 @@ final class ShellControls {
     return 0;
   }
 
-  @Command(name = "exit", aliases = "quit", description = "Ends the shell. An open transaction is rolled back.")
+  @Command(name = "exit", aliases = "quit", description = "Exits the shell. An open transaction is rolled back.")
   int exit() {
     if (session.transaction != null) rollback();
     over = true;
