@@ -84,7 +84,7 @@ final class OutgoingSnapshot {
   }
 
   private void stream(PinnedRegion region, SnapshotPosition from) {
-    var stream = new SnapshotStream(region, from);
+    var stream = transport.open(region, from);
     long began = transport.nanos();
     transport.send(to.getStoreId(), stream).whenComplete((sent, error) -> loop.post(() -> {
       queue.onSent();

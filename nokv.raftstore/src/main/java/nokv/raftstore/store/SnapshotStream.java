@@ -20,6 +20,7 @@ final class SnapshotStream implements Network.Chunks {
   private static final long FIRST_ESTIMATE_BYTES = 16 << 20;
 
   private final PinnedRegion region;
+  private final SnapshotPacer pacer;
   private final SnapshotPosition.Builder position;
   private final Iterator<Integer> families;
   private boolean begun;
@@ -29,7 +30,8 @@ final class SnapshotStream implements Network.Chunks {
   private long nextEstimateBytes = FIRST_ESTIMATE_BYTES;
 
   /** @param start without entries = the beginning */
-  SnapshotStream(PinnedRegion region, SnapshotPosition start) {
+  SnapshotStream(PinnedRegion region, SnapshotPosition start, SnapshotPacer pacer) {
+    this.pacer = pacer;
     this.region = region;
     position = start.toBuilder();
     family = start.getFamily();
@@ -47,7 +49,10 @@ final class SnapshotStream implements Network.Chunks {
       begun = true;
       return position.getEntries() == 0 ? SnapshotChunk.newBuilder().setHeader(region.header()).build() : resume();
     }
-    if (ended) return null;
+    return ended ? null : pacer.pace(this::readChunk);
+  }
+
+  private SnapshotChunk readChunk() {
     var chunk = SnapshotEntries.newBuilder();
     long limit = position.getBytes() + CHUNK_BYTES;
     while (position.getBytes() < limit && advance() instanceof EngineCursor at) chunk.addEntries(read(at));

@@ -4,10 +4,12 @@ import com.codahale.metrics.Counter;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.locks.LockSupport;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.SnapshotHeader;
+import nokv.raftstore.proto.SnapshotPosition;
 import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.raft.Message;
@@ -68,6 +70,11 @@ final class SnapshotTransport {
   /** Closes the pin, and with it the files that were replaced meanwhile. */
   void release(PinnedRegion region) {
     environment.syncs().execute(region.pin()::close);
+  }
+
+  SnapshotStream open(PinnedRegion region, SnapshotPosition from) {
+    return new SnapshotStream(region, from,
+        new SnapshotPacer(environment.clock(), engine::maxVersion, LockSupport::parkNanos));
   }
 
   /** See {@link Network#sendSnapshot}. */
