@@ -78,6 +78,16 @@ public interface ValueStore extends AutoCloseable {
   int thresholdBytes();
 
   /**
+   * Returns the smallest size of values that flushes and compactions may move here, if the engine expects that to save
+   * writes. Preview: this method may change in any release.
+   *
+   * @return bytes; at most {@link #thresholdBytes}, which is the default
+   */
+  default int backgroundThresholdBytes() {
+    return thresholdBytes();
+  }
+
+  /**
    * Appends a value to the write buffer. The value can be read after {@link #write}. Its family and key are stored with
    * it, so that a segment can be read without the tree.
    *

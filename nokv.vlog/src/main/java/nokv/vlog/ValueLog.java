@@ -35,6 +35,7 @@ final class ValueLog implements ValueStore {
   private final String nodeDirectory;
   private final String directory;
   private final int threshold;
+  private final int backgroundThreshold;
   private final double spaceAmplification;
   private final boolean readOnly;
   private final List<ValueLogBucket> buckets;
@@ -57,6 +58,7 @@ final class ValueLog implements ValueStore {
     this.nodeDirectory = nodeDirectory;
     this.directory = nodeDirectory + "/vlog";
     this.threshold = options.thresholdBytes();
+    this.backgroundThreshold = options.backgroundThresholdBytes();
     this.spaceAmplification = options.spaceAmplification();
     this.readOnly = readOnly;
     MetricRegistry metrics = environment.metrics();
@@ -86,6 +88,11 @@ final class ValueLog implements ValueStore {
   @Override
   public int thresholdBytes() {
     return threshold;
+  }
+
+  @Override
+  public int backgroundThresholdBytes() {
+    return backgroundThreshold;
   }
 
   // --- appending ---

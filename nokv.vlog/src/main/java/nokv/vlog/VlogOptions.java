@@ -5,12 +5,16 @@ import nokv.spi.Option;
 import nokv.spi.Options;
 
 /** The options of the {@code vlog} block. */
-record VlogOptions(int thresholdBytes, long segmentBytes, double spaceAmplification) {
+record VlogOptions(int thresholdBytes, int backgroundThresholdBytes, long segmentBytes, double spaceAmplification) {
+  private static final int DEFAULT_THRESHOLD_BYTES = 2048;
+  private static final int DEFAULT_BACKGROUND_THRESHOLD_BYTES = 512;
+
   static final List<Option> DECLARED = List.of(
-      Option.of("threshold", Option.Type.SIZE, "2KiB",
+      Option.of("threshold", Option.Type.SIZE, "",
           "Minimum size of the values that are stored in the value log instead of the tree. Lower: less write "
-              + "amplification. Higher: faster scans, and one sync less per synced write. With the default, records of "
-              + "1 KiB stay in the tree and values of 4 KiB do not. A pointer takes 32 bytes.")
+              + "amplification. Higher: faster scans, and one sync less per synced write. Default: 2KiB; once the "
+              + "store has outgrown its block cache, flushes and compactions also move values from 512 bytes on, "
+              + "unless engine.compression is set. Set 2KiB to keep those in the tree. A pointer takes 32 bytes.")
           .within("32", ""),
       Option.of("segment_size", Option.Type.SIZE, "256MiB",
           "Maximum size of a value log file. The files of a small log are smaller. Garbage collection "
@@ -23,12 +27,14 @@ record VlogOptions(int thresholdBytes, long segmentBytes, double spaceAmplificat
           .within("1.05", "10"));
 
   static VlogOptions of(Options options) {
-    return new VlogOptions((int) Math.min(options.size("threshold"), Integer.MAX_VALUE), options.size("segment_size"),
-        options.number("space_amplification"));
+    boolean fixed = options.has("threshold");
+    int threshold = fixed ? (int) Math.min(options.size("threshold"), Integer.MAX_VALUE) : DEFAULT_THRESHOLD_BYTES;
+    return new VlogOptions(threshold, fixed ? threshold : DEFAULT_BACKGROUND_THRESHOLD_BYTES,
+        options.size("segment_size"), options.number("space_amplification"));
   }
 
   /** Returns the same options with all new values kept in the tree. */
   VlogOptions inline() {
-    return new VlogOptions(Integer.MAX_VALUE, segmentBytes, spaceAmplification);
+    return new VlogOptions(Integer.MAX_VALUE, Integer.MAX_VALUE, segmentBytes, spaceAmplification);
   }
 }

@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
+import nokv.engine.lsm.compaction.CollectionRounds;
 import nokv.engine.lsm.compaction.CompactionPlan;
 import nokv.engine.lsm.compaction.CompactionPlan.CompactionReason;
 import nokv.engine.lsm.compaction.CompactionQueue;
@@ -58,13 +59,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs compactions and value collections. Thread-safe. */
 final class Compactor {
-  /** Approximate size of the segments collected by one job. */
-  private static final long COLLECTION_BYTES = 256L << 20;
-
   private final Environment environment;
   private final EngineOptions options;
   private final VersionSet versions;
-  private final ValueStore values;
+  private final ValueSeparation separation;
+  private final CollectionRounds rounds;
   private final StoreState state;
   private final DiskSpace space;
   private final TableEditor tables;
@@ -91,7 +90,8 @@ final class Compactor {
     this.environment = environment;
     this.options = options;
     this.versions = versions;
-    this.values = values;
+    this.separation = new ValueSeparation(options, values, space);
+    this.rounds = new CollectionRounds(values);
     this.state = state;
     this.space = space;
     this.tables = tables;
@@ -197,14 +197,8 @@ final class Compactor {
 
   /** Empty while writers are throttled: a collection's writes would throttle them further. */
   private Set<SegmentId> segmentsToCollect() {
-    boolean full = space.isShort();
-    if (memtableWriter.isThrottled() && !full) return Set.of();
-    var victims = new HashSet<SegmentId>();
-    // On a full disk one at a time, since each frees the space for the next.
-    for (ValueStore.Segment segment : full ? values.urgentVictims() : values.victims(COLLECTION_BYTES)) {
-      victims.add(new SegmentId(segment.bucket(), segment.segment()));
-    }
-    return victims;
+    if (space.isShort()) return rounds.urgent();
+    return memtableWriter.isThrottled() ? Set.of() : rounds.next(versions.layout(), space.isScarce());
   }
 
   private void move(CompactionPlan job) {
@@ -233,7 +227,7 @@ final class Compactor {
       try (InternalIterator input = inputIterator(superVersion, inputs)) {
         outputs = edit.write(runner, input);
       }
-      edit.sync(!job.relocatedSegments().isEmpty());
+      edit.sync(edit.values.bytes() > 0);
       edit.install(List.of(), inputs, edit.writtenAt(job.outputLevel()), List.of());
       (job.reason() == CompactionReason.VALUE_COLLECTION ? collections : compactions).inc();
       bytesRead.inc(job.inputBytes());
@@ -269,8 +263,7 @@ final class Compactor {
     var target = new CompactionRunner.OutputOptions(tableBytes, inputs.getFirst().table().meta.order(), outOfOrder,
         options.compression(job.outputLevel()),
         job.firstLevel() == 0 ? boundaries.boundaries(superVersion.levels.layout()) : List.of());
-    return edit.runner(survivors, surviving, target,
-        new CompactionRunner.ValueMoves(Integer.MAX_VALUE, job.relocatedSegments()),
+    return edit.runner(survivors, surviving, target, separation.forCompaction(job.relocatedSegments()),
         bytes -> rateLimiter.acquire(bytes, state::isClosed));
   }
 

@@ -4,7 +4,6 @@ import com.codahale.metrics.Counter;
 import com.codahale.metrics.Timer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
@@ -38,7 +37,7 @@ final class Flusher {
   private final Environment environment;
   private final EngineOptions options;
   private final VersionSet versions;
-  private final ValueStore values;
+  private final ValueSeparation separation;
   private final DiskSpace space;
   private final TableEditor tables;
   private final @Nullable LogRecycler log;
@@ -64,7 +63,7 @@ final class Flusher {
     this.environment = environment;
     this.options = options;
     this.versions = versions;
-    this.values = values;
+    this.separation = new ValueSeparation(options, values, space);
     this.space = space;
     this.tables = tables;
     this.log = log;
@@ -128,8 +127,7 @@ final class Flusher {
     boolean outOfOrder = sealed.stream().anyMatch(FlushableMemtable::outOfOrder);
     var target = new CompactionRunner.OutputOptions(Long.MAX_VALUE, sequence, outOfOrder, options.compression(0),
         boundaries.boundaries(versions.layout()));
-    var runner = edit.runner(survivors, deletes, target,
-        new CompactionRunner.ValueMoves(values.thresholdBytes(), Set.of()), bytes -> {});
+    var runner = edit.runner(survivors, deletes, target, separation.forFlush(), bytes -> {});
     var sources = new ArrayList<InternalIterator>();
     for (FlushableMemtable buffer : sealed) sources.add(buffer.iterator());
     try (InternalIterator input = sources.size() == 1 ? sources.getFirst() : new MergingIterator(sources)) {

@@ -54,6 +54,8 @@ final class ShadowedValueTracker {
   /** Consecutive scans without a write after which the store counts as idle. */
   private static final int SCANS_UNTIL_IDLE = 3;
   private static final int MAX_LOOKUPS = 1 << 14;
+  /** One lookup may stand for this part of all values. */
+  private static final int PART_PER_LOOKUP = 4096;
   /** Smaller amounts of garbage are ignored. */
   private static final long MIN_BUSY_BYTES = 16 << 20;
   private static final long MIN_IDLE_BYTES = 1 << 20;
@@ -218,9 +220,22 @@ final class ShadowedValueTracker {
       this.level0From = level0From;
       this.watermarks = watermarks;
       this.deletes = deletes;
-      keysPerLookup = 1 + entries / MAX_LOOKUPS;
+      keysPerLookup = 1 + Math.max(entries / MAX_LOOKUPS, fewestValuesBelow() / PART_PER_LOOKUP);
       hasOlderValues = !sealed.isEmpty()
           || tablesBelow().stream().anyMatch(table -> !table.meta.valueReferences().isEmpty());
+    }
+
+    /** A low estimate, from the longest value that the manifest names. Each lookup may read and cache a block. */
+    private long fewestValuesBelow() {
+      long bytes = 0;
+      long longest = 1;
+      for (TableFile table : tablesBelow()) {
+        for (ValueSegmentReference reference : table.meta.valueReferences()) {
+          bytes += reference.bytes();
+          longest = Math.max(longest, reference.lastLength());
+        }
+      }
+      return bytes / longest;
     }
 
     private List<TableFile> tablesBelow() {

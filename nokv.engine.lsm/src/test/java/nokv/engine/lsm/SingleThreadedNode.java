@@ -28,6 +28,8 @@ import nokv.vlog.VlogProvider;
  */
 public final class SingleThreadedNode implements AutoCloseable {
   static final String DIRECTORY = "db";
+  /** The one option that goes to the value log; empty = its default. */
+  static final String THRESHOLD = "vlog.threshold";
 
   private final Queue<Runnable> io = new ArrayDeque<>();
   private final Queue<Runnable> background = new ArrayDeque<>();
@@ -49,13 +51,16 @@ public final class SingleThreadedNode implements AutoCloseable {
     files = new UseAfterCloseVfs(vfs);
     environment = clock.environment(io::add, background::add, seed);
     var vlog = new VlogProvider();
-    values = vlog.open(environment, Options.parse("vlog", vlog.options(), Map.of("threshold", "200", "segment_size",
-        "64KiB", "space_amplification", "1.2")), files, directory, readOnly);
+    var ofValues = new HashMap<String, Object>(Map.of("segment_size", "64KiB", "space_amplification", "1.2"));
+    Object threshold = options.containsKey(THRESHOLD) ? options.get(THRESHOLD) : "200";
+    if (!"".equals(threshold)) ofValues.put("threshold", threshold);
+    values = vlog.open(environment, Options.parse("vlog", vlog.options(), ofValues), files, directory, readOnly);
     var lsm = new LsmEngineProvider();
     var all = new HashMap<String, Object>(Map.of("memtable_size", "64KiB", "block_cache_size", "1MiB", "level_size",
         "128KiB", "table_size", "32KiB", "wal_segment_size", "64KiB",
         "manifest_size", "4KiB"));
     all.putAll(options);
+    all.remove(THRESHOLD);
     try {
       engine = lsm.open(environment, Options.parse("engine", lsm.options(), all), files, values, directory, readOnly);
     } catch (Throwable e) {

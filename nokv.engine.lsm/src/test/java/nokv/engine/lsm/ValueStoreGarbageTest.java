@@ -162,7 +162,9 @@ class ValueStoreGarbageTest {
     var disk = new ForwardingVfs(MemVfs.plain()) {
       @Override
       public void syncDirectory(String path) {
-        if (full.get()) throw new VfsException(VfsException.Cause.NO_SPACE, path + ": no space", null);
+        if (full.get() && path.endsWith("/sst")) {
+          throw new VfsException(VfsException.Cause.NO_SPACE, path + ": no space", null);
+        }
         super.syncDirectory(path);
       }
     };

@@ -52,9 +52,7 @@ public final class CompactionQueue {
     if (victims.isEmpty()) return null;
     for (int level = LevelLayout.LAST_LEVEL; level >= 0; level--) {
       for (TableMeta table : shape.level(level)) {
-        boolean refers = table.valueReferences().stream()
-            .anyMatch(value -> victims.contains(new SegmentId(value.bucket(), value.segment())));
-        if (refers && claims.isFree(table.span(), level, level))
+        if (CollectionRounds.refers(table, victims) && claims.isFree(table.span(), level, level))
           return new CompactionPlan(List.of(new CompactionPlan.Input(level, table)), level,
               CompactionReason.VALUE_COLLECTION, victims);
       }

@@ -13,11 +13,13 @@ import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.table.Compression;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.IteratorEntry;
+import nokv.engine.lsm.table.KeyRuns;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.ValueHeader;
 import nokv.spi.Kind;
 import nokv.spi.ValuePointer;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,10 +42,25 @@ public final class CompactionRunner {
    * Selects the values that move.
    *
    * @param inlineThreshold minimum length of an inline value that moves to the value store
+   * @param mediumThreshold the same, but not for elements of Redis collections, which are read by scans
    * @param relocatedSegments segments whose values are moved to other segments
    */
-  public record ValueMoves(int inlineThreshold, Set<SegmentId> relocatedSegments) {
+  public record ValueMoves(int inlineThreshold, int mediumThreshold, Set<SegmentId> relocatedSegments) {
     public static final ValueMoves NONE = new ValueMoves(Integer.MAX_VALUE, Set.of());
+
+    public ValueMoves(int inlineThreshold, Set<SegmentId> relocatedSegments) {
+      this(inlineThreshold, Integer.MAX_VALUE, relocatedSegments);
+    }
+
+    private boolean separates(IteratorEntry entry, int valueLength) {
+      if (valueLength >= inlineThreshold) return true;
+      return valueLength >= mediumThreshold && (entry.family() != KeyGroups.FAMILY
+          || KeyRuns.isHead(entry.key(), entry.keyLength(), KeyRuns.prefixEnd(entry.key(), entry.keyLength())));
+    }
+
+    private boolean relocates(ValuePointer pointer) {
+      return relocatedSegments.contains(new SegmentId(pointer.bucket(), pointer.segment()));
+    }
   }
 
   private static final int ENTRIES_BETWEEN_REPORTS = 256;
@@ -54,6 +71,7 @@ public final class CompactionRunner {
   private final OutputOptions outputOptions;
   private final ValueMoves moves;
   private final JobValueWriter values;
+  private final MovingEntries moving;
   private final LongConsumer onProgress;
   private final List<TableFile> outputs = new ArrayList<>();
   private final ValueHeader header = new ValueHeader();
@@ -67,6 +85,7 @@ public final class CompactionRunner {
   private long entriesKept;
   private int boundariesPassed;
   private long finishedBytes;
+  private long separatedBytes;
   private long reportedBytes;
 
   /**
@@ -83,6 +102,7 @@ public final class CompactionRunner {
     this.outputOptions = outputOptions;
     this.moves = moves;
     this.values = values;
+    this.moving = new MovingEntries(values);
     this.onProgress = onProgress;
   }
 
@@ -138,7 +158,7 @@ public final class CompactionRunner {
     // Yields to waiting readers and writers. Without it they wait for the rest of a time slice, which can be
     // milliseconds.
     Thread.yield();
-    long bytes = finishedBytes + (currentTable == null ? 0 : currentTable.bytes());
+    long bytes = finishedBytes + separatedBytes + (currentTable == null ? 0 : currentTable.bytes());
     onProgress.accept(bytes - reportedBytes);
     reportedBytes = bytes;
   }
@@ -172,18 +192,15 @@ public final class CompactionRunner {
     }
     entriesKept++;
     TableBuilder table = currentTable();
-    if (header.isPointer()) {
+    if (header.isPointer() && !moves.relocatedSegments.isEmpty() && moves.relocates(header.pointer())) {
       ValuePointer pointer = header.pointer();
-      if (!moves.relocatedSegments.isEmpty()
-          && moves.relocatedSegments.contains(new SegmentId(pointer.bucket(), pointer.segment()))) {
-        values.dropped.add(pointer);
-        table.addWithPointer(entry, header, values.relocate(entry.family(), userKey, pointer));
-      } else {
-        table.add(entry);
-      }
-    } else if (kind == Kind.PUT && header.valueLength() >= moves.inlineThreshold) {
-      table.addWithPointer(entry, header, values.append(entry.family(), userKey, header.value()));
+      values.dropped.add(pointer);
+      moving.add(table, entry, header, values.relocated(entry.family(), userKey, pointer));
+    } else if (!header.isPointer() && kind == Kind.PUT && moves.separates(entry, header.valueLength())) {
+      separatedBytes += header.valueLength();
+      moving.add(table, entry, header, values.separated(entry.family(), userKey, header.value()));
     } else {
+      moving.drainTo(table);
       table.add(entry);
     }
   }
@@ -202,6 +219,7 @@ public final class CompactionRunner {
     }
     currentTableStart = end;
     if (currentTable == null) return;
+    moving.drainTo(currentTable);
     TableBuilder finished = currentTable;
     currentTable = null;
     outputs.add(finished.finish(outputOptions.order, outputOptions.outOfOrder));

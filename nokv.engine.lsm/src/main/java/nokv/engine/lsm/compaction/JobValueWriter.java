@@ -1,6 +1,8 @@
 package nokv.engine.lsm.compaction;
 
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import nokv.api.DiskFullException;
@@ -15,7 +17,7 @@ import nokv.spi.VfsException;
 /**
  * Appends values to the value store for one flush, compaction or ingest, concurrently with the commit leader. All
  * appends share one lock. The leader holds it from the mark of a group to the group's end, this class from the mark of
- * a value until the value is written, so neither can undo the other's appends. Every segment appended to counts as used
+ * some values until they are written, so neither can undo the other's appends. Every segment appended to counts as used
  * until {@link #close}, which reports garbage: {@link #dropped} if the job has called {@link #markInstalled}, otherwise
  * the appended values.
  */
@@ -25,6 +27,9 @@ public final class JobValueWriter implements AutoCloseable {
   public interface TemperaturePredictor {
     ValueStore.Temperature temperature(int family, byte[] key);
   }
+
+  /** A value that is to be appended. */
+  record Value(int family, byte[] key, byte[] bytes, ValueStore.Temperature temperature) {}
 
   /** Receives the pointers that the job's new tables no longer hold. */
   public final ValueSegmentMeter dropped = new ValueSegmentMeter();
@@ -49,38 +54,33 @@ public final class JobValueWriter implements AutoCloseable {
     this.predictor = predictor;
   }
 
+  /** Prepares a value that was stored inline. */
+  Value separated(int family, byte[] key, byte[] value) {
+    return new Value(family, key, value, predictor.temperature(family, key));
+  }
+
+  /** Reads a value of the value store, to copy it to a cold segment. */
+  Value relocated(int family, byte[] key, ValuePointer value) {
+    return new Value(family, key, values.read(value), ValueStore.Temperature.COLD);
+  }
+
   /**
-   * Appends a value that was stored inline.
+   * Appends values with one write.
    *
    * @throws DiskFullException nothing was appended
    * @throws VfsException of kind NO_DESCRIPTORS: nothing was appended
    */
-  ValuePointer append(int family, byte[] key, byte[] value) {
-    return append(family, key, value, predictor.temperature(family, key));
-  }
-
-  /**
-   * Copies a value of the value store to a cold segment.
-   *
-   * @throws DiskFullException nothing was appended
-   */
-  ValuePointer relocate(int family, byte[] key, ValuePointer value) {
-    return append(family, key, values.read(value), ValueStore.Temperature.COLD);
-  }
-
-  private ValuePointer append(int family, byte[] key, byte[] value, ValueStore.Temperature temperature) {
+  List<ValuePointer> append(List<Value> batch) {
     if (bytes - syncedBytes >= lane.stepBytes()) lane.sync(bytes - syncedBytes, this::sync);
     appendLock.lock();
     try {
       ValueStore.Mark mark = values.mark();
       try {
-        ValuePointer pointer = values.append(family, key, value, temperature);
+        var pointers = new ArrayList<ValuePointer>(batch.size());
+        for (Value value : batch) pointers.add(values.append(value.family, value.key, value.bytes, value.temperature));
         values.write();
-        var segment = new SegmentId(pointer.bucket(), pointer.segment());
-        if (segments.add(segment)) refCounts.add(segment);
-        appended.add(pointer);
-        bytes += pointer.length();
-        return pointer;
+        pointers.forEach(this::count);
+        return pointers;
       } catch (VfsException e) {
         if (e.kind() != VfsException.Cause.NO_SPACE && e.kind() != VfsException.Cause.NO_DESCRIPTORS) throw e;
         values.rewind(mark);
@@ -90,6 +90,13 @@ public final class JobValueWriter implements AutoCloseable {
     } finally {
       appendLock.unlock();
     }
+  }
+
+  private void count(ValuePointer pointer) {
+    var segment = new SegmentId(pointer.bucket(), pointer.segment());
+    if (segments.add(segment)) refCounts.add(segment);
+    appended.add(pointer);
+    bytes += pointer.length();
   }
 
   /** Syncs all appended values, including those of other writers. */

@@ -5,14 +5,12 @@ import nokv.engine.lsm.table.IteratorEntry;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.TableWriter;
 import nokv.engine.lsm.table.ValueHeader;
-import nokv.spi.ValuePointer;
 
 /** A table that is being written. Not thread-safe. */
 public final class TableBuilder {
   private final TableFileManager fileManager;
   private final long number;
   private final TableWriter writer;
-  private final MemorySegment header = MemorySegment.ofArray(new byte[ValueHeader.MAX_BYTES]);
 
   TableBuilder(TableFileManager fileManager, long number, TableWriter writer) {
     this.fileManager = fileManager;
@@ -24,11 +22,9 @@ public final class TableBuilder {
     writer.add(entry);
   }
 
-  /** Adds an entry whose value has moved to {@code pointer}. */
-  public void addWithPointer(IteratorEntry entry, ValueHeader oldHeader, ValuePointer pointer) {
-    int length = (int) ValueHeader.writePointer(header, 0, entry.version(), oldHeader.kind(),
-        oldHeader.startTimestamp(), oldHeader.expiryMillis(), pointer);
-    writer.add(entry.key(), entry.keyLength(), header, 0, length);
+  /** @param value begins with {@code length} bytes of a {@link ValueHeader} and its value or pointer */
+  public void add(byte[] internalKey, MemorySegment value, int length) {
+    writer.add(internalKey, internalKey.length, value, 0, length);
   }
 
   public void add(RangeTombstone delete) {

@@ -52,7 +52,9 @@ public final class PointReader {
     }
     ValueHeader header = found.header();
     byte[] value = readValue(header);
-    if (!header.isPointer()) rows.put(family, key, found.foundVersion(), header.expiryMillis(), value, cacheable);
+    if (!header.isPointer() || values.isMedium(value)) {
+      rows.put(family, key, found.foundVersion(), header.expiryMillis(), value, cacheable);
+    }
     return new Entry(key, value, found.foundVersion(), header.expiryMillis());
   }
 

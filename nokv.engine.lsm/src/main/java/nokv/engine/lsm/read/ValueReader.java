@@ -33,6 +33,11 @@ public final class ValueReader {
     this.memory = memory;
   }
 
+  /** Returns true if a commit keeps such a value inline, so that only a job can have moved it to the value store. */
+  boolean isMedium(byte[] value) {
+    return value.length < values.thresholdBytes();
+  }
+
   /** Returns a value, which the caller owns. */
   byte[] read(ValuePointer pointer) {
     return read(pointer, true);
