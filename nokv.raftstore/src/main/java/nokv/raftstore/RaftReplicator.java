@@ -40,6 +40,7 @@ import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.store.PrimaryTracker;
+import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.Store;
 import nokv.raftstore.store.StoreListRecord;
 import nokv.raftstore.store.StoreOptions;
@@ -57,6 +58,7 @@ import nokv.spi.Replicator;
 import nokv.spi.Security;
 import nokv.spi.StorageEngine;
 import nokv.spi.Topology;
+import nokv.spi.commit.WriteThrottle;
 import nokv.spi.txn.Primary;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -145,9 +147,12 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
               store.safePoint(), store.feedHistory(), opened, regions, store.catalog(), store::isUnwritable,
               commands.loadStats(), !options.together()));
       store.start();
-      var endpoint = store.endpoint(
-          request -> PlacementService.isFor(request) ? placement.handle(request) : commands.handle(request));
-      closeLater(parts, new GrpcServer(transport, listenAddr(config, own), endpoint));
+      RequestHandler handler = request -> PlacementService.isFor(request)
+          ? placement.handle(request)
+          : commands.handle(request);
+      var endpoint = store.endpoint(handler);
+      var throttled = new ThrottledHandler(handler, throttle(opened), environment.timer(), settings.commandBytes);
+      closeLater(parts, new GrpcServer(transport, listenAddr(config, own), store.endpoint(throttled)));
       awaitAdmission(store, own);
       var local = closeLater(parts, new LocalNetwork(network, own, endpoint, environment));
       var router = router(environment, settings, config, local, stores);
@@ -162,6 +167,11 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       close(parts);
       throw e;
     }
+  }
+
+  private static WriteThrottle throttle(@Nullable StorageEngine engine) {
+    // Not the engine itself, which a store's unwrap would hand out.
+    return engine instanceof WriteThrottle throttle ? throttle::reserve : WriteThrottle.NONE;
   }
 
   /** Refuses a directory of another cluster before the store is reported as ready, if another store is running. */
@@ -253,8 +263,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     if (commands != null) commands.start(oracle);
     var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes,
         settings.placement.assumedLease(),
-        () -> BackupTarget.open(environment, config), commands == null ? null : commands.localReader(),
-        primary == null ? List.of(health) : List.of(health, primary));
+        () -> BackupTarget.open(environment, config, engine), commands == null ? null : commands.localReader(),
+        primary == null ? List.of(health, throttle(engine)) : List.of(health, throttle(engine), primary));
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());
     return store;

@@ -11,6 +11,8 @@ import nokv.api.CorruptException;
 /** Utility methods that combine several file operations. */
 public final class VfsFiles {
   private static final long PIECE_BYTES = 1 << 20;
+  /** A running store's log would wait behind the sync of a whole copy. */
+  private static final long SYNC_BYTES = 2 * PIECE_BYTES;
   /**
    * Names that a file system or desktop creates in the root of a volume: ext4, network filers, Windows and macOS. An
    * otherwise empty volume is an empty directory.
@@ -116,6 +118,7 @@ public final class VfsFiles {
           throw new CorruptException("cannot copy " + bytes + " bytes of " + from + ": the file ends at offset " + at);
         target.write(at, piece.asSlice(0, read));
         at += read;
+        if (at % SYNC_BYTES == 0 && at < bytes) target.sync();
       }
       target.sync();
     }

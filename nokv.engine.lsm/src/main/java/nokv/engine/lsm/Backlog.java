@@ -19,6 +19,17 @@ record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet vers
         : progress(now.levels.layout().level0Runs(), usualRuns(), heavyRuns());
   }
 
+  /** The second stage: 0 before it, and 1 at its end. A job that finds no space frees nothing for a waiting writer. */
+  double pressure() {
+    if (space.isShort()) return 0;
+    SuperVersion now = versions.current();
+    double memtables = memtables(now);
+    // Each memtable will be a run.
+    double runs = now.levels.layout().level0Runs() + memtables;
+    return Math.max(progress(memtables, heavyMemtables(), options.memtables()),
+        progress(runs, heavyRuns() + 1, options.level0Slowdown() + 1));
+  }
+
   /** The sealed memtables, and the filled part of the active one. */
   private double memtables(SuperVersion now) {
     return now.sealed.size() + Math.min(1, (double) now.active.bytes() / memory.memtableBytes());

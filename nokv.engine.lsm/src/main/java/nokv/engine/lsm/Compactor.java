@@ -30,6 +30,7 @@ import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.pacing.DiskPacer;
+import nokv.engine.lsm.pacing.HeavyWriteThrottle;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
@@ -86,7 +87,8 @@ final class Compactor {
 
   Compactor(Environment environment, EngineOptions options, VersionSet versions, ValueStore values, StoreState state,
       DiskSpace space, TableEditor tables, CompactionQueue queue, Supplier<RetentionWatermarks> retention,
-      SubcompactionBoundaries boundaries, ShadowedValues shadowedValues, MemtableWriter memtableWriter) {
+      SubcompactionBoundaries boundaries, ShadowedValues shadowedValues, MemtableWriter memtableWriter,
+      HeavyWriteThrottle heavyWrites) {
     this.environment = environment;
     this.options = options;
     this.versions = versions;
@@ -100,7 +102,8 @@ final class Compactor {
     this.boundaries = boundaries;
     this.shadowedValues = shadowedValues;
     this.memtableWriter = memtableWriter;
-    rateLimiter = new CompactionRateLimiter(environment.clock(), options.compactionRate(), memtableWriter::isThrottled);
+    rateLimiter = new CompactionRateLimiter(environment.clock(), options.compactionRate(),
+        () -> memtableWriter.isThrottled() || heavyWrites.isDelaying());
     var metrics = environment.metrics();
     compactions = metrics.counter("compaction.count");
     moves = metrics.counter("compaction.moves");

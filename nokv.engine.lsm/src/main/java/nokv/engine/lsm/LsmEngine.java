@@ -40,6 +40,7 @@ import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.pacing.DiskPacer;
+import nokv.engine.lsm.pacing.HeavyWriteThrottle;
 import nokv.engine.lsm.read.AbstractCursor;
 import nokv.engine.lsm.read.AllVersionsCursor;
 import nokv.engine.lsm.read.ForwardCursor;
@@ -67,6 +68,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.ValueStore;
 import nokv.spi.Version;
 import nokv.spi.Vfs;
+import nokv.spi.commit.WriteThrottle;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
@@ -78,7 +80,7 @@ import org.jspecify.annotations.Nullable;
  * applies them through {@link MemtableWriter}; reads go to {@link PointReader} and the cursors; flushes and compactions
  * run in {@link JobScheduler}.
  */
-final class LsmEngine implements StorageEngine {
+final class LsmEngine implements StorageEngine, WriteThrottle {
   private static final int MAX_METADATA_BYTES = 64 << 10;
   /** Interval between searches for tables that are mostly garbage; a change of tables triggers one as well. */
   private static final long RECLAIM_MILLIS = 10_000;
@@ -101,6 +103,7 @@ final class LsmEngine implements StorageEngine {
   private final ValueCache valueCache;
   private final ShadowedValues shadowedValues;
   private final MemtableWriter memtableWriter;
+  private final HeavyWriteThrottle heavyWrites;
   private final ValueSegmentManager valueSegments;
   final TableEditor tables;
   private final CompactionQueue compactions;
@@ -143,6 +146,8 @@ final class LsmEngine implements StorageEngine {
     scheduler = new JobScheduler(environment, options.parallelJobs(), state, space);
     var backlog = new Backlog(options, memory, versions, space);
     tableFiles.pacer().start(backlog::urgency);
+    heavyWrites = new HeavyWriteThrottle(environment.clock(), backlog::pressure,
+        environment.metrics().counter("write.heavy_delays"));
     // Writes keep the row cache current. A read-only store has none, so it gets no row cache.
     rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), environment.io(),
         () -> apply(new EngineBatch(0)));
@@ -166,7 +171,7 @@ final class LsmEngine implements StorageEngine {
     tables = new TableEditor(state, tableFiles, versions, rowCache, valueSegments);
     var boundaries = new SubcompactionBoundaries(options.parallelJobs());
     compactor = new Compactor(environment, options, versions, values, state, space, tables, compactions, retention::get,
-        boundaries, shadowedValues, memtableWriter);
+        boundaries, shadowedValues, memtableWriter, heavyWrites);
     staging = new TableStaging(environment, options, values, state, versions, tables, scheduler, compactions, compactor,
         memtableWriter);
     logRecycler = wal == null || commitQueue == null
@@ -367,6 +372,11 @@ final class LsmEngine implements StorageEngine {
   }
 
   // Writes
+
+  @Override
+  public Duration reserve(long bytes) {
+    return wal == null || state.failure() != null ? Duration.ZERO : heavyWrites.reserve(bytes);
+  }
 
   @Override
   public long write(EngineBatch batch) {

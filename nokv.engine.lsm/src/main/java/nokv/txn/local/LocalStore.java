@@ -3,6 +3,7 @@ package nokv.txn.local;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -39,6 +40,7 @@ import nokv.spi.Oracle;
 import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
+import nokv.spi.commit.WriteThrottle;
 import nokv.spi.feed.Feeds;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.MissException;
@@ -264,6 +266,12 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
       }
     }
     return commit;
+  }
+
+  @Override
+  public <T> Optional<T> unwrap(Class<T> type) {
+    Object found = type == WriteThrottle.class ? engine : this;
+    return type.isInstance(found) ? Optional.of(type.cast(found)) : Optional.empty();
   }
 
   /** Commits and returns the version. Blocks. */

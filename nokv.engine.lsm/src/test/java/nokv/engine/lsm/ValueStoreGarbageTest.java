@@ -162,7 +162,8 @@ class ValueStoreGarbageTest {
     var disk = new ForwardingVfs(MemVfs.plain()) {
       @Override
       public void syncDirectory(String path) {
-        if (full.get() && path.endsWith("/sst")) {
+        // Not in the steps before the last value.
+        if (full.get() && exists("db/vlog/bucket-000/000010.vlog")) {
           throw new VfsException(VfsException.Cause.NO_SPACE, path + ": no space", null);
         }
         super.syncDirectory(path);

@@ -102,11 +102,15 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
 
   /** Starts a server whose clock and timer the test advances separately. */
   static TestServer withTime(Clock clock, Timer timer) {
+    return withTime(NoKV.options().vfs("mem").set("engine.sync", "none").open(), clock, timer);
+  }
+
+  static TestServer withTime(KvStore store, Clock clock, Timer timer) {
     var threads = Environment.system(2, 64 << 20, new MetricRegistry());
     Environment real = threads.environment();
     var manual = new Environment(clock, real.io(), real.background(), timer, real.random(), real.memory(),
         real.metrics());
-    return open(NoKV.options().vfs("mem").set("engine.sync", "none").open(), false, true,
+    return open(store, false, true,
         NodeConfig.embedded("unused"), new Environment.Owned(manual, threads));
   }
 

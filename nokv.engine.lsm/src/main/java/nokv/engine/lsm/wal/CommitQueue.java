@@ -11,6 +11,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -26,6 +27,7 @@ import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
 import nokv.spi.ValueStore;
+import nokv.spi.commit.WriteThrottle;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -66,10 +68,8 @@ public final class CommitQueue implements AutoCloseable {
   private static final long GROUP_BYTES = 1 << 20;
   /** How long a thread continues to lead after its own commit is done. */
   private static final long LEAD_NANOS = 500_000;
-  /** Shorter delays are accumulated. */
-  private static final long SHORTEST_DELAY_NANOS = 1_000_000;
-  /** The most that a group can be delayed, however large the one before it was. */
-  private static final long LONGEST_DELAY_NANOS = 1_000_000_000;
+  /** How long {@link #apply}, which an event loop may call, waits for another batch before it queues its own. */
+  private static final long APPLY_WAIT_NANOS = 1_000_000;
   /** How soon a delayed group finds out that the delay has shrunk, because a flush or compaction has ended. */
   private static final long DELAY_CHECK_NANOS = 10_000_000;
 
@@ -96,12 +96,13 @@ public final class CommitQueue implements AutoCloseable {
   private volatile boolean syncScheduled;
   private volatile Timer.@Nullable Cancellable nextSync;
 
+  /** Guards {@link #heavyDebt}, and is held by the heavy writer whose turn is next. */
+  private final ReentrantLock heavyTurn = new ReentrantLock(true);
+  private final DelayDebt heavyDebt;
+
   // Guarded by {@link #memtableLock}.
   private boolean stopped;
-  private double delayDebtNanos;
-  private long delayDebtUpdatedAt;
-  /** The throttling at that time, which the debt is proportional to. */
-  private double delayNanosPerByte;
+  private final DelayDebt debt;
   /** True while the next group waits for room or for its delay. */
   private boolean stalled;
 
@@ -131,7 +132,8 @@ public final class CommitQueue implements AutoCloseable {
     this.groupSizes = environment.metrics()
         .histogram("write.group_size", () -> new Histogram(new SlidingWindowReservoir(1024)));
     this.stalls = environment.metrics().counter("write.stalls");
-    this.delayDebtUpdatedAt = environment.clock().nanos();
+    this.debt = new DelayDebt(environment.clock());
+    this.heavyDebt = new DelayDebt(environment.clock());
   }
 
   /**
@@ -143,8 +145,27 @@ public final class CommitQueue implements AutoCloseable {
    */
   public long write(EngineBatch batch) {
     CommitRequest commit = CommitRequest.blocking(batch);
+    if (commit.bytes >= WriteThrottle.HEAVY_BYTES && nanosPerByte() > 0) throttleAside(commit);
     await(commit);
     return commit.sequence;
+  }
+
+  /** Lets a heavy writer wait outside the queue, so that light ones pass it and owe nothing for its bytes. */
+  private void throttleAside(CommitRequest commit) {
+    boolean interrupted = false;
+    heavyTurn.lock();
+    try {
+      long delay = heavyDebt.delayNanos(commit.bytes, nanosPerByte());
+      if (delay > 0) stalls.inc();
+      for (; delay > 0; delay = heavyDebt.delayNanos(commit.bytes, nanosPerByte())) {
+        LockSupport.parkNanos(Math.min(delay, DELAY_CHECK_NANOS));
+        interrupted |= Thread.interrupted();
+      }
+    } finally {
+      heavyTurn.unlock();
+    }
+    commit.throttled = true;
+    if (interrupted) Thread.currentThread().interrupt();
   }
 
   /**
@@ -185,8 +206,7 @@ public final class CommitQueue implements AutoCloseable {
 
   /** Applies a batch concurrently with the leader. Returns false if the batch must be queued. */
   private boolean tryApply(CommitRequest commit) {
-    if (batchGroupActive) return false;
-    memtableLock.lock();
+    if (batchGroupActive || !tryLockMemtable()) return false;
     try {
       if (stopped || target.makeRoom(commit.bytes) != null || delayNanos(commit.bytes) != 0) return false;
       writer.apply(commit);
@@ -197,6 +217,15 @@ public final class CommitQueue implements AutoCloseable {
       return false;
     } finally {
       memtableLock.unlock();
+    }
+  }
+
+  private boolean tryLockMemtable() {
+    try {
+      return memtableLock.tryLock() || memtableLock.tryLock(APPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 
@@ -406,7 +435,11 @@ public final class CommitQueue implements AutoCloseable {
    */
   private boolean stallIfNeeded(CommitRequest group) {
     long bytes = 0;
-    for (CommitRequest c = group; c != null; c = c.next) if (c.batch != null) bytes += c.bytes;
+    long throttledBytes = 0;
+    for (CommitRequest c = group; c != null; c = c.next) {
+      if (c.batch != null) bytes += c.bytes;
+      if (c.throttled) throttledBytes += c.bytes;
+    }
     // A group that fails anyway needs no room.
     if (bytes == 0 || wal.failure() != null) return false;
     CompletionStage<?> room;
@@ -421,7 +454,7 @@ public final class CommitQueue implements AutoCloseable {
       room.whenComplete((ignored, error) -> leaderExecutor.execute(() -> resume(error)));
       return true;
     }
-    long delay = delayNanos(bytes);
+    long delay = delayNanos(bytes - throttledBytes);
     if (delay == 0) {
       stalled = false;
       return false;
@@ -450,25 +483,12 @@ public final class CommitQueue implements AutoCloseable {
     lead(null);
   }
 
-  /**
-   * Returns the delay before the next group, in nanoseconds. The delay of each group is added to a debt, which
-   * decreases as time passes, and in proportion when writers are throttled less. Writers wait only once the debt is
-   * worth a wait.
-   */
   private long delayNanos(long bytes) {
-    double nanosPerByte = closing == null ? target.delayNanosPerByte() : 0;
-    if (nanosPerByte == 0) {
-      delayDebtNanos = 0;
-      return 0;
-    }
-    long now = environment.clock().nanos();
-    delayDebtNanos = Math.max(0, delayDebtNanos - (now - delayDebtUpdatedAt));
-    if (nanosPerByte < delayNanosPerByte) delayDebtNanos *= nanosPerByte / delayNanosPerByte;
-    delayDebtUpdatedAt = now;
-    delayNanosPerByte = nanosPerByte;
-    if (delayDebtNanos >= SHORTEST_DELAY_NANOS) return (long) delayDebtNanos;
-    delayDebtNanos = Math.min(delayDebtNanos + nanosPerByte * bytes, LONGEST_DELAY_NANOS);
-    return 0;
+    return debt.delayNanos(bytes, nanosPerByte());
+  }
+
+  private double nanosPerByte() {
+    return closing == null && wal.failure() == null ? target.delayNanosPerByte() : 0;
   }
 
   private static void failAll(CommitRequest group, Throwable cause) {

@@ -24,6 +24,8 @@ final class CommitRequest {
   /** The previous arrival while the commit is in the arrival stack; after that, the next commit of the group. */
   @Nullable
   CommitRequest next;
+  /** True if its thread has waited for the throttle outside the queue. */
+  boolean throttled;
   boolean prepared;
   long sequence;
   @Nullable

@@ -37,7 +37,7 @@ public interface CommitTarget {
    */
   default void onDiskFull(DiskFullException cause, long bytes) {}
 
-  /** Throttling of writers, in proportion to compaction debt: nanoseconds per byte written; 0 = none. */
+  /** Throttling of writers, in proportion to compaction debt: nanoseconds per byte written; 0 = none. Thread-safe. */
   double delayNanosPerByte();
 
   /** The temperature of a key, which decides which values are stored together. */

@@ -496,12 +496,31 @@ final class CommitQueueTest {
   void aWriteOfAnySizeDelaysTheNextForASecondAtMost() {
     try (var engine = new MiniEngine(test.environment, MemVfs.strict(1), SyncPolicy.NONE)) {
       engine.delayNanosPerByte = 1e12;
-      engine.queue.write(new EngineBatch().put(0, key(1, "k"), 1, 0, 0, new byte[400_000]));
+      engine.queue.writeAsync(new EngineBatch().put(0, key(1, "k"), 1, 0, 0, new byte[400_000]));
+      test.runTasks();
       var next = engine.queue.writeAsync(batch(2)).toCompletableFuture();
       for (int i = 0; i < 99; i++) test.advance(Duration.ofMillis(10));
       assertFalse(next.isDone());
       test.advance(Duration.ofMillis(10));
       assertTrue(next.isDone());
+    }
+  }
+
+  /** The clock stands still, so only the end of the throttling can release the heavy writer. */
+  @Test
+  void aLightWriterPassesAThrottledHeavyOne() {
+    try (var engine = new MiniEngine(test.environment, MemVfs.strict(1), SyncPolicy.NONE)) {
+      engine.delayNanosPerByte = 1e12;
+      engine.queue.write(new EngineBatch().put(0, key(1, "k"), 1, 0, 0, new byte[100_000]));
+      var heavy = CompletableFuture.supplyAsync(
+          () -> engine.queue.write(new EngineBatch().put(0, key(2, "k"), 1, 0, 0, new byte[100_000])),
+          Thread::startVirtualThread);
+      while (test.environment.metrics().counter("write.stalls").getCount() == 0 && !heavy.isDone()) Thread.yield();
+      var light = engine.queue.writeAsync(batch(3)).toCompletableFuture();
+      test.runTasks();
+      assertEquals(2, light.getNow(0L));
+      engine.delayNanosPerByte = 0;
+      assertEquals(3, heavy.join());
     }
   }
 

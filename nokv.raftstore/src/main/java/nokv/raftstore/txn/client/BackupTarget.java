@@ -1,12 +1,15 @@
 package nokv.raftstore.txn.client;
 
 import nokv.spi.Environment;
+import nokv.spi.ForwardingVfs;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
+import nokv.spi.StorageEngine;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a client, which has no engine of its own, needs to write a backup.
@@ -16,12 +19,24 @@ import nokv.spi.VfsProvider;
  * @param options the engine's options
  */
 public record BackupTarget(Vfs vfs, StorageEngineProvider engine, Options options) implements AutoCloseable {
-  /** Opens the file system and the engine's plugin that a config selects. */
-  public static BackupTarget open(Environment environment, NodeConfig config) {
+  /**
+   * Opens the file system and the engine's plugin that a config selects.
+   *
+   * @param own the engine of a store in this process, to whose clients the backup yields the disk; null = none
+   */
+  public static BackupTarget open(Environment environment, NodeConfig config, @Nullable StorageEngine own) {
     var plugins = PluginRegistry.installed();
     var engine = plugins.get(StorageEngineProvider.class, config.plugins().engine());
     var files = plugins.get(VfsProvider.class, config.plugins().vfs());
-    return new BackupTarget(files.openForNode(environment, config, plugins), engine, config.options(engine));
+    Vfs vfs = own == null ? files.openForNode(environment, config, plugins) : borrow(own.backgroundVfs());
+    return new BackupTarget(vfs, engine, config.options(engine));
+  }
+
+  private static Vfs borrow(Vfs vfs) {
+    return new ForwardingVfs(vfs) {
+      @Override
+      public void close() {}
+    };
   }
 
   @Override

@@ -2,6 +2,7 @@ package nokv.protocol.resp.server.execution;
 
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.FastThreadLocal;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -14,6 +15,7 @@ import nokv.protocol.resp.commands.data.Keyspace;
 import nokv.protocol.resp.commands.module.ServerCall;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
+import nokv.spi.commit.WriteThrottle;
 import nokv.spi.txn.RequestDeadline;
 
 /**
@@ -74,10 +76,18 @@ public final class PipelineExecutor {
     if (access.compareTo(Access.SESSION) <= 0) {
       reads.execute(pipeline, new ServerCall(context, sessionKeyspace));
     } else if (access.compareTo(Access.READ) > 0) {
-      writes.submit(pipeline);
+      write(pipeline);
     } else if (!loop.inEventLoop() || !readOnLoop(pipeline, loop)) {
       executeOnTask(pipeline);
     }
+  }
+
+  /** While the disk lags, a heavy writer waits here, where it holds neither a batch nor a key. */
+  private void write(Pipeline pipeline) {
+    boolean heavy = pipeline.next == 0 && pipeline.bytes() >= WriteThrottle.HEAVY_BYTES;
+    Duration delay = heavy ? location.throttle.reserve(pipeline.bytes()) : Duration.ZERO;
+    if (delay.isZero()) writes.submit(pipeline);
+    else context.environment().timer().schedule(delay, () -> writes.submit(pipeline));
   }
 
   /** Returns false if the reads need a task. */

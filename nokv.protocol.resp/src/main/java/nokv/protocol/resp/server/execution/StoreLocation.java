@@ -2,6 +2,7 @@ package nokv.protocol.resp.server.execution;
 
 import nokv.api.KvStore;
 import nokv.protocol.resp.server.connection.Pipeline;
+import nokv.spi.commit.WriteThrottle;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.Primary;
 import nokv.spi.txn.RegionLookup;
@@ -14,6 +15,7 @@ public final class StoreLocation {
   /** False for a cluster behind the wrapper of a service, which might block an event loop on the network. */
   final boolean allowsLoops;
   final RegionLookup regions;
+  final WriteThrottle throttle;
   private final @Nullable Primary primary;
 
   /** @param unguarded the same store, without the guard of a standby */
@@ -22,6 +24,7 @@ public final class StoreLocation {
     this.isCluster = isCluster;
     this.allowsLoops = !isCluster || store instanceof BatchReader;
     this.regions = unguarded.unwrap(RegionLookup.class).orElse(key -> 0);
+    this.throttle = unguarded.unwrap(WriteThrottle.class).orElse(WriteThrottle.NONE);
     this.primary = allowsLoops ? unguarded.unwrap(Primary.class).orElse(null) : null;
   }
 
