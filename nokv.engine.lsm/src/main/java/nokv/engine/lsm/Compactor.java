@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -25,6 +26,7 @@ import nokv.engine.lsm.compaction.TombstoneElision;
 import nokv.engine.lsm.level.LevelIterator;
 import nokv.engine.lsm.level.Levels.TableAtLevel;
 import nokv.engine.lsm.level.TableFile;
+import nokv.engine.lsm.manifest.KeyBound;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.Span;
@@ -201,7 +203,7 @@ final class Compactor {
   /** Empty while writers are throttled: a collection's writes would throttle them further. */
   private Set<SegmentId> segmentsToCollect() {
     if (space.isShort()) return rounds.urgent();
-    return memtableWriter.isThrottled() ? Set.of() : rounds.next(versions.layout(), space.isScarce());
+    return memtableWriter.isThrottled() ? Set.of() : rounds.next(versions.layout(), space.spareBytes());
   }
 
   private void move(CompactionPlan job) {
@@ -263,9 +265,14 @@ final class Compactor {
     boolean outOfOrder = inputs.stream().anyMatch(input -> input.table().meta.outOfOrder())
         && elision.overlaps(job.span());
     long tableBytes = job.outputLevel() == 0 ? Long.MAX_VALUE : options.levels().tableBytes();
+    LevelLayout layout = superVersion.levels.layout();
+    var cuts = new TreeSet<KeyBound>();
+    if (job.firstLevel() == 0) cuts.addAll(boundaries.boundaries(layout));
+    if (layout.weights().get(job.firstLevel()) > layout.bytes(job.firstLevel())) {
+      cuts.addAll(options.levels().overlapBoundaries(layout, job));
+    }
     var target = new CompactionRunner.OutputOptions(tableBytes, inputs.getFirst().table().meta.order(), outOfOrder,
-        options.compression(job.outputLevel()),
-        job.firstLevel() == 0 ? boundaries.boundaries(superVersion.levels.layout()) : List.of());
+        options.compression(job.outputLevel()), List.copyOf(cuts));
     return edit.runner(survivors, surviving, target, separation.forCompaction(job.relocatedSegments()),
         bytes -> rateLimiter.acquire(bytes, state::isClosed));
   }

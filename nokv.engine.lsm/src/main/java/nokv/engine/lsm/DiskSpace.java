@@ -67,6 +67,7 @@ final class DiskSpace {
   private long refusedBytes;
   private volatile @Nullable DiskFullException releasedFailure;
   private volatile long maxFlushableBytes = Long.MAX_VALUE;
+  private volatile long lastFreeBytes;
   private volatile @Nullable DiskFullException flushFailure;
   /** True if a write was refused since the last call of {@link #forgetOldRefusals}. */
   private volatile boolean refusedNow;
@@ -157,6 +158,11 @@ final class DiskSpace {
   /** @param failure null if the last flush had enough space */
   void setFlushFailure(@Nullable DiskFullException failure) {
     flushFailure = failure;
+  }
+
+  /** The free space at the last {@link #restore}, or 0 if it is scarce. Jobs may trade it for fewer writes. */
+  long spareBytes() {
+    return isScarce() ? 0 : lastFreeBytes;
   }
 
   /** Size of tables and value log. */
@@ -260,7 +266,6 @@ final class DiskSpace {
    * regularly and whenever space may have been freed. On failure the file stays as it is, until the next call.
    */
   synchronized void restore() {
-    if (maxBytes == 0) return;
     long usedBytes = storeBytes.getAsLong();
     long freeBytes;
     try {
@@ -269,6 +274,8 @@ final class DiskSpace {
       LOG.warn("cannot restore {} now: {}", path, e.getMessage());
       return;
     }
+    lastFreeBytes = freeBytes;
+    if (maxBytes == 0) return;
     if (refusedBytes > 0 && freeBytes > REFUSED_FACTOR * refusedBytes) {
       refusedBytes = 0;
       if (releasedFailure == null) reportSpace();

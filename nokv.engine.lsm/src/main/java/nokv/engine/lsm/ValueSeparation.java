@@ -27,7 +27,7 @@ record ValueSeparation(EngineOptions options, ValueStore values, DiskSpace space
   }
 
   private int mediumThreshold() {
-    return isEnabled() && isStoreLarge() && !space.isScarce() && !isCollectionLagging()
+    return isEnabled() && isStoreLarge() && hasRoomForGarbage() && !isCollectionLagging()
         ? values.backgroundThresholdBytes()
         : Integer.MAX_VALUE;
   }
@@ -35,6 +35,11 @@ record ValueSeparation(EngineOptions options, ValueStore values, DiskSpace space
   /** A smaller store is rewritten only about once, and scans are fastest if the cached blocks hold the values. */
   private boolean isStoreLarge() {
     return space.storeBytes() > Math.max(options.cacheBytes(), options.levels().levelBytes());
+  }
+
+  /** Overwritten values keep their space for longer in the value store, which must not be what fills the disk. */
+  private boolean hasRoomForGarbage() {
+    return space.spareBytes() > space.storeBytes() / 2;
   }
 
   /** Writers never wait for value collection. They do wait for compactions, which bounds the garbage in the tree. */

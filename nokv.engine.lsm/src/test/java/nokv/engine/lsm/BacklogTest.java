@@ -28,8 +28,8 @@ class BacklogTest {
           Duration delay = throttle.reserve(HEAVY_BYTES);
           node.advance(delay);
           waited = waited.plus(delay);
-          node.engine.apply(new EngineBatch().put(0, new byte[]{1}, ++version, 0, 0, new byte[HEAVY_BYTES]));
-          var light = node.engine.apply(new EngineBatch().put(0, new byte[]{2}, ++version, 0, 0, new byte[10]));
+          node.engine.apply(new EngineBatch().put(0, new byte[] {1}, ++version, 0, 0, new byte[HEAVY_BYTES]));
+          var light = node.engine.apply(new EngineBatch().put(0, new byte[] {2}, ++version, 0, 0, new byte[10]));
           assertTrue(light.toCompletableFuture().isDone(), "version " + version);
         }
         node.runTasks();

@@ -9,11 +9,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
+import nokv.spi.ForwardingVfs;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
+import nokv.spi.VfsFiles;
 import nokv.spi.txn.KeyGroups;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Tag;
@@ -90,6 +94,20 @@ class ValueSeparationTest {
     assertInline(Map.of());
   }
 
+  @Test
+  void valuesStayInlineOnADiskWithoutRoomForGarbage() {
+    var tight = new ForwardingVfs(MemVfs.plain()) {
+      @Override
+      public long freeBytes(String path) {
+        return 100_000;
+      }
+    };
+    try (var node = open(tight, Map.of())) {
+      load(node, 600);
+      assertEquals(0, node.count("value_log.appended_values"));
+    }
+  }
+
   private void assertInline(Map<String, ?> options) {
     try (var node = open(MemVfs.plain(), options)) {
       load(node, 600);
@@ -136,6 +154,36 @@ class ValueSeparationTest {
     long inTree = overwrite(Map.of(SingleThreadedNode.THRESHOLD, "2KiB"));
     long separated = overwrite(Map.of());
     assertTrue(separated < inTree, separated + " bytes, against " + inTree);
+  }
+
+  /** As after an upgrade, a restore or a rebuild. The new pointers take far less space than the values they shadow. */
+  @Test
+  @Tag("slow")
+  void overwritesFreeTheInlineValuesOfAnOlderStoreInSmallCompactions() {
+    int keys = 8000;
+    var disk = MemVfs.plain();
+    try (var node = open(disk, Map.of(SingleThreadedNode.THRESHOLD, "2KiB"))) {
+      load(node, keys);
+    }
+    var peak = new AtomicLong();
+    var watched = new ForwardingVfs(disk) {
+      @Override
+      public void syncDirectory(String directory) {
+        // The inputs and outputs of a job both exist now.
+        if (directory.endsWith("/sst")) peak.accumulateAndGet(dataBytes(disk), Math::max);
+      }
+    };
+    try (var node = open(watched, Map.of())) {
+      load(node, keys);
+      assertContent(node);
+      assertTrue(peak.get() < 1.6 * keys * VALUE_BYTES, peak + " bytes");
+    }
+  }
+
+  private static long dataBytes(Vfs disk) {
+    return Stream.of("db/sst", "db/vlog/bucket-000", "db/vlog/bucket-001", "db/vlog/bucket-002")
+        .flatMap(directory -> disk.list(directory).stream().map(name -> directory + "/" + name))
+        .mapToLong(path -> VfsFiles.size(disk, path)).sum();
   }
 
   private long overwrite(Map<String, ?> options) {

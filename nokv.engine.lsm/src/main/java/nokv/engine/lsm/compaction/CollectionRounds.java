@@ -34,20 +34,20 @@ public final class CollectionRounds {
   /**
    * Returns the segments of the current round, or begins the next; empty = none is due.
    *
-   * @param scarce true if the disk has no space to spare for a larger round
+   * @param spareBytes free space, of which a larger round may take a part
    */
-  public synchronized Set<SegmentId> next(LevelLayout layout, boolean scarce) {
-    if (!scarce && referringBytes(layout, current) > 0) return current;
+  public synchronized Set<SegmentId> next(LevelLayout layout, long spareBytes) {
+    if (spareBytes > 0 && referringBytes(layout, current) > 0) return current;
     var round = new ArrayList<>(values.victims(DUE_BYTES));
-    if (!round.isEmpty() && !scarce) enlarge(round, referringBytes(layout, ids(round)));
+    if (!round.isEmpty()) enlarge(round, referringBytes(layout, ids(round)), spareBytes);
     current = ids(round);
     return current;
   }
 
-  private void enlarge(List<Segment> round, long tableBytes) {
+  private void enlarge(List<Segment> round, long tableBytes, long spareBytes) {
     Set<SegmentId> due = ids(round);
     long garbage = round.stream().mapToLong(Segment::discardedBytes).sum();
-    long room = bytes(values.segments()) / PART_OF_STORE - bytes(round);
+    long room = Math.min(bytes(values.segments()) / PART_OF_STORE, spareBytes / 4) - bytes(round);
     for (Segment segment : candidates()) {
       if (due.contains(id(segment))) continue;
       if (garbage >= tableBytes || segment.bytes() > room) return;

@@ -128,6 +128,7 @@ final class CompactionPicker {
       List<TableMeta> below = shape.overlapping(base, CompactionPlan.coveringSpan(chosen));
       // Only if all are merged, since the result counts as one flush, as old as the newest of them.
       if (mayStay && chosen.size() == oldestFirst.size() && MIN_PART_OF_BASE * bytes(chosen) < bytes(below)
+          && MIN_PART_OF_BASE * LevelLayout.weight(chosen) < LevelLayout.weight(below)
           && claims.isFree(CompactionPlan.coveringSpan(chosen), 0, 0)) {
         return CompactionPlan.compaction(CompactionPlan.inputs(0, shape.level(0)), 0, CompactionReason.LEVEL_TOO_LARGE);
       }

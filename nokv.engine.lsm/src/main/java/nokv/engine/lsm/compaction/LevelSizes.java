@@ -1,6 +1,10 @@
 package nokv.engine.lsm.compaction;
 
+import java.util.ArrayList;
+import java.util.List;
+import nokv.engine.lsm.manifest.KeyBound;
 import nokv.engine.lsm.manifest.LevelLayout;
+import nokv.engine.lsm.manifest.TableMeta;
 
 /**
  * Target sizes of levels and tables. Each level holds a tenth of the bytes of the next deeper one; the last level has
@@ -16,7 +20,11 @@ public record LevelSizes(int level0Trigger, long levelBytes, long tableBytes) {
   private static final int GROWTH = 10;
 
   private long target(LevelLayout shape, int level) {
-    long target = shape.bytes(LevelLayout.LAST_LEVEL);
+    return target(shape.bytes(LevelLayout.LAST_LEVEL), level);
+  }
+
+  private static long target(long ofLastLevel, int level) {
+    long target = ofLastLevel;
     for (int above = LevelLayout.LAST_LEVEL; above > level; above--) target /= GROWTH;
     return target;
   }
@@ -34,9 +42,29 @@ public record LevelSizes(int level0Trigger, long levelBytes, long tableBytes) {
 
   /** Returns how full a level is. It needs compaction from 1 on. */
   double score(LevelLayout shape, int level) {
-    return level == 0
-        ? shape.level0Runs() / (double) level0CompactionTrigger(shape)
-        : shape.bytes(level) / (double) Math.max(1, target(shape, level));
+    if (level == 0) return shape.level0Runs() / (double) level0CompactionTrigger(shape);
+    // By size alone, a level of pointers could shadow all inline values below it and still count as small.
+    long targetWeight = target(shape.weights().getLast(), level);
+    return Math.max(shape.bytes(level) / (double) Math.max(1, target(shape, level)),
+        shape.weights().get(level) / (double) Math.max(1, targetWeight));
+  }
+
+  /**
+   * Returns keys at which a job should split its output, so that no table overlaps more of the next level than usual.
+   * A table of pointers covers many times the keys of one with inline values.
+   */
+  public List<KeyBound> overlapBoundaries(LevelLayout shape, CompactionPlan job) {
+    var boundaries = new ArrayList<KeyBound>();
+    if (job.outputLevel() == 0 || job.outputLevel() == LevelLayout.LAST_LEVEL) return boundaries;
+    long bytes = 0;
+    for (TableMeta below : shape.overlapping(job.outputLevel() + 1, job.span())) {
+      if (bytes / GROWTH >= tableBytes) {
+        boundaries.add(below.span().start());
+        bytes = 0;
+      }
+      bytes += below.bytes();
+    }
+    return boundaries;
   }
 
   /**

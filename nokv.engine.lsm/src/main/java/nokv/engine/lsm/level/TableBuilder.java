@@ -22,7 +22,7 @@ public final class TableBuilder {
     writer.add(entry);
   }
 
-  /** @param value begins with {@code length} bytes of a {@link ValueHeader} and its value or pointer */
+  /** Adds an entry whose {@link ValueHeader} and value or pointer are the first {@code length} bytes of a segment. */
   public void add(byte[] internalKey, MemorySegment value, int length) {
     writer.add(internalKey, internalKey.length, value, 0, length);
   }

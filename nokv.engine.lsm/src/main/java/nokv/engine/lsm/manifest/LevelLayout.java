@@ -10,13 +10,26 @@ import java.util.List;
  *
  * @param level0Runs number of sorted runs at level 0, which is how many of its tables a point read may have to check.
  *     The tables of one flush do not overlap and count as one run
+ * @param weights the sum of {@link TableMeta#weight} for each level
  */
-public record LevelLayout(List<List<TableMeta>> levels, int level0Runs) {
+public record LevelLayout(List<List<TableMeta>> levels, int level0Runs, List<Long> weights) {
   public static final int LEVELS = 7;
   public static final int LAST_LEVEL = LEVELS - 1;
 
   public LevelLayout(List<List<TableMeta>> levels) {
-    this(levels, countRuns(levels.getFirst()));
+    this(levels, countRuns(levels.getFirst()), weigh(levels));
+  }
+
+  private static List<Long> weigh(List<List<TableMeta>> levels) {
+    var weights = new ArrayList<Long>();
+    for (List<TableMeta> level : levels) weights.add(weight(level));
+    return weights;
+  }
+
+  public static long weight(List<TableMeta> tables) {
+    long weight = 0;
+    for (TableMeta table : tables) weight += table.weight();
+    return weight;
   }
 
   private static int countRuns(List<TableMeta> level0) {

@@ -23,6 +23,17 @@ import nokv.spi.VfsFiles;
 public record TableMeta(long number, long bytes, Span span, long entries, long deletes, long rangeTombstones,
     long minSequence, long maxSequence,
     long maxVersion, long order, boolean outOfOrder, List<ValueSegmentReference> valueReferences) {
+  /** Records of the value store below this size hold medium values: 2 KiB, and room for a key. */
+  private static final int MEDIUM_RECORD_BYTES = 2304;
+
+  /** Estimates the size that the table would have with its medium values, from the last record in each segment. */
+  public long weight() {
+    long weight = bytes;
+    for (ValueSegmentReference values : valueReferences) {
+      if (values.lastLength() < MEDIUM_RECORD_BYTES) weight += values.bytes();
+    }
+    return weight;
+  }
 
   public String fileName() {
     return fileName(number);
