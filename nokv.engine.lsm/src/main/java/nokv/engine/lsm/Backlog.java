@@ -8,9 +8,12 @@ import nokv.engine.lsm.read.VersionSet;
  * Measures how far flushes and compactions lag. A growing backlog passes three stages: background work stops yielding
  * the disk, then heavy writers are delayed, and at last {@link MemtableWriter} delays all. Thread-safe.
  */
-record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet versions, DiskSpace space) {
-  /** The first stage; see {@link DiskPacer.Urgency}. */
-  double urgency(DiskPacer.Priority priority) {
+record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet versions, DiskSpace space)
+    implements
+      DiskPacer.Urgency {
+  /** The first stage. */
+  @Override
+  public double urgency(DiskPacer.Priority priority) {
     if (priority == DiskPacer.Priority.COPY) return 0;
     if (space.isShort()) return 1;
     SuperVersion now = versions.current();

@@ -14,6 +14,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.Direction;
@@ -103,6 +104,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   private final ValueCache valueCache;
   private final ShadowedValues shadowedValues;
   private final MemtableWriter memtableWriter;
+  private final Backlog backlog;
   private final HeavyWriteThrottle heavyWrites;
   private final ValueSegmentManager valueSegments;
   final TableEditor tables;
@@ -144,10 +146,9 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
         () -> bytesOnDisk(versions, values), environment.events(),
         environment.metrics().counter("write.reserve_spent"));
     scheduler = new JobScheduler(environment, options.parallelJobs(), state, space);
-    var backlog = new Backlog(options, memory, versions, space);
-    tableFiles.pacer().start(backlog::urgency);
-    heavyWrites = new HeavyWriteThrottle(environment.clock(), backlog::pressure,
-        environment.metrics().counter("write.heavy_delays"));
+    backlog = new Backlog(options, memory, versions, space);
+    tableFiles.pacer().start(backlog);
+    heavyWrites = new HeavyWriteThrottle(environment.clock(), environment.metrics().counter("write.heavy_delays"));
     // Writes keep the row cache current. A read-only store has none, so it gets no row cache.
     rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), environment.io(),
         () -> apply(new EngineBatch(0)));
@@ -170,7 +171,8 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
         commitQueue == null ? () -> lastSequence : commitQueue::lastSequence, memtableWriter::visible);
     tables = new TableEditor(state, tableFiles, versions, rowCache, valueSegments);
     var boundaries = new SubcompactionBoundaries(options.parallelJobs());
-    compactor = new Compactor(environment, options, versions, values, state, space, tables, compactions, retention::get,
+    Supplier<RetentionWatermarks> watermarks = retention::get;
+    compactor = new Compactor(environment, options, versions, values, state, space, tables, compactions, watermarks,
         boundaries, shadowedValues, memtableWriter, heavyWrites);
     staging = new TableStaging(environment, options, values, state, versions, tables, scheduler, compactions, compactor,
         memtableWriter);
@@ -178,7 +180,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
         ? null
         : new LogRecycler(environment, options, manifest, versions, scheduler, space, state, wal, commitQueue,
             replicatorRecords);
-    var flusher = new Flusher(environment, options, versions, values, space, tables, logRecycler, retention::get,
+    var flusher = new Flusher(environment, options, versions, values, space, tables, logRecycler, watermarks,
         boundaries, flushRate, shadowedValues, flushListeners);
     stats = new EngineStats(environment.metrics());
     stats.whenRead(this::addStats);
@@ -189,7 +191,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     }
     manualFlush = new ManualFlush(memtableWriter, commitQueue, versions, scheduler);
     var tracker = new ShadowedValueTracker(environment.clock(), options.levels(), versions, values, state, space,
-        tables, logRecycler, manualFlush, scheduler, retention::get, shadowedValues);
+        tables, logRecycler, manualFlush, scheduler, watermarks, shadowedValues);
     scanCompactions = new ScanCompactions(environment, options, versions, space, scheduler, memtableWriter, manualFlush,
         flusher, compactor);
     scheduler.start(flusher::next, scanCompactions::nextJob, tracker::run);
@@ -375,7 +377,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
 
   @Override
   public Duration reserve(long bytes) {
-    return wal == null || state.failure() != null ? Duration.ZERO : heavyWrites.reserve(bytes);
+    return wal == null || state.failure() != null ? Duration.ZERO : heavyWrites.reserve(bytes, backlog.pressure());
   }
 
   @Override

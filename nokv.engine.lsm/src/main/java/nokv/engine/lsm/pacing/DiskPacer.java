@@ -10,6 +10,7 @@ import nokv.spi.Clock;
 import nokv.spi.ForwardingVfs;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
+import org.jspecify.annotations.Nullable;
 
 /*
  * How background work yields the disk
@@ -54,7 +55,7 @@ public final class DiskPacer {
   @FunctionalInterface
   public interface Urgency {
     /** Returns 0 if no work of this kind waits, up to 1 if writers are about to be delayed for it. */
-    double of(Priority priority);
+    double urgency(Priority priority);
   }
 
   private final Clock clock;
@@ -66,7 +67,7 @@ public final class DiskPacer {
   private final AtomicLong logSyncs = new AtomicLong();
   private final AtomicInteger runningLogSyncs = new AtomicInteger();
   private final AtomicInteger runningSteps = new AtomicInteger();
-  private volatile Urgency urgency = priority -> 0;
+  private volatile @Nullable Urgency backlog;
   /** Approximate median of the log's syncs that met no step; 0 = there was none. A race loses only a sample. */
   private volatile long logSyncNanos;
   private long seenOperations;
@@ -91,7 +92,11 @@ public final class DiskPacer {
 
   /** Called once after recovery, which needs the pacer for the log before there is any backlog to ask for. */
   public void start(Urgency backlog) {
-    urgency = backlog;
+    this.backlog = backlog;
+  }
+
+  private double urgency(Priority priority) {
+    return backlog instanceof Urgency known ? known.urgency(priority) : 0;
   }
 
   public Lane lane(Priority priority) {
@@ -166,7 +171,7 @@ public final class DiskPacer {
     public void sync(long bytes, Runnable sync) {
       long nanos = step(sync);
       double target = Math.max(MIN_STEP_NANOS, LOG_SYNCS_PER_STEP * logSyncNanos)
-          * (1 + (URGENT_STEP_FACTOR - 1) * urgency.of(priority));
+          * (1 + (URGENT_STEP_FACTOR - 1) * urgency(priority));
       long before = stepBytes;
       // Gradually, because single syncs are often far slower or faster than the disk is.
       long fitting = Math.clamp((long) (bytes * target / Math.max(1, nanos)), before / 4 * 3, before / 4 * 5);
@@ -197,8 +202,8 @@ public final class DiskPacer {
 
     /** A job takes half of the disk's time, a quarter if a flush waits, and up to all of it as its backlog grows. */
     private double pauseFactor() {
-      boolean behindFlush = priority != Priority.FLUSH && urgency.of(Priority.FLUSH) > 0;
-      return (behindFlush ? 3 : 1) * (1 - urgency.of(priority));
+      boolean behindFlush = priority != Priority.FLUSH && urgency(Priority.FLUSH) > 0;
+      return (behindFlush ? 3 : 1) * (1 - urgency(priority));
     }
   }
 }

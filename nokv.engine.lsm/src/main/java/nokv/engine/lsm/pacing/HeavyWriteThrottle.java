@@ -2,7 +2,6 @@ package nokv.engine.lsm.pacing;
 
 import com.codahale.metrics.Counter;
 import java.time.Duration;
-import java.util.function.DoubleSupplier;
 import nokv.spi.Clock;
 import nokv.spi.commit.WriteThrottle;
 
@@ -10,7 +9,7 @@ import nokv.spi.commit.WriteThrottle;
  * Lets all heavy writers share one rate. The rate falls exponentially with the backlog, from 1 GB/s to 2 MB/s, so it
  * meets the speed of the disk without knowing it. Thread-safe.
  */
-public final class HeavyWriteThrottle implements WriteThrottle {
+public final class HeavyWriteThrottle {
   private static final double MAX_NANOS_PER_BYTE = 500;
   /** Shorter delays are accumulated. */
   private static final long MIN_DELAY_NANOS = 1_000_000;
@@ -18,22 +17,22 @@ public final class HeavyWriteThrottle implements WriteThrottle {
   private static final long MAX_DELAY_NANOS = 250_000_000;
 
   private final Clock clock;
-  private final DoubleSupplier pressure;
   private final Counter delays;
   private long nextTurnNanos;
 
-  /** @param pressure from 0 = no delay to 1 = the lowest rate */
-  public HeavyWriteThrottle(Clock clock, DoubleSupplier pressure, Counter delays) {
+  public HeavyWriteThrottle(Clock clock, Counter delays) {
     this.clock = clock;
-    this.pressure = pressure;
     this.delays = delays;
     nextTurnNanos = clock.nanos();
   }
 
-  @Override
-  public Duration reserve(long bytes) {
-    double level = pressure.getAsDouble();
-    long delay = level == 0 ? 0 : takeTurn(bytes * Math.pow(MAX_NANOS_PER_BYTE, level));
+  /**
+   * See {@link WriteThrottle#reserve}.
+   *
+   * @param pressure from 0 = no delay to 1 = the lowest rate
+   */
+  public Duration reserve(long bytes, double pressure) {
+    long delay = pressure == 0 ? 0 : takeTurn(bytes * Math.pow(MAX_NANOS_PER_BYTE, pressure));
     if (delay < MIN_DELAY_NANOS) return Duration.ZERO;
     delays.inc();
     return Duration.ofNanos(delay);
