@@ -40,6 +40,8 @@ public final class MessageCodec {
   static final int FROM_OFFSET = 6;
   static final int BODY_OFFSET = 30;
   static final int ENTRY_HEADER_BYTES = 13;
+  /** Of the first entry of an append. */
+  static final int DATA_OFFSET = BODY_OFFSET + 28 + ENTRY_HEADER_BYTES;
   static final byte VERSION = 1;
 
   private static final int APPEND = 1;
@@ -95,6 +97,11 @@ public final class MessageCodec {
     crc.update(shared);
     out.putInt(CRC_OFFSET, (int) crc.getValue());
     return UnsafeByteOperations.unsafeWrap(out.array()).concat(UnsafeByteOperations.unsafeWrap(shared));
+  }
+
+  /** Cuts the first bytes of the data out of an encoded append of one entry. Its checksum still covers them. */
+  static ByteString withoutData(ByteString append, int bytes) {
+    return append.substring(0, DATA_OFFSET).concat(append.substring(DATA_OFFSET + bytes));
   }
 
   /** Returns true if an encoded message is an append. */
@@ -191,12 +198,18 @@ public final class MessageCodec {
    * @throws TooNewException if a later release has written them
    */
   public static Message decode(ByteString bytes) {
+    return decode(bytes, NONE);
+  }
+
+  /** @param shared the data of the only entry, if the bytes end before them; otherwise empty */
+  private static Message decode(ByteString bytes, byte[] shared) {
     if (bytes.size() < BODY_OFFSET)
       throw new CorruptException("raft message has " + bytes.size() + " bytes, less than a header of " + BODY_OFFSET);
     var in = bytes.asReadOnlyByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
     int expected = in.getInt();
     var crc = new CRC32C();
     crc.update(in.duplicate());
+    crc.update(shared);
     if ((int) crc.getValue() != expected) {
       throw new CorruptException(
           String.format(Locale.ROOT,
@@ -211,7 +224,7 @@ public final class MessageCodec {
     if (version < 1) throw new CorruptException("unknown raft message version " + version);
     int kind = in.get();
     try {
-      var message = body(kind, in.getLong(), in.getLong(), in.getLong(), in);
+      var message = body(kind, in.getLong(), in.getLong(), in.getLong(), in, shared);
       if (in.hasRemaining())
         throw new CorruptException("raft message of kind " + kind + " has " + in.remaining() + " bytes after its end");
       return message;
@@ -220,9 +233,22 @@ public final class MessageCodec {
     }
   }
 
-  private static Message body(int kind, long from, long to, long term, ByteBuffer in) {
+  /**
+   * Decodes a result of {@link #withoutData}; errors as for {@link #decode}.
+   *
+   * @param data begins with the bytes that were cut out; is completed, and becomes the data of the entry
+   */
+  static Message decodePreloaded(ByteString bytes, byte[] data) {
+    int rest = bytes.size() - DATA_OFFSET;
+    if (rest < 0 || rest > data.length || !isAppend(bytes))
+      throw new CorruptException("raft message of " + bytes.size() + " bytes does not match its preloaded data");
+    bytes.substring(DATA_OFFSET).copyTo(data, data.length - rest);
+    return decode(bytes.substring(0, DATA_OFFSET), data);
+  }
+
+  private static Message body(int kind, long from, long to, long term, ByteBuffer in, byte[] shared) {
     return switch (kind) {
-      case APPEND -> append(from, to, term, in);
+      case APPEND -> append(from, to, term, in, shared);
       case APPEND_RESPONSE -> {
         long index = in.getLong();
         int flags = flags(in, FIRST);
@@ -257,7 +283,7 @@ public final class MessageCodec {
     return flags;
   }
 
-  private static Message append(long from, long to, long term, ByteBuffer in) {
+  private static Message append(long from, long to, long term, ByteBuffer in, byte[] shared) {
     long previousIndex = in.getLong();
     long previousTerm = in.getLong();
     long commit = in.getLong();
@@ -270,7 +296,8 @@ public final class MessageCodec {
       int entryKind = in.get();
       if (entryKind < 0 || entryKind >= ENTRY_KINDS.length)
         throw new CorruptException("unknown kind " + entryKind + " of raft entry in version " + VERSION);
-      entries.add(new LogEntry(entryTerm, previousIndex + 1 + i, ENTRY_KINDS[entryKind], data(in)));
+      byte[] data = shared.length > 0 && in.getInt() == shared.length ? shared : data(in);
+      entries.add(new LogEntry(entryTerm, previousIndex + 1 + i, ENTRY_KINDS[entryKind], data));
     }
     return new Message.Append(from, to, term, previousIndex, previousTerm, entries, commit);
   }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import nokv.raftstore.net.EntryPreloader;
 import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.FindChangesResult.PeerState;
 import nokv.raftstore.proto.Region;
@@ -12,7 +13,8 @@ import nokv.spi.EngineBatch;
 import org.jspecify.annotations.Nullable;
 
 /** The {@link RegionAccess} of one store: hands reads and proposals to the region's peer on the store loop. */
-record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk) implements RegionAccess {
+record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk,
+    EntryPreloader preloader) implements RegionAccess {
   /** Mailbox bytes charged for a read. */
   private static final long READ_COST_BYTES = 64;
 
@@ -96,11 +98,13 @@ record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk) im
     var done = new CompletableFuture<Region>();
     var proposal = new RegionCommand.Proposal(lead.region().getEpoch().getVersion(), List.copyOf(writes));
     var pending = new PendingProposal(proposal, lead.term(), done);
-    peers.run(lead.region().getId(), proposal.bytes(), done, peer -> {
+    Runnable propose = () -> peers.run(lead.region().getId(), proposal.bytes(), done, peer -> {
       var full = disk.proposalError(peer);
       if (full != null) loop.fail(done, full);
       else peer.proposals.add(pending);
     });
+    if (pending.entry() instanceof byte[] data) preloader.preload(lead.region(), data).thenRun(propose);
+    else propose.run();
     return done.thenAccept(region -> {});
   }
 }

@@ -1,16 +1,18 @@
 package nokv.raftstore.store;
 
 import com.codahale.metrics.Counter;
-import com.codahale.metrics.MetricRegistry;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import nokv.api.CorruptException;
 import nokv.api.TooNewException;
-import nokv.raftstore.net.MessageCodec;
+import nokv.raftstore.net.PreloadedEntries;
 import nokv.raftstore.proto.Peer;
+import nokv.raftstore.proto.Preload;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.Response;
 import nokv.raftstore.raft.Message;
+import nokv.spi.Environment;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,10 +32,11 @@ final class MessageReceiver {
   private final StoreMessenger messenger;
   private final PeerRegistry peers;
   private final DiskHealth disk;
+  private final PreloadedEntries preloaded;
   private final Counter dropped;
 
   MessageReceiver(StoreLoop loop, StoreOptions options, StoreIdentities identities, StoreLiveness liveness,
-      StoreMessenger messenger, PeerRegistry peers, DiskHealth disk, MetricRegistry metrics) {
+      StoreMessenger messenger, PeerRegistry peers, DiskHealth disk, Environment environment) {
     this.loop = loop;
     this.options = options;
     this.identities = identities;
@@ -41,7 +44,8 @@ final class MessageReceiver {
     this.messenger = messenger;
     this.peers = peers;
     this.disk = disk;
-    dropped = metrics.counter("transport.dropped_by_store");
+    preloaded = new PreloadedEntries(environment);
+    dropped = environment.metrics().counter("transport.dropped_by_store");
   }
 
   /**
@@ -61,15 +65,26 @@ final class MessageReceiver {
     }
     Message decoded;
     try {
-      decoded = MessageCodec.decode(message.getMessage());
+      decoded = preloaded.decode(message);
     } catch (CorruptException | TooNewException e) {
       LOG.warn("ignoring an unreadable message of region {} from store {}: {}", message.getRegionId(),
           message.getFrom().getStoreId(), e.getMessage());
       return;
     }
+    if (decoded == null) {
+      dropped.inc();
+      return;
+    }
     Runnable step = () -> step(message, decoded);
     int size = message.getSerializedSize();
     if (!(decoded instanceof Message.Append ? loop.offer(size, step) : loop.offerUrgent(size, step))) dropped.inc();
+  }
+
+  /** Keeps data that a leader sends ahead of their entry. Thread-safe. */
+  CompletionStage<Response> preload(Preload part) {
+    return preloaded.receive(part, this::pendingEntryBytes).thenApply(kept -> kept
+        ? Response.getDefaultInstance()
+        : Response.newBuilder().setRegionError(RegionErrors.busy("no room for the data of an entry").error()).build());
   }
 
   /**

@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import nokv.raftstore.log.RegionLog;
-import nokv.raftstore.net.MessageCodec;
+import nokv.raftstore.net.EntryPreloader;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Region;
@@ -53,6 +53,7 @@ final class RegionPeer {
   private final StoreOptions options;
   private final PeerRegistry peers;
   private final StoreMessenger messenger;
+  private final EntryPreloader preloader;
   private final RaftLogWriter logWriter;
   private final LeasePromise promise;
   final long peerId;
@@ -95,11 +96,12 @@ final class RegionPeer {
    */
   RegionPeer(StoreLoop loop, StoreOptions options, PeerRegistry peers, StoreIdentities identities,
       StoreLiveness liveness, StoreMessenger messenger, RaftLogWriter logWriter, RegionLog log, RegionState state,
-      LeasePromise promise, RandomGenerator random, Function<RegionPeer, Applier> applier) {
+      EntryPreloader preloader, LeasePromise promise, RandomGenerator random, Function<RegionPeer, Applier> applier) {
     this.loop = loop;
     this.options = options;
     this.peers = peers;
     this.messenger = messenger;
+    this.preloader = preloader;
     this.logWriter = logWriter;
     this.promise = promise;
     this.log = log;
@@ -324,7 +326,7 @@ final class RegionPeer {
     } else if (to != null) {
       // A response creates no peer, so its receiver does not need the bounds.
       boolean responds = message instanceof Message.AppendResponse || message instanceof Message.HeartbeatResponse;
-      var envelope = (responds ? addressedTo(to) : messageTo(to)).setMessage(MessageCodec.encode(message));
+      var envelope = preloader.encode(message, responds ? addressedTo(to) : messageTo(to));
       if (message instanceof Message.HeartbeatResponse) envelope.setLeaseNanos(promise.grantedNanos());
       messenger.send(envelope);
     }

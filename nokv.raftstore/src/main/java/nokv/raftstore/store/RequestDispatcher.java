@@ -46,6 +46,7 @@ record RequestDispatcher(long storeId, StoreLoop loop, Network network, StoreGre
     if (loop.isClosed()) {
       return CompletableFuture.completedFuture(failure(RegionErrors.busy("store " + storeId + " is stopping")));
     }
+    if (request.hasPreload()) return messages.preload(request.getPreload());
     if (request.hasStoreGreeting()) return greeter.answer(request.getStoreGreeting().getIdentity());
     Context context = request.getContext();
     if (context.hasPeer() && context.getPeer().getStoreId() != storeId && !context.getForwarded())

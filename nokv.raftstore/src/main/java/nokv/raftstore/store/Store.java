@@ -8,6 +8,7 @@ import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import nokv.api.ConfigException;
 import nokv.raftstore.log.RaftLogs;
+import nokv.raftstore.net.EntryPreloader;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.net.StoreEndpoint;
@@ -92,11 +93,12 @@ public final class Store implements AutoCloseable {
     var installer = new SnapshotInstaller(environment, engine, config.directory());
     var random = new SplittableRandom(environment.random().getAsLong());
     var applyRound = new ApplyRound(tasks, engine);
+    var preloader = new EntryPreloader(environment, network, storeId);
     var logLoader = new RaftLogLoader(loop, environment.io());
     peers = new PeerRegistry(storeId, environment, loop, options, logs, installer,
         (registry, state) -> logLoader
             .serve(new RegionPeer(loop, options, registry, identities, liveness, messenger, logWriter,
-                logs.region(state.region().getId()), state, promise, random.split(),
+                logs.region(state.region().getId()), state, preloader, promise, random.split(),
                 peer -> new Applier(environment, applyRound, installer, recentWrites, state,
                     done -> onApplied(peer, done),
                     installed -> loop.post(() -> peer.onInstalled(installed)),
@@ -108,10 +110,10 @@ public final class Store implements AutoCloseable {
     replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness, stores);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, events);
     stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
-    messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment.metrics());
+    messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment);
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, events);
-    regionAccess = new LocalRegionAccess(loop, peers, disk);
+    regionAccess = new LocalRegionAccess(loop, peers, disk, preloader);
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
     admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,

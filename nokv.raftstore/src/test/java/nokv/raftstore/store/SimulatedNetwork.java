@@ -138,7 +138,7 @@ final class SimulatedNetwork {
         world.trace(Arrays.hashCode(message.toByteArray()));
         if (!knows.test(to) || !stores.containsKey(from) || world.random().nextDouble() < loss) return;
         if (filter != null && !message.getMessage().isEmpty()
-            && isDropped(from, to, MessageCodec.decode(message.getMessage()))) {
+            && isDropped(from, to, message.getPreloadId() != 0 ? message : MessageCodec.decode(message.getMessage()))) {
           return;
         }
         RaftMessage delivered = withoutIdentities.contains(from) || withoutIdentities.contains(to)
@@ -146,7 +146,7 @@ final class SimulatedNetwork {
             : message;
         List<RaftMessage> held = heldAppends.get(new NetworkLink(from, to));
         if (held != null && !message.getMessage().isEmpty()
-            && MessageCodec.decode(message.getMessage()) instanceof Message.Append) {
+            && (message.getPreloadId() != 0 || MessageCodec.decode(message.getMessage()) instanceof Message.Append)) {
           held.add(delivered);
           return;
         }
