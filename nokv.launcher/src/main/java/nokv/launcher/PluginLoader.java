@@ -79,7 +79,7 @@ final class PluginLoader {
       if (!Files.isDirectory(folder)) continue;
       try (var entries = Files.list(folder)) {
         for (Path entry : entries.sorted().toList()) {
-          if (Files.isDirectory(entry) || entry.getFileName().toString().endsWith(".jar")) loader.find(entry);
+          if (isPlugin(entry)) loader.find(entry);
         }
       } catch (IOException e) {
         throw new ConfigException("plugins folder " + folder + " cannot be read: " + e.getMessage(), e);
@@ -87,6 +87,15 @@ final class PluginLoader {
     }
     for (Path plugin : loader.plugins.keySet()) loader.layer(plugin);
     return List.copyOf(loader.layers.values());
+  }
+
+  /**
+   * The folder may be the root of a volume. A disk has {@code lost+found} there. Kubernetes keeps the files of a
+   * ConfigMap in directories that begin with two dots, and links to each file.
+   */
+  private static boolean isPlugin(Path entry) {
+    String name = entry.getFileName().toString();
+    return Files.isDirectory(entry) ? !name.startsWith("..") && !name.equals("lost+found") : name.endsWith(".jar");
   }
 
   private void find(Path plugin) {

@@ -75,6 +75,15 @@ final class PluginLoaderTest {
   }
 
   @Test
+  void theRootOfAVolumeGivesEachPluginOnce() throws IOException {
+    jar("..2026_05_31/plugin.jar", "plugin");
+    Files.createSymbolicLink(folder.resolve("..data"), Path.of("..2026_05_31"));
+    Files.createSymbolicLink(folder.resolve("plugin.jar"), Path.of("..data/plugin.jar"));
+    Files.createDirectory(folder.resolve("lost+found"));
+    assertEquals(1, PluginLoader.layers(List.of(folder)).size());
+  }
+
+  @Test
   void aLibraryOfThePlatformIsTakenFromIt() throws IOException {
     jar("a/plugin.jar", "plugin", "java.logging");
     jar("a/logging.jar", "java.logging");
