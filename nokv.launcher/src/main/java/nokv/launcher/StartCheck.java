@@ -36,6 +36,9 @@ import nokv.spi.VfsProvider;
 
 /** Finds what a server would refuse at its start although each value is valid. Opens no data. */
 final class StartCheck {
+  /** Names of the options with an address that a plugin binds. */
+  private static final List<String> LISTENING = List.of("listen_addr", "sentinel_addr");
+
   private final NodeConfig config;
   private final PluginRegistry plugins;
   private final List<String> problems = new ArrayList<>();
@@ -143,7 +146,7 @@ final class StartCheck {
       Options options = config.options(provider);
       provider.validate(options, config, memory);
       for (Option option : provider.options()) {
-        if (option.name().equals("listen_addr") && option.type() == Option.Type.ADDRESS && options.has(option.name())) {
+        if (LISTENING.contains(option.name()) && option.type() == Option.Type.ADDRESS && options.has(option.name())) {
           listen(provider.block() + "." + option.name(), options.text(option.name()));
         }
       }

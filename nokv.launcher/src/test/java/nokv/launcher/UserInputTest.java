@@ -96,6 +96,7 @@ final class UserInputTest {
       "resp.tls_cert = cert.pem | tls_key", "resp.users = [\"a on +nonsense\"] | resp.users",
       "resp { requirepass = a, users = [\"default on\"] } | exclude each other",
       "resp.listen_addr = \"127.0.0.1:9100\" | another port", "standby.source = nowhere | standby.source",
+      "resp.sentinel_addr = \"127.0.0.1:6380\" | another port",
       "plugins.replicator = raft | needs stores", "plugins.oracle = tso | timestamp server",
       "plugins.vfs = fault, fault.rules = [{ op = sync, nth = 0, action = fail }] | nth",
       "workdir = pom.xml/data | is a file", "metrics.csv_dir = pom.xml | is a file",
