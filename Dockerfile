@@ -7,6 +7,8 @@ RUN --mount=type=cache,target=/root/.m2 ./mvnw -q -B -ntp -pl nokv.launcher -am 
 # The JDK of the build, and both at the same path as there, because the AOT cache fits no other.
 FROM ubuntu:24.04
 ENV JAVA_HOME=/opt/java/openjdk LANG=C.UTF-8
+# For the scripts of the Helm chart, and for commands in a running container.
+ENV PATH=/nokv/nokv.launcher/target/nokv/bin:$PATH
 COPY --from=build /opt/java/openjdk /opt/java/openjdk
 COPY --from=build /nokv/nokv.launcher/target/nokv /nokv/nokv.launcher/target/nokv
 RUN useradd --system --home-dir /data nokv && mkdir /data && chown nokv:nokv /data

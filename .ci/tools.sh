@@ -24,3 +24,6 @@ from_conda NOKV_REDIS_SERVER redis-8.8 redis-server=8.8 redis-server
 from_conda NOKV_VALKEY_SERVER valkey valkey-server valkey-server
 # The server for S3 that tests start on 127.0.0.1.
 from_conda NOKV_SEAWEEDFS seaweedfs seaweedfs=4 weed
+# For the tests of the Helm chart.
+from_debian python3-yaml
+from_conda NOKV_HELM helm kubernetes-helm=4 helm

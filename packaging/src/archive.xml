@@ -10,10 +10,10 @@
       <excludes><exclude>nokv.aot*</exclude><exclude>bin/**</exclude></excludes>
     </fileSet>
     <fileSet><directory>${distribution}/bin</directory><outputDirectory>/bin</outputDirectory><fileMode>0755</fileMode></fileSet>
-    <!-- The manual, and the examples that it refers to. -->
+    <!-- The manual, and the examples and the chart that it refers to. -->
     <fileSet>
       <directory>${project.basedir}/..</directory><outputDirectory>/</outputDirectory>
-      <includes><include>README.md</include><include>CONTRIBUTING.md</include><include>docs/**</include><include>examples/**</include></includes>
+      <includes><include>README.md</include><include>CONTRIBUTING.md</include><include>docs/**</include><include>examples/**</include><include>packaging/helm/**</include></includes>
       <excludes><exclude>**/target/**</exclude><exclude>**/nokv-data/**</exclude></excludes>
     </fileSet>
   </fileSets>

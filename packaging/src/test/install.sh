@@ -31,7 +31,7 @@ else
 fi
 
 tar -xzf "$target/nokv-$version.tar.gz" -C "$work"
-for file in README.md docs/guide/install.md examples/redis-window/pom.xml commit; do
+for file in README.md docs/guide/install.md examples/redis-window/pom.xml packaging/helm/nokv/alerts.yml commit; do
   [ -f "$work/nokv-$version/$file" ] || fail "the archive lacks $file"
 done
 answers "$work/nokv-$version/bin/nokv-launcher"
