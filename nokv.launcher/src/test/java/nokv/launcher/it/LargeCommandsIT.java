@@ -201,9 +201,13 @@ final class LargeCommandsIT {
     long elections = elections();
     if (!row.value.equals(filled)) fill(row.value);
     for (int i = 0; i < Math.min(STORES, servers.size()); i++) runAt(turn++ % servers.size(), row);
-    assertEquals(List.of(), faults);
+    assertEquals(List.of(), faults, this::logs);
     copied |= row.leavesCopy;
-    assertFalse(elections() > elections, "an election during " + row.name());
+    assertFalse(elections() > elections, () -> "an election\n" + logs());
+  }
+
+  private String logs() {
+    return servers.stream().map(ServerProcess::errors).collect(Collectors.joining("\n"));
   }
 
   private void fill(Value value) throws IOException {

@@ -84,6 +84,7 @@ public final class GeoCommands {
 
   private static void geopos(RedisCall call) {
     SortedSetValue set = call.sortedSet(1);
+    if (call.count() > 3) set.prefetch(call.args(2));
     call.reply().array(call.count() - 2);
     for (int i = 2; i < call.count(); i++) {
       Double score = set.score(call.arg(i));
@@ -100,6 +101,7 @@ public final class GeoCommands {
 
   private static void geohash(RedisCall call) {
     SortedSetValue set = call.sortedSet(1);
+    if (call.count() > 3) set.prefetch(call.args(2));
     call.reply().array(call.count() - 2);
     for (int i = 2; i < call.count(); i++) {
       Double score = set.score(call.arg(i));

@@ -134,6 +134,20 @@ final class ManyElementsTest {
   }
 
   @Test
+  void placesAreReadTogether() throws IOException {
+    call("GEOADD g" + each(100, i -> " 1 1 m" + i));
+    for (String command : List.of("GEOPOS", "GEOHASH")) {
+      try (TestServer uncached = server.startAnother(); RawClient other = uncached.client()) {
+        lookups.set(0);
+        requests.set(0);
+        List<String> commands = List.of("MULTI", "INCR n", command + " g" + each(100, i -> " m" + i), "EXEC");
+        other.pipeline(commands.size(), commands::get);
+        assertTrue(lookups.get() >= 100 && requests.get() < 50, lookups + " lookups, " + requests + " requests");
+      }
+    }
+  }
+
+  @Test
   void aSortWhoseKeysExceedTheTransactionReadsNone() throws IOException {
     call("RPUSH l" + each(2000, i -> " " + i));
     assertTrue(call("SORT l BY " + "w".repeat(600) + "* STORE t").startsWith("-ERR Too many"));
