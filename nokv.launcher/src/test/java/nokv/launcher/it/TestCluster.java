@@ -28,6 +28,11 @@ final class TestCluster implements AutoCloseable {
   /** Number of stores that initially have peers of the regions. */
   static final int REPLICAS = 3;
   static final String CLIENT = "client";
+  /** With {@code -Dnokv.cold_disk=true}, most data leave the memory at once, and reads have random delays. */
+  private static final String COLD_DISK = """
+      "engine": { "memtable_size": "128KiB", "block_cache_size": "128KiB" }, "plugins": { "vfs": "fault" },
+      "fault": { "rules": [{ "op": "read", "path": "*.sst", "probability": 0.3, "action": "delay", "delay": "2ms" }] },
+      """;
 
   final List<String> stores;
   final List<String> processNames;
@@ -85,6 +90,7 @@ final class TestCluster implements AutoCloseable {
         : "\"listen_addr\": \"127.0.0.1:%d\", \"advertise_url\": \"127.0.0.1:%d\", ".formatted(ports.get("tso"),
             portBetween(name, "tso"));
     String form = inStores ? " \"resp\": { \"in_stores\": true }, \"raft\": { \"leaders\": \"together\" }," : "";
+    if (Boolean.getBoolean("nokv.cold_disk") && stores.contains(name)) form += COLD_DISK;
     Files.writeString(file(name),
         """
             { "max_retries": 8,%s
