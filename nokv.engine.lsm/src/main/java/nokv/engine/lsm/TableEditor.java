@@ -59,7 +59,7 @@ final class TableEditor {
    * it releases the memtables, whose values would otherwise count as unused.
    */
   void dropUnusedSegments() {
-    if (state.failure() == null) valueSegments.dropUnused();
+    if (state.failure() == null) valueSegments.dropUnused(files.pacer().lane(DiskPacer.Priority.COMPACTION));
   }
 
   /**

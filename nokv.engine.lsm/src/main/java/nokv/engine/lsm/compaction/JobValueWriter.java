@@ -71,7 +71,8 @@ public final class JobValueWriter implements AutoCloseable {
    * @throws VfsException of kind NO_DESCRIPTORS: nothing was appended
    */
   List<ValuePointer> append(List<Value> batch) {
-    if (bytes - syncedBytes >= lane.stepBytes()) lane.sync(bytes - syncedBytes, this::sync);
+    // A sync holds the commits of large values. If these do not sync themselves, a step would only slow them.
+    if (lane.isShared() && bytes - syncedBytes >= lane.stepBytes()) lane.sync(bytes - syncedBytes, this::sync);
     appendLock.lock();
     try {
       ValueStore.Mark mark = values.mark();

@@ -1,6 +1,8 @@
 package nokv.engine.lsm.compaction;
 
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -58,11 +60,28 @@ public final class ValueSegmentManager {
     }
   }
 
-  public void dropUnused() {
+  /** Drops the segments that nothing refers to, one in each step: a round of value collection frees many at once. */
+  public void dropUnused(DiskPacer.Lane lane) {
+    for (SegmentId id : findUnused()) lane.step(() -> drop(id));
+  }
+
+  private void drop(SegmentId id) {
+    appends.lock();
+    try {
+      // Another job may have dropped it meanwhile.
+      if (unusedSince.remove(id) == null) return;
+      values.drop(id.bucket(), id.segment());
+      values.sealGarbageSegments();
+    } finally {
+      appends.unlock();
+    }
+  }
+
+  private List<SegmentId> findUnused() {
     appends.lock();
     try {
       values.sealGarbageSegments();
-      boolean dropped = false;
+      var unused = new ArrayList<SegmentId>();
       for (ValueStore.Segment segment : values.segments()) {
         var id = new SegmentId(segment.bucket(), segment.segment());
         if (!segment.sealed() || use.isUsed(id)) {
@@ -74,11 +93,9 @@ public final class ValueSegmentManager {
         long since = Math.min(unusedSince.computeIfAbsent(id, first -> last), last);
         // Checked again: a batch may have entered the memtable since the first check.
         if (since > visibleSequence.getAsLong() || use.isUsed(id)) continue;
-        values.drop(segment.bucket(), segment.segment());
-        unusedSince.remove(id);
-        dropped = true;
+        unused.add(id);
       }
-      if (dropped) values.sealGarbageSegments();
+      return unused;
     } finally {
       appends.unlock();
     }

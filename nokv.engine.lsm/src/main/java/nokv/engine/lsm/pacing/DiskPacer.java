@@ -162,6 +162,11 @@ public final class DiskPacer {
       return new PacedVfs(vfs, this);
     }
 
+    /** Returns true if clients use the disk at present. */
+    public boolean isShared() {
+      return areClientsPresent();
+    }
+
     /** Returns how many bytes a job may write to a file before it calls {@link #sync}. */
     public long stepBytes() {
       return areClientsPresent() ? stepBytes : MAX_STEP_BYTES;
@@ -179,7 +184,7 @@ public final class DiskPacer {
     }
 
     /** Runs an operation that occupies the disk, and pauses if clients use it too. Returns the operation's time. */
-    long step(Runnable operation) {
+    public long step(Runnable operation) {
       long start = clock.nanos();
       runningSteps.incrementAndGet();
       try {
