@@ -37,7 +37,7 @@ public final class SimulatedCalls {
         new CallSite(server + "RespFrontend", "<init>", "listen", "listen"),
         new CallSite(server + "gateways.LinkManager", "open", "clientChannel", "clientChannel"),
         new CallSite(server + "gateways.GatewayAuthentication", "randomBytes", "nextBytes", "nextBytes"),
-        new CallSite("protocol.resp.commands.acl.Acl", "refresh", "execute", "skip"),
+        new CallSite("protocol.resp.commands.acl.Acl", "refresh", "runAsync", "skip"),
         new CallSite(data + "ElementReader", "await", "get", "get"),
         new CallSite("engine.lsm.read.SuperVersion", "stripe", "threadId", "threadId"),
         new CallSite("spi.txn.Stages", "await", "join", "join")));
@@ -61,7 +61,9 @@ public final class SimulatedCalls {
   }
 
   /** Leaves the reading of the users to their poll. A second reader would wait for its monitor. */
-  public static void skip(Executor executor, Runnable task) {}
+  public static CompletableFuture<Void> skip(Runnable task, Executor executor) {
+    return CompletableFuture.completedFuture(null);
+  }
 
   /**
    * Puts all threads into one stripe. The engine samples scans by stripe and starts jobs for the samples, and the
