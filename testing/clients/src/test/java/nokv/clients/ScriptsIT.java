@@ -2,12 +2,6 @@ package nokv.clients;
 
 import static org.junit.jupiter.api.Assertions.fail;
 
-import java.io.File;
-import java.io.IOException;
-import java.net.URISyntaxException;
-import java.util.List;
-import java.util.Objects;
-import nokv.testkit.Program;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,10 +24,10 @@ final class ScriptsIT {
       sidekiq_jobs.rb  | gem 'sidekiq'               | SINGLE
       """, quoteCharacter = '"')
   void frameworksThatCiInstallsWork(String script, String probe, TestNode node) throws Exception {
-    boolean installed = isInstalled(script, probe);
+    boolean installed = Scripts.isInstalled(script, probe);
     if (!installed && "required".equals(System.getenv("NOKV_CLIENTS"))) fail("not installed: " + probe);
     Assumptions.assumeTrue(installed, "not installed: " + probe);
-    run(script, node);
+    Scripts.run(script, node.url(), node == TestNode.CLUSTER);
   }
 
   @ParameterizedTest
@@ -50,43 +44,7 @@ final class ScriptsIT {
       node_redis.js   | require.resolve('redis')                 | CLUSTER
       """, quoteCharacter = '"')
   void frameworksThatADeveloperInstallsWork(String script, String probe, TestNode node) throws Exception {
-    Assumptions.assumeTrue(isInstalled(script, probe), "not installed: " + probe);
-    run(script, node);
-  }
-
-  /** Returns the interpreter and its option for a program in the command line. */
-  private static List<String> interpreter(String script) {
-    // Debian's, which has Debian's packages, whatever other one is first on the path.
-    return switch (script.substring(script.lastIndexOf('.'))) {
-      case ".py" -> List.of("/usr/bin/python3", "-c");
-      case ".rb" -> List.of("/usr/bin/ruby", "-e");
-      case ".php" -> List.of("/usr/bin/php", "-r");
-      default -> List.of("node", "-e");
-    };
-  }
-
-  private static boolean isInstalled(String script, String probe) throws InterruptedException {
-    List<String> interpreter = interpreter(script);
-    try {
-      var program = new ProcessBuilder(interpreter.getFirst(), interpreter.getLast(), probe).directory(scripts());
-      return Program.run(program).code() == 0;
-    } catch (IOException e) {
-      return false; // no such interpreter
-    }
-  }
-
-  private static File scripts() {
-    try {
-      return new File(Objects.requireNonNull(ScriptsIT.class.getResource("celery_jobs.py")).toURI()).getParentFile();
-    } catch (URISyntaxException e) {
-      throw new IllegalStateException(e);
-    }
-  }
-
-  private static void run(String script, TestNode node) throws IOException, InterruptedException {
-    var program = new ProcessBuilder(interpreter(script).getFirst(), script).directory(scripts());
-    program.environment().put("REDIS_URL", node.url());
-    if (node == TestNode.CLUSTER) program.environment().put("CLUSTER", "yes");
-    Program.run(program).successfulOutput();
+    Assumptions.assumeTrue(Scripts.isInstalled(script, probe), "not installed: " + probe);
+    Scripts.run(script, node.url(), node == TestNode.CLUSTER);
   }
 }

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal: whatever happens to the primary, NoKV loses and duplicates no job of a real client, and every client continues.
- * Method: new servers for each {@link Fault}, with each {@link Client} on each {@link Route}. Redis with Sentinel goes
+ * Method: new servers for each {@link Fault}, with {@link Client#MATRIX} on each {@link Route}. Redis with Sentinel goes
  * through the same, for the table of {@code three-machines.md}, which is written to {@code target/faults.md}.
  *
  * <p>It needs Celery, Sidekiq, BullMQ, and the permission to create user namespaces. The system property
@@ -47,7 +47,7 @@ final class FaultMatrixIT {
   @ParameterizedTest
   @MethodSource("faults")
   void noJobIsLostOrDuplicatedAndEveryClientContinues(Fault fault) throws Exception {
-    Path logs = directory("nokv-" + fault);
+    Path logs = Servers.newDirectory("nokv-" + fault);
     var servers = new NoKVServers(logs, fault == Fault.FULL_DISK);
     assertAll(
         run("NoKV", servers, fault, List.of(Route.values()), logs).stream().map(each -> () -> check(fault, each)));
@@ -66,12 +66,8 @@ final class FaultMatrixIT {
   @MethodSource("faults")
   @EnabledIfEnvironmentVariable(named = RedisServers.PROGRAM_VARIABLE, matches = ".+")
   void redisReplacesItsPrimaryUnderTheSameFault(Fault fault) throws Exception {
-    Path logs = directory("redis-" + fault);
+    Path logs = Servers.newDirectory("redis-" + fault);
     run("Redis", new RedisServers(logs, fault == Fault.FULL_DISK), fault, List.of(Route.SENTINEL, Route.PRIMARY), logs);
-  }
-
-  private static Path directory(String name) throws IOException {
-    return Files.createTempDirectory(Files.createDirectories(Path.of("target/faults")), name + "-");
   }
 
   private static List<FaultRun.Outcome> run(String name, Servers servers, Fault fault, List<Route> routes, Path logs)

@@ -37,18 +37,27 @@ final class FaultRun implements AutoCloseable {
     this.servers = servers;
   }
 
-  /** Starts each client on each route, and waits until all work. */
+  /** Starts each client of the matrix on each route, and waits until all work. */
   void start(List<Route> routes, Path logs) throws IOException, InterruptedException {
-    long begun = System.nanoTime();
     primary = servers.awaitPrimary();
     for (Route route : routes) {
-      for (Client client : Client.values()) applications.add(client.start(route, route.ports(servers, primary), logs));
+      for (Client client : Client.MATRIX) add(client, route, route.ports(servers, primary), logs);
     }
-    for (Application each : applications) {
-      Await.until(each.name + " works; see " + logs, () -> each.ledger.worksSince(begun));
-    }
+    awaitWork(logs);
     Thread.sleep(CALM);
     assertEquals(primary, servers.awaitPrimary(), "the primary has changed before the fault");
+  }
+
+  void add(Client client, Route route, List<Integer> ports, Path logs) throws IOException {
+    applications.add(client.start(route, ports, logs));
+  }
+
+  /** Waits until each application has added and run a new job. */
+  void awaitWork(Path logs) {
+    long now = System.nanoTime();
+    for (Application each : applications) {
+      Await.until(each.name + " works; see " + logs, () -> each.ledger.worksSince(now));
+    }
   }
 
   /** Injects and repairs the fault, waits for the applications to work again, and counts. */
@@ -62,6 +71,11 @@ final class FaultRun implements AutoCloseable {
     long repaired = System.nanoTime();
     Await.until("the recovery ends", () -> System.nanoTime() - repaired > RECOVERY.toNanos()
         || applications.stream().allMatch(each -> each.ledger.worksSince(repaired)));
+    return finish(begun, repaired);
+  }
+
+  /** Stops the producers, and counts. The times are those of {@link System#nanoTime}. */
+  List<Outcome> finish(long begun, long repaired) throws IOException, InterruptedException {
     long ended = System.nanoTime();
     for (Application each : applications) each.stopProducer();
     // Before and after the read, the workers finish the jobs that they hold.

@@ -37,7 +37,7 @@ final class FaultTable {
 
   String markdown() {
     var titles = new ArrayList<>(List.of("primary", "server, found by"));
-    for (Client client : Client.values()) titles.add(client.title);
+    for (Client client : Client.MATRIX) titles.add(client.title);
     titles.addAll(List.of("jobs", "lost", "dropped", "twice", "resent"));
     return row(titles) + "|---|---|" + "--:|".repeat(titles.size() - 2) + "\n"
         + rows.values().stream().flatMap(List::stream).collect(Collectors.joining());

@@ -44,6 +44,13 @@ final class Machine {
     processes.clear();
   }
 
+  /** Sends SIGTERM, and waits for the end. */
+  void stop() {
+    processes.forEach(Process::destroy);
+    processes.forEach(process -> process.onExit().join());
+    processes.clear();
+  }
+
   void restart() throws IOException {
     for (ProcessBuilder program : programs) processes.add(program.start());
   }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -15,16 +16,23 @@ import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
 
-/** Three equal stores with the default options. */
+/** Three equal stores. */
 final class NoKVServers extends Servers {
   private static final Pattern ELECTIONS = Pattern.compile("(?m)^nokv_region_elections\\S* (\\d+)");
 
   private final List<Integer> storePorts = freePorts();
-  private final List<Integer> adminPorts = freePorts();
+  final List<Integer> adminPorts = freePorts();
+  private final IntFunction<List<String>> options;
   private final Map<List<Integer>, FaultyProxy.Direction> directions = new HashMap<>();
 
   NoKVServers(Path directory, boolean smallDisks) throws IOException {
+    this(directory, smallDisks, _ -> List.of());
+  }
+
+  /** @param options returns the further arguments of a machine */
+  NoKVServers(Path directory, boolean smallDisks, IntFunction<List<String>> options) throws IOException {
     super(directory, smallDisks);
+    this.options = options;
   }
 
   @Override
@@ -33,10 +41,12 @@ final class NoKVServers extends Servers {
       var members = new ArrayList<String>();
       for (int to = 0; to < COUNT; to++)
         members.add(HOST + ":" + (withProxies && to != i ? addProxies(i, to) : storePorts.get(to)));
-      machines.get(i).start(ServerProcess.process(ServerProcess.DISTRIBUTION, Map.of(),
+      var arguments = new ArrayList<>(
           List.of("serve", "--members", String.join(",", members), "--store-id", String.valueOf(i + 1), "--workdir",
               machines.get(i).disk.resolve("data").toString(), "-Dresp.listen_addr=" + HOST + ":" + ports.get(i),
-              "-Dmetrics.listen_addr=" + HOST + ":" + adminPorts.get(i))));
+              "-Dmetrics.listen_addr=" + HOST + ":" + adminPorts.get(i)));
+      arguments.addAll(options.apply(i));
+      machines.get(i).start(ServerProcess.process(ServerProcess.DISTRIBUTION, Map.of(), arguments));
     }
     for (int port : ports) {
       awaitReply(port, "SET started yes", "+OK");

@@ -2,6 +2,7 @@ package nokv.clients.faults;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +26,11 @@ abstract class Servers implements AutoCloseable {
 
   Servers(Path directory, boolean smallDisks) throws IOException {
     for (int i = 0; i < COUNT; i++) machines.add(new Machine(directory.resolve("machine-" + i), smallDisks));
+  }
+
+  /** Returns a directory for data and logs, which stays after the test. */
+  static Path newDirectory(String name) throws IOException {
+    return Files.createTempDirectory(Files.createDirectories(Path.of("target/faults")), name + "-");
   }
 
   static List<Integer> freePorts() {
