@@ -74,7 +74,7 @@ record SnapshotInstaller(Environment environment, StorageEngine engine, String d
             + directory + ", which has " + free + " bytes left");
       }
       CompletionStage<StagedVersions> begun = engine.stage();
-      if (begun != null) return begun.thenApply(versions -> new StagedSnapshot.InEngine(versions, environment.io()));
+      if (begun != null) return begun.thenApply(StagedSnapshot.InEngine::new);
       SnapshotFile file = file(header.getRegion().getId());
       file.create();
       return CompletableFuture.completedFuture(new StagedSnapshot.InFile(file, environment.syncs()));

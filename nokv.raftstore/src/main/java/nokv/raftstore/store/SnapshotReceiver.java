@@ -26,6 +26,8 @@ final class SnapshotReceiver {
   private static final Duration MAX_WAIT = Duration.ofSeconds(5);
   /** Maximum number that wait to be resumed. They take disk space, but no turn. */
   private static final int MAX_SUSPENDED_SNAPSHOTS = 4;
+  /** While a chunk up to this size is being written, the next one is already received. */
+  private static final long MAX_OVERLAP_BYTES = 1 << 20;
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   /** Snapshots with shorter pauses between them are reported as one rebuild. */
   private static final long MAX_PAUSE_NANOS = Duration.ofSeconds(15).toNanos();
@@ -184,9 +186,10 @@ final class SnapshotReceiver {
       } else if (attached == null && chunk.hasResume()) {
         resume(chunk.getResume(), done);
       } else if (snapshot != null && chunk.hasEntries()) {
+        CompletionStage<?> previous = snapshot.written();
         snapshot.add(chunk.getEntries(), bytes);
         publish(bytes);
-        answer(snapshot, snapshot.written(), done);
+        answer(snapshot, bytes <= MAX_OVERLAP_BYTES ? previous : snapshot.written(), done);
       } else if (snapshot != null && chunk.hasEnd() && chunk.getEnd().getEntries() == snapshot.entries()) {
         answer(snapshot, snapshot.finish().thenCompose(durable -> offer(snapshot)), done);
         publish(0);

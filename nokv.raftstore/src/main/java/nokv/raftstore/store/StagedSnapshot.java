@@ -1,5 +1,6 @@
 package nokv.raftstore.store;
 
+import java.util.AbstractList;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -8,7 +9,6 @@ import nokv.raftstore.proto.SnapshotEntry;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.StagedVersions;
-import nokv.spi.txn.Stages;
 
 /** The received part of a snapshot. No method blocks; calls and their stages must not overlap. */
 sealed interface StagedSnapshot {
@@ -20,11 +20,21 @@ sealed interface StagedSnapshot {
   CompletionStage<Void> discard();
 
   /** In the files that the engine will keep. */
-  record InEngine(StagedVersions versions, Executor io) implements StagedSnapshot {
+  record InEngine(StagedVersions versions) implements StagedSnapshot {
     @Override
     public CompletionStage<Void> add(SnapshotEntries chunk) {
-      return Stages.on(io, () -> chunk.getEntriesList().stream().map(StagedSnapshot::decode).toList())
-          .thenCompose(versions::add);
+      // A view, so that the engine's thread copies the entries, and not the store loop.
+      return versions.add(new AbstractList<>() {
+        @Override
+        public EngineBatch.Entry get(int index) {
+          return decode(chunk.getEntries(index));
+        }
+
+        @Override
+        public int size() {
+          return chunk.getEntriesCount();
+        }
+      });
     }
 
     @Override
