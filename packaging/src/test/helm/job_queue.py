@@ -41,16 +41,25 @@ class JobQueue:
             self.errors.clear()
         return figures
 
+    def lost_jobs(self):
+        """Returns the acknowledged jobs that are neither done nor in a list, as one transaction sees them."""
+        jobs, transaction = set(self.acknowledged), self.release.client().pipeline().smembers("done")
+        for name in "jobs", *(f"worker-{number}" for number in range(CLIENTS)):
+            transaction.lrange(name, 0, -1)
+        return jobs.difference(*transaction.execute())
+
     def _run(self, name, step):
-        client = None
+        client = password = None
         with self.lock:
             self.last_success[name] = time.monotonic()
         for count in itertools.count():
             if self.stopped.wait(0.1 if step == self._produce or not client else 0):
                 return
             try:
-                if not client or name == "producer-0" and count % STEPS_PER_CONNECTION == 0:
-                    client = self.release.client(self.password)
+                renews = name == "producer-0" and count % STEPS_PER_CONNECTION == 0
+                if not client or renews or password != self.password:
+                    password = self.password
+                    client = self.release.client(password)
                 step(client, name)
                 with self.lock:
                     now = time.monotonic()

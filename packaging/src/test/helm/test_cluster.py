@@ -46,9 +46,8 @@ class ClusterTest(unittest.TestCase):
     def unnoticed(self, queue, what):
         yield
         pause, errors = queue.take_figures()
-        jobs = set(queue.acknowledged)
-        print(f"{what}: {len(jobs)} jobs so far, longest pause {pause:.2f} s, errors {errors}", flush=True)
-        wait_until("all acknowledged jobs are done", lambda: jobs <= queue.release.client().smembers("done"), 30)
+        print(f"{what}: {len(queue.acknowledged)} jobs, longest pause {pause:.2f} s, errors {errors}", flush=True)
+        self.assertEqual(set(), queue.lost_jobs())
         with self.subTest(what):
             self.assertLessEqual(pause, MAX_PAUSE_SECONDS)
             self.assertLessEqual({kind for kind, _ in errors}, {"ConnectionError", "BusyLoadingError"})
