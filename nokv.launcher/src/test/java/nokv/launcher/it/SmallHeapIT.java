@@ -88,8 +88,10 @@ final class SmallHeapIT {
           "redis.call('sadd', 'key', 'a') return #redis.call('srandmember', 'key', -2e7)")) {
         assertRefused(client, "-OOM ", Stream.of("EVAL", script, "0"));
       }
+      String name = "k".repeat(300); // part of each member's record, so a request that fits exceeds the heap
       assertRefused(client, "-OOM ",
-          Stream.concat(Stream.of("SADD", "key"), IntStream.range(0, 300_000).mapToObj(String::valueOf)));
+          Stream.concat(Stream.of("SADD", name), IntStream.range(0, 300_000).mapToObj(String::valueOf)));
+      assertEquals(":0\r\n", call(client, "EXISTS", name));
       for (String script : List.of("error(string.rep('x', 3e6))", "local t = {} for i = 1, 1e8 do t[i] = i end")) {
         assertRefused(client, "-ERR the script ", Stream.of("EVAL", script, "0"));
       }
