@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,9 @@ import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
+import nokv.spi.ForwardingVfs;
+import nokv.spi.Vfs;
+import nokv.spi.VfsFile;
 import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
@@ -39,7 +43,7 @@ class EngineLogTest {
     final List<EngineLog.Position> positions = new ArrayList<>();
     int logged;
 
-    Adder(MemVfs disk) {
+    Adder(Vfs disk) {
       node = new SingleThreadedNode(disk, 5, Map.of("wal_segment_size", "16KiB"));
       int applied = applied();
       node.engine.log().replay((position, record) -> {
@@ -112,6 +116,35 @@ class EngineLogTest {
       node.engine.log().replay((at, record) -> assertArrayEquals(records.removeFirst().payload(), record.payload()));
     }
     assertEquals(0, records.size());
+  }
+
+  /** Method: the release runs when the flush creates its table, after the flush has seen the older position. */
+  @Test
+  void aStoreReopensAfterItsLogWasReleasedDuringAFlush() {
+    var duringFlush = new ArrayDeque<Runnable>();
+    var disk = new ForwardingVfs(MemVfs.strict(1)) {
+      @Override
+      public VfsFile open(String path, Mode mode) {
+        if (mode == Mode.CREATE && path.endsWith(".sst") && !duringFlush.isEmpty()) duringFlush.remove().run();
+        return inner.open(path, mode);
+      }
+    };
+    try (var adder = new Adder(disk)) {
+      for (int i = 1; i <= COMMANDS; i++) adder.run(i);
+      adder.node.await(adder.node.engine.flush());
+      adder.run(COMMANDS + 1);
+      duringFlush.add(() -> {
+        adder.node.engine.log().release(adder.positions.get(COMMANDS - 1));
+        adder.node.runTasks();
+      });
+      adder.node.await(adder.node.engine.flush());
+      assertEquals(0, duringFlush.size());
+      // Reuses the released segment.
+      for (int i = 2; i <= COMMANDS / 2; i++) adder.run(COMMANDS + i);
+    }
+    try (var adder = new Adder(disk)) {
+      adder.check(COMMANDS + COMMANDS / 2, "reopened");
+    }
   }
 
   private static int run(MemVfs disk) {

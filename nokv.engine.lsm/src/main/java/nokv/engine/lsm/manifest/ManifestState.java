@@ -37,7 +37,8 @@ final class ManifestState {
           throw new CorruptException(where + " removes table " + number + " from level " + level
               + ", where it is not");
       } else if (change instanceof Flushed f) {
-        flushed = f;
+        // A flush chooses its segment when it begins. The replicator may release that segment before the flush ends.
+        flushed = new Flushed(f.sequence(), Math.max(flushed.walSegment(), f.walSegment()));
       } else if (change instanceof NextFile(long number)) {
         nextFile = Math.max(nextFile, number);
       } else if (change instanceof MaxVersion(long version)) {
