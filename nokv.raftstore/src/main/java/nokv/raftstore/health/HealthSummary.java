@@ -131,6 +131,9 @@ public final class HealthSummary {
     for (long store : stores) {
       StoreHealth.State state = state(store);
       if (state == StoreHealth.State.LAGGING) text.add("store " + store + " lags");
+      if (state == StoreHealth.State.NOT_VOTING && isComplete() && stores.size() <= replicas) {
+        text.add("store " + store + " does not vote yet");
+      }
       if (state != StoreHealth.State.DOWN) continue;
       text.add("store " + store + (answers.containsKey(store)
           ? " runs, but acknowledges no writes: check its disk, and that the other stores reach it"

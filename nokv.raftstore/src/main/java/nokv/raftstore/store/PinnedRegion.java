@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 record PinnedRegion(StorageEngine engine, StorageEngine.Pin pin, SnapshotHeader header,
     NavigableMap<Integer, Long> familyBytes) {
   private static final int LAST_FAMILY = 255;
+  private static final double RELIABLE_SHARE = 0.125;
 
   /**
    * Reads the region's state. Blocks.
@@ -69,7 +70,15 @@ record PinnedRegion(StorageEngine engine, StorageEngine.Pin pin, SnapshotHeader 
     long rest = engine.approximateBytes(at.getFamily(), new KeyRange(at.getKey().toByteArray(), keys.end()));
     long before = sum(familyBytes.headMap(at.getFamily())) + whole - rest;
     long after = sum(familyBytes.tailMap(at.getFamily(), false)) + rest;
-    return before <= 0 || rest == whole ? 0 : at.getBytes() + (long) ((double) at.getBytes() * after / before);
+    return before <= 0 || rest == whole ? 0 : extrapolate(at.getBytes(), before, after);
+  }
+
+  /** Returns the size of all entries, given those of the disk space {@code before}. */
+  static long extrapolate(long sentBytes, long before, long after) {
+    // Tables know their sizes only roughly, so a small share says little about how far the data expand.
+    double confidence = Math.min(1, before / (RELIABLE_SHARE * (before + after)));
+    double expansion = 1 + confidence * ((double) sentBytes / before - 1);
+    return sentBytes + (long) (after * expansion);
   }
 
   private static long sum(Map<Integer, Long> bytes) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads a pinned region in chunks of bounded size, from its beginning or from where another stream has broken. */
 final class SnapshotStream implements Network.Chunks {
   private static final int CHUNK_BYTES = 256 << 10;
-  /** The size is estimated after this many bytes, and after each eightfold of them. That scans the memtables. */
+  /** The size is estimated after this many bytes, and after each doubling of them. That scans the memtables. */
   private static final long FIRST_ESTIMATE_BYTES = 16 << 20;
 
   private final PinnedRegion region;
@@ -62,7 +62,7 @@ final class SnapshotStream implements Network.Chunks {
     }
     chunk.setEnd(position);
     if (position.getBytes() >= nextEstimateBytes) {
-      nextEstimateBytes = 8 * position.getBytes();
+      nextEstimateBytes = 2 * position.getBytes();
       chunk.setTotalBytes(region.estimateBytes(chunk.getEnd()));
     }
     return SnapshotChunk.newBuilder().setEntries(chunk).build();
