@@ -143,6 +143,39 @@ public interface ValueStore extends AutoCloseable {
   byte[] read(ValuePointer pointer);
 
   /**
+   * Begins a pass over values in the order of their keys, for which a store may read ahead. The pass reads only values
+   * that were committed before this call. Preview: this method may change in any release.
+   *
+   * @param bufferBytes approximate limit for the memory of the pass
+   * @return the pass; by default one that calls {@link #read}
+   */
+  default Pass beginPass(long bufferBytes) {
+    return this::read;
+  }
+
+  /** A pass over many values. Used by one thread at a time. Preview: this interface may change in any release. */
+  @FunctionalInterface
+  interface Pass {
+    /**
+     * Reads a value, with the errors of {@link ValueStore#read}.
+     *
+     * @param pointer the location
+     * @return the value
+     */
+    byte[] read(ValuePointer pointer);
+
+    /**
+     * Returns whether this pass has read a value ahead.
+     *
+     * @param pointer the location
+     * @return true if {@link #read} needs no file
+     */
+    default boolean isBuffered(ValuePointer pointer) {
+      return false;
+    }
+  }
+
+  /**
    * Returns whether {@link #read} would be served from memory, like {@link VfsFile#isCached}. After false, the engine
    * may read the value even while its segment is dropped; that read must return the value or throw. Preview: this
    * method may change in any release.

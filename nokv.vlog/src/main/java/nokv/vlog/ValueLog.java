@@ -180,6 +180,16 @@ final class ValueLog implements ValueStore {
 
   @Override
   public byte[] read(ValuePointer pointer) {
+    return beginRead(pointer).read(pointer);
+  }
+
+  @Override
+  public Pass beginPass(long bufferBytes) {
+    return new RunReader(this, bufferBytes);
+  }
+
+  /** Checks and counts the read of a value, and returns its segment. */
+  ValueLogSegment beginRead(ValuePointer pointer) {
     ValueLogSegment segment = segment(pointer.bucket(), pointer.segment());
     if (segment == null)
       throw new CorruptException(path(pointer) + " is missing, but the store refers to a value at offset "
@@ -187,7 +197,8 @@ final class ValueLog implements ValueStore {
     if (!readOnly) memory.beforeRead(pointer.length());
     reads.inc();
     readBytes.inc(pointer.length());
-    return segment.read(pointer);
+    segment.requireWithin(pointer);
+    return segment;
   }
 
   @Override

@@ -224,17 +224,32 @@ final class ValueLogSegment {
     discarded.accumulateAndGet(bytes, (have, more) -> Math.min(have + more, dataBytes()));
   }
 
-  byte[] read(ValuePointer pointer) {
+  void requireWithin(ValuePointer pointer) {
     long offset = pointer.offset();
     if (!hasHeader) throw damaged(0, "no header of this segment");
     if (offset < SegmentHeader.BYTES || pointer.length() < ValueRecord.HEADER_BYTES || pointer.length() > end
         - offset) {
       throw damaged(offset, "a pointer refers to " + pointer.length() + " bytes there, but the records end at " + end);
     }
+  }
+
+  /** Returns the value of a pointer that has passed {@link #requireWithin}. */
+  byte[] read(ValuePointer pointer) {
     if (pointer.length() > CHUNK_BYTES) return readLarge(pointer);
-    byte[] bytes = new byte[pointer.length()];
+    return valueOf(readFrom(pointer, pointer.length()), pointer.offset());
+  }
+
+  /** Returns a record and what follows it: {@code length} bytes, or fewer at the end of the records. */
+  byte[] readFrom(ValuePointer pointer, int length) {
+    byte[] bytes = new byte[Math.clamp(end - pointer.offset(), pointer.length(), length)];
+    int read = file.read(pointer.offset(), MemorySegment.ofArray(bytes));
+    if (read < pointer.length()) throw damaged(pointer.offset(), "the file ends before the record");
+    return read == bytes.length ? bytes : Arrays.copyOf(bytes, read);
+  }
+
+  /** Verifies a whole record, and returns its value. */
+  byte[] valueOf(byte[] bytes, long offset) {
     MemorySegment record = MemorySegment.ofArray(bytes);
-    if (file.read(offset, record) != bytes.length) throw damaged(offset, "the file ends before the record");
     var crc = new CRC32C();
     crc.update(bytes, ValueRecord.KEY_LENGTH_OFFSET, bytes.length - ValueRecord.KEY_LENGTH_OFFSET);
     requireChecksum(record, crc, offset);

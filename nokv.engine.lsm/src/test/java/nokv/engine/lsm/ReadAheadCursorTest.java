@@ -5,12 +5,18 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.util.IntSummaryStatistics;
+import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import nokv.api.Direction;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.spi.EngineBatch;
+import nokv.spi.EngineCursor;
 import nokv.spi.ForwardingVfs;
+import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.vfs.MemVfs;
@@ -38,6 +44,37 @@ class ReadAheadCursorTest {
       };
     }
   };
+
+  /** Method: five flushes of interleaved keys, so that the pass changes its run with every value. */
+  @Test
+  void aPassReadsManyMovedValuesAtOnce() {
+    var random = new SplittableRandom(1);
+    var values = new byte[3000][];
+    var options = Map.of(SingleThreadedNode.THRESHOLD, "", "memtable_size", "1MiB", "block_cache_size", "128KiB");
+    try (var node = new SingleThreadedNode(disk, 1, options)) {
+      for (int run = 0; run < 5; run++) {
+        for (int i = run; i < values.length; i += 5) {
+          values[i] = new byte[random.nextInt(600, 1200)];
+          random.nextBytes(values[i]);
+          node.write(new EngineBatch().put(0, ByteBuffer.allocate(4).putInt(i).array(), run + 1, 0, 0, values[i]));
+        }
+        node.awaitThrottled(node.engine.flush());
+      }
+      assertTrue(node.values.segments().stream().mapToLong(ValueStore.Segment::bytes).sum() > 2_000_000);
+      try (var pin = node.engine.pin();
+          var snapshot = node.engine.versions(0, KeyRange.ALL, pin);
+          var scan = node.engine.scan(0, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
+        for (EngineCursor cursor : List.of(snapshot, scan)) {
+          reads = 0;
+          for (byte[] value : values) {
+            assertTrue(cursor.next());
+            assertArrayEquals(value, cursor.value());
+          }
+          assertTrue(reads < values.length / 8, reads + " reads");
+        }
+      }
+    }
+  }
 
   @Test
   void itReadsEachValueOnceAndAheadAndSurvivesSeeks() {

@@ -90,7 +90,9 @@ public abstract class ValueStoreContract extends OnDiskContract<ValueStoreProvid
   }
 
   private static void assertReadable(Map<ValuePointer, byte[]> values, ValueStore store) {
+    ValueStore.Pass pass = store.beginPass(64 << 10);
     values.forEach((pointer, value) -> {
+      assertArrayEquals(value, pass.read(pointer), "pass " + pointer);
       assertTrue(store.verify(pointer), "verify " + pointer);
       assertArrayEquals(value, store.read(pointer), "read " + pointer);
     });

@@ -22,6 +22,8 @@ import nokv.spi.VfsException;
  * the appended values.
  */
 public final class JobValueWriter implements AutoCloseable {
+  private static final long READ_AHEAD_BYTES = 4 << 20;
+
   /** Predicts how soon a value will be overwritten. */
   @FunctionalInterface
   public interface TemperaturePredictor {
@@ -36,6 +38,7 @@ public final class JobValueWriter implements AutoCloseable {
   /** Paces all writes of the job. */
   final DiskPacer.Lane lane;
   private final ValueStore values;
+  private final ValueStore.Pass relocation;
   private final ReentrantLock appendLock;
   private final ValueSegmentRefCounts refCounts;
   private final TemperaturePredictor predictor;
@@ -49,6 +52,7 @@ public final class JobValueWriter implements AutoCloseable {
       DiskPacer.Lane lane, TemperaturePredictor predictor) {
     this.lane = lane;
     this.values = values;
+    this.relocation = values.beginPass(READ_AHEAD_BYTES);
     this.appendLock = appendLock;
     this.refCounts = refCounts;
     this.predictor = predictor;
@@ -61,7 +65,7 @@ public final class JobValueWriter implements AutoCloseable {
 
   /** Reads a value of the value store, to copy it to a cold segment. */
   Value relocated(int family, byte[] key, ValuePointer value) {
-    return new Value(family, key, values.read(value), ValueStore.Temperature.COLD);
+    return new Value(family, key, relocation.read(value), ValueStore.Temperature.COLD);
   }
 
   /**

@@ -17,6 +17,8 @@ import nokv.engine.lsm.table.MergingIterator;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.spi.EngineCursor;
+import nokv.spi.ValuePointer;
+import nokv.spi.ValueStore;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,8 @@ import org.jspecify.annotations.Nullable;
 public abstract class AbstractCursor implements EngineCursor {
   /** Versions of one key that are passed one by one before the cursor seeks past the rest. */
   static final int STEPS_BEFORE_JUMP = 8;
+  /** A shorter scan gains nothing by reading ahead, and its values should enter the cache. */
+  private static final int VALUES_BEFORE_PASS = 16;
   static final byte[] NOTHING = {};
   /** For a cursor over all versions. */
   public static final long NO_VERSION = -1;
@@ -58,6 +62,8 @@ public abstract class AbstractCursor implements EngineCursor {
   private byte[] rememberedKey = new byte[64];
   private int rememberedKeyLength;
   private @Nullable Runnable closeListener;
+  private int valuesRead;
+  private ValueStore.@Nullable Pass pass;
 
   /**
    * Takes ownership of the pin.
@@ -214,6 +220,17 @@ public abstract class AbstractCursor implements EngineCursor {
     return sources.size() < 2 ? List.of() : sources.subList(0, Math.max(ofLevel0, sources.size() - 1));
   }
 
+  /** Reads a value of the value store, for a cursor in ascending order. */
+  final byte[] readValue(ValuePointer pointer, boolean worthCaching) {
+    if (pass == null && ++valuesRead > VALUES_BEFORE_PASS) pass = reader.values().beginPass();
+    if (pass != null) return reader.values().read(pointer, pass, worthCaching);
+    return worthCaching ? reader.values().read(pointer) : reader.values().readOnce(pointer);
+  }
+
+  final byte[] valueOf(VersionCopy version) {
+    return version.pointer() instanceof ValuePointer pointer ? readValue(pointer, false) : version.value(reader);
+  }
+
   /** Sets a task for the first {@link #close}. */
   public final void onClose(Runnable listener) {
     closeListener = listener;
@@ -230,6 +247,7 @@ public abstract class AbstractCursor implements EngineCursor {
       closeListener = null;
       listener.run();
     }
+    pass = null;
     iterator.close();
     pin.close();
   }

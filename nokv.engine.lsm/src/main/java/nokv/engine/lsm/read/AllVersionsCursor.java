@@ -102,7 +102,7 @@ public final class AllVersionsCursor extends AbstractCursor {
 
   @Override
   public byte[] value() {
-    return versions.get(index).value(reader);
+    return valueOf(versions.get(index));
   }
 
   @Override

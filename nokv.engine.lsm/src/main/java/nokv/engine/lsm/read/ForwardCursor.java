@@ -87,12 +87,12 @@ public final class ForwardCursor extends LiveEntryCursor {
 
   @Override
   public byte[] value() {
-    return reader.readValue(header);
+    return header.isPointer() ? readValue(header.pointer(), true) : header.value();
   }
 
   @Override
   public MemorySegment valueView() {
-    return header.isPointer() ? MemorySegment.ofArray(reader.readValue(header)).asReadOnly() : header.view();
+    return header.isPointer() ? MemorySegment.ofArray(value()).asReadOnly() : header.view();
   }
 
   @Override

@@ -10,7 +10,7 @@ import nokv.spi.fetch.MemoryOnly;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the separated values of an {@link AllVersionsCursor} in parallel. They lie in the order of their writes, so a
+ * Reads the large values of an {@link AllVersionsCursor} in parallel. They lie in the order of their writes, so a
  * pass in key order would wait for the disk once for each. The window starts small, for readers that stop early.
  */
 public final class ReadAheadCursor implements EngineCursor {
@@ -56,7 +56,7 @@ public final class ReadAheadCursor implements EngineCursor {
       if (values == null) values = readAhead();
       if (values.remove(pointer) instanceof byte[] value) return value;
     }
-    return current().value(source.reader);
+    return source.valueOf(current());
   }
 
   private Map<ValuePointer, byte[]> readAhead() {
@@ -66,7 +66,7 @@ public final class ReadAheadCursor implements EngineCursor {
       KeyedVersion last = window.getLast();
       ValuePointer pointer = last.copy.pointer();
       bytes += last.key.length + (pointer == null ? last.copy.inline().length : pointer.length());
-      if (pointer != null && bytes < MAX_BYTES) pointers.add(pointer);
+      if (pointer != null && bytes < MAX_BYTES && !source.reader.values().isMedium(pointer)) pointers.add(pointer);
     } while (bytes < MAX_BYTES && window.size() < windowVersions && extend());
     windowVersions = Math.min(MAX_VERSIONS, 2 * windowVersions);
     return source.reader.values().readMissing(pointers);

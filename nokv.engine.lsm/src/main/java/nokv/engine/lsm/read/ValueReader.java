@@ -20,6 +20,8 @@ import nokv.spi.fetch.MissException;
 public final class ValueReader {
   /** Leaves most of the fetcher's workers to clients. */
   private static final int PARALLEL_READS = 16;
+  private static final long MAX_PASS_BYTES = 32 << 20;
+  private static final int PASSES_PER_BUDGET = 64;
 
   private final ValueStore values;
   private final ValueCache cache;
@@ -46,6 +48,25 @@ public final class ValueReader {
   /** Like {@link #read}, for a pass over many values. Only a miss adds the value to the cache. */
   byte[] readOnce(ValuePointer pointer) {
     return read(pointer, false);
+  }
+
+  /** Like {@link #isMedium(byte[])}, but counts the key, too. Jobs have written such values in the order of keys. */
+  boolean isMedium(ValuePointer pointer) {
+    return pointer.length() < values.thresholdBytes();
+  }
+
+  /** Begins the pass of a cursor, which is limited to a small part of the memory budget. */
+  ValueStore.Pass beginPass() {
+    return values.beginPass(Math.min(MAX_PASS_BYTES, memory.limitBytes() / PASSES_PER_BUDGET));
+  }
+
+  /** Like {@link #read} or {@link #readOnce}, but a pass reads a medium value that is not in memory. */
+  byte[] read(ValuePointer pointer, ValueStore.Pass pass, boolean worthCaching) {
+    if (pass.isBuffered(pointer)) return pass.read(pointer);
+    if (!isMedium(pointer) || MemoryOnly.isActive() || cache.peek(pointer) != null || values.isCached(pointer)) {
+      return read(pointer, worthCaching);
+    }
+    return fetcher.await(() -> pass.read(pointer));
   }
 
   /**
