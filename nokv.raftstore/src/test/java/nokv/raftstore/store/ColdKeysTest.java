@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletionException;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: only a task of the command that needs a key waits for its disk read. Method: one key is never in memory. */
 @Execution(ExecutionMode.CONCURRENT)
@@ -112,6 +114,29 @@ class ColdKeysTest {
           found.stream().map(Entry::value).toArray());
       assertTrue(pages.getAndSet(0) > 5);
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aLongScanFetchesValuesOnlyIfItsCallerReadsThem(boolean readsValues) {
+    var batch = new WriteBatch();
+    for (int i = 0; i < 200; i++) batch.put(new byte[] {'k', (byte) i}, HOT);
+    script.get(script.client.writeAsync(batch));
+    var keysOnly = new AtomicBoolean();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Request request && request.getScan().getKeysOnly()) keysOnly.set(true);
+      return false;
+    };
+    try (var snapshot = script.get(script.client.snapshotAsync());
+        var cursor = snapshot.scan(FAMILY, KeyRange.prefix(new byte[] {'k'}), Direction.FORWARD)) {
+      for (int i = 0; i < 200; i++) {
+        if (i % 32 == 0) script.pass(Duration.ofMillis(200)); // the next page arrives
+        assertTrue(MemoryOnly.call(cursor::next));
+        assertEquals((byte) i, cursor.key()[1]);
+        if (readsValues) assertArrayEquals(HOT, cursor.value());
+      }
+    }
+    assertEquals(!readsValues, keysOnly.get());
   }
 
   /** The lock has expired, so a command that meets it asks for its status, and rolls it back. */

@@ -386,4 +386,21 @@ public abstract class ReplicatorContract extends ProviderContract<ReplicatorProv
     assertThrows(ClosedException.class, () -> put("a", "1"));
     assertThrows(ClosedException.class, () -> store.begin());
   }
+
+  @Test
+  void aCursorHasTheValuesOfItsSnapshotAfterItHasPassedManyKeys() {
+    var batch = new WriteBatch();
+    for (int i = 1000; i < 1400; i++) batch.put(bytes("k" + i), bytes("k" + i));
+    for (Direction direction : Direction.values()) {
+      store.write(batch);
+      try (Cursor cursor = store.scan(ColumnFamily.DEFAULT, KeyRange.ALL, direction)) {
+        store.write(new WriteBatch().put(bytes("k1200"), bytes("later")));
+        int passed = 0;
+        while (cursor.next()) {
+          if (++passed > 150) assertEquals(new String(cursor.key(), UTF_8), new String(cursor.value(), UTF_8));
+        }
+        assertEquals(400, passed);
+      }
+    }
+  }
 }

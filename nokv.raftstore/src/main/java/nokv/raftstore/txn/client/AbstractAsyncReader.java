@@ -85,7 +85,7 @@ public abstract class AbstractAsyncReader implements Reader {
   private static CompletionStage<List<Entry>> readPages(RangeScan scan, KeyRange range, int limit,
       List<Entry> entries) {
     if (entries.size() >= limit) return CompletableFuture.completedFuture(entries);
-    return scan.page(range, limit - entries.size())
+    return scan.page(range, limit - entries.size(), false)
         .thenCompose(RequestDeadline.inherit(page -> {
           entries.addAll(page.entries());
           KeyRange rest = page.rest();

@@ -176,10 +176,10 @@ final class ClusterReader {
 
   /** Reads the next entries of a range, in its direction. A page covers at most one region and may be empty. */
   CompletionStage<Page<Entry>> page(int family, int groups, KeyRange range, Direction direction, int limit,
-      long version) {
+      boolean keysOnly, long version) {
     if (range.isEmpty()) return CompletableFuture.completedFuture(new Page<>(List.of(), null, version));
     var scan = Scan.newBuilder().setFamily(family).setReverse(direction == Direction.REVERSE).setLimit(limit)
-        .setMaxBytes(PAGE_BYTES).setVersion(version).setGroups(groups);
+        .setMaxBytes(PAGE_BYTES).setVersion(version).setGroups(groups).setKeysOnly(keysOnly);
     return page(scan.build(), range, ProtoConversions::entry, parts.begin());
   }
 

@@ -15,7 +15,10 @@ import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
 import org.jspecify.annotations.Nullable;
 
-/** Cursor that reads a range in pages and fetches the next page while the current one is read. */
+/**
+ * Cursor that reads a range in pages and fetches the next page while the current one is read. A separated value costs
+ * the store a disk read, so pages come without values once the caller has passed many entries without asking for one.
+ */
 final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private static final int FIRST_PAGE_ENTRIES = 32;
   private static final int LARGEST_PAGE_ENTRIES = 1024;
@@ -32,6 +35,10 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   /** True after a seek within the page, until the next move. */
   private boolean sought;
   private boolean closed;
+  private long moves;
+  private boolean needsValues;
+  private boolean pageLacksValues;
+  private boolean nextPageLacksValues;
 
   PagedCursor(AbstractAsyncReader reader, int family, KeyRange range, Direction direction, long version,
       Runnable onClose) {
@@ -44,7 +51,8 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   }
 
   private CompletionStage<ClusterReader.Page<Entry>> fetchPage(KeyRange rest) {
-    var requested = scan.page(rest, pageEntries);
+    nextPageLacksValues = !needsValues && moves >= FIRST_PAGE_ENTRIES;
+    var requested = scan.page(rest, pageEntries, nextPageLacksValues);
     pageEntries = Math.min(LARGEST_PAGE_ENTRIES, pageEntries * 2);
     return requested;
   }
@@ -54,6 +62,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
     check();
     sought = false;
     position++;
+    moves++;
     while (position >= page.size()) {
       var awaited = nextPage;
       if (awaited == null) {
@@ -62,6 +71,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
       }
       ClusterReader.Page<Entry> taken = FetchWaits.await(awaited);
       page = taken.entries();
+      pageLacksValues = nextPageLacksValues;
       position = 0;
       KeyRange rest = taken.rest();
       nextPage = rest == null ? null : fetchPage(rest);
@@ -73,7 +83,10 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   public void seek(byte[] key) {
     check();
     Limits.checkKey(key);
-    if (seekInPage(key)) return;
+    if (!seekInPage(key)) restartAt(key);
+  }
+
+  private void restartAt(byte[] key) {
     page = List.of();
     position = -1;
     pageEntries = FIRST_PAGE_ENTRIES;
@@ -118,6 +131,20 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
     return page.get(position);
   }
 
+  private byte[] currentValue() {
+    needsValues = true;
+    if (pageLacksValues) {
+      byte[] key = current().key();
+      // The version is the same, so the entry is found again, unless the groups were narrowed since.
+      int groups = scan.groups;
+      scan.groups = 0;
+      restartAt(key);
+      next();
+      scan.groups = groups;
+    }
+    return current().value();
+  }
+
   @Override
   public byte[] key() {
     return current().key().clone();
@@ -125,12 +152,12 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
 
   @Override
   public byte[] value() {
-    return current().value().clone();
+    return currentValue().clone();
   }
 
   @Override
   public MemorySegment valueView() {
-    return MemorySegment.ofArray(current().value()).asReadOnly();
+    return MemorySegment.ofArray(currentValue()).asReadOnly();
   }
 
   @Override

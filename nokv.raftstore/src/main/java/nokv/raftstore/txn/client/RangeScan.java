@@ -39,7 +39,7 @@ final class RangeScan {
   }
 
   /** Reads the next entries of a part of the range. The page may be empty. */
-  CompletionStage<Page<Entry>> page(KeyRange rest, int limit) {
+  CompletionStage<Page<Entry>> page(KeyRange rest, int limit, boolean keysOnly) {
     var empty = emptyRegions;
     if (direction == Direction.FORWARD
         && emptyPages.get() >= (empty == null ? EMPTY_PAGES : UnchangedRegions.RENEW_AFTER_READS)) {
@@ -47,17 +47,17 @@ final class RangeScan {
       empty = reader.emptyRegions(family, groups, range, version);
       emptyRegions = empty;
     }
-    if (empty == null) return read(rest, limit);
+    if (empty == null) return read(rest, limit, keysOnly);
     return empty.thenCompose(RequestDeadline.inherit(regions -> {
       KeyRange unknown = regions.skip(rest);
       return unknown == null
           ? CompletableFuture.completedFuture(new Page<Entry>(List.of(), null, version))
-          : read(unknown, limit);
+          : read(unknown, limit, keysOnly);
     }));
   }
 
-  private CompletionStage<Page<Entry>> read(KeyRange rest, int limit) {
-    return reader.page(family, groups, rest, direction, limit, version).thenApply(page -> {
+  private CompletionStage<Page<Entry>> read(KeyRange rest, int limit, boolean keysOnly) {
+    return reader.page(family, groups, rest, direction, limit, keysOnly, version).thenApply(page -> {
       emptyPages.updateAndGet(count -> page.entries().isEmpty() ? count + 1 : 0);
       return page;
     });

@@ -308,7 +308,7 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       while (result.getEntriesCount() < scan.getLimit() && bytes < Math.max(1, scan.getMaxBytes()) && !timer.isUp()) {
         if (!cursor.next()) return false;
         byte[] key = cursor.key();
-        byte[] value = cursor.value();
+        byte[] value = scan.getKeysOnly() ? new byte[0] : cursor.value();
         bytes += key.length + value.length + ENTRY_OVERHEAD_BYTES;
         var entry = Entry.newBuilder().setKey(RegionOrderedKey.bytes(key)).setValue(RegionOrderedKey.bytes(value))
             .setVersion(cursor.version()).setExpiryMillis(cursor.expiryMillis());
