@@ -71,7 +71,7 @@ public final class Prefetcher {
   /** Returns true if the key needs the disk. */
   private boolean start(int family, byte[] key, long sequence, int missesLeft) {
     try {
-      return MemoryOnly.call(() -> lookUp(family, key, sequence));
+      return Fetcher.ahead(() -> MemoryOnly.call(() -> lookUp(family, key, sequence)));
     } catch (MissException miss) {
       byte[] copy = key.clone();
       if (missesLeft > 1) miss.fetch().thenRun(() -> start(family, copy, sequence, missesLeft - 1));

@@ -1,7 +1,9 @@
 package nokv.engine.lsm.table;
 
 import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedCollection;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -45,11 +47,15 @@ public final class Fetcher implements AutoCloseable {
    */
   private static final int FETCHES_PER_WAKING_WORKER = 8;
 
+  private static final ScopedValue<Boolean> AHEAD = ScopedValue.newInstance();
+
   private final Executor threads;
   private final Clock clock;
   private final Map<Object, Fetch<?>> unfinished = new ConcurrentHashMap<>();
   /** Guarded by this, like {@link #workers}. */
   private final ArrayDeque<Fetch<?>> queue = new ArrayDeque<>();
+  /** Fetches that no reader waits for yet. They move to {@link #queue} when one does. */
+  private final LinkedHashSet<Fetch<?>> ahead = new LinkedHashSet<>();
   private int workers;
   /** Workers that have not taken their first fetch yet. */
   private int waking;
@@ -95,6 +101,11 @@ public final class Fetcher implements AutoCloseable {
     }
   }
 
+  /** Runs lookups whose fetches yield to all others, so that one wide MGET does not delay every other miss. */
+  public static <T> T ahead(Supplier<T> lookups) {
+    return ScopedValue.where(AHEAD, true).call(lookups::get);
+  }
+
   /** Waits for a read whose result no cache keeps, also in {@link MemoryOnly}. */
   public <T> T await(Supplier<T> read) {
     return Thread.currentThread().isVirtual() ? submit(new Fetch<>(new Object(), read)).await() : read.get();
@@ -106,7 +117,8 @@ public final class Fetcher implements AutoCloseable {
    */
   public CompletionStage<?> start(Object id, Supplier<?> load) {
     synchronized (this) {
-      if (queue.size() >= MAX_QUEUED) return queue.getLast().ended;
+      SequencedCollection<Fetch<?>> own = AHEAD.isBound() ? ahead : queue;
+      if (own.size() >= MAX_QUEUED) return own.getLast().ended;
     }
     return submit(new Fetch<>(id, load)).ended;
   }
@@ -114,11 +126,15 @@ public final class Fetcher implements AutoCloseable {
   /** Returns an unfinished fetch of the same data, or else queues and returns this one. */
   @SuppressWarnings("unchecked") // equal IDs have results of one type
   private <T> Fetch<T> submit(Fetch<T> fetch) {
-    Fetch<?> earlier = unfinished.putIfAbsent(fetch.id, fetch);
-    if (earlier != null) return (Fetch<T>) earlier;
-    started.incrementAndGet();
+    boolean awaited = !AHEAD.isBound();
     synchronized (this) {
-      queue.add(fetch);
+      Fetch<?> earlier = unfinished.putIfAbsent(fetch.id, fetch);
+      if (earlier != null) {
+        if (awaited && ahead.remove(earlier)) queue.add(earlier);
+        return (Fetch<T>) earlier;
+      }
+      started.incrementAndGet();
+      (awaited ? queue : ahead).add(fetch);
     }
     wakeIfNeeded();
     return fetch;
@@ -126,7 +142,7 @@ public final class Fetcher implements AutoCloseable {
 
   private void wakeIfNeeded() {
     synchronized (this) {
-      if (workers == MAX_WORKERS || queue.size() <= waking * FETCHES_PER_WAKING_WORKER) return;
+      if (workers == MAX_WORKERS || queue.size() + ahead.size() <= waking * FETCHES_PER_WAKING_WORKER) return;
       workers++;
       waking++;
     }
@@ -152,8 +168,10 @@ public final class Fetcher implements AutoCloseable {
   }
 
   private synchronized @Nullable Fetch<?> next() {
-    if (queue.isEmpty()) workers--;
-    return queue.poll();
+    if (!queue.isEmpty()) return queue.remove();
+    if (!ahead.isEmpty()) return ahead.removeFirst();
+    workers--;
+    return null;
   }
 
   /** Number of fetches so far. */

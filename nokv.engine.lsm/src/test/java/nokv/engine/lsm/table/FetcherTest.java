@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Phaser;
@@ -14,6 +15,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 final class FetcherTest {
+  @Test
+  void anAwaitedFetchOvertakesThoseThatLoadAhead() {
+    var workers = new ArrayList<Runnable>();
+    var fetcher = new Fetcher(workers::add, Clock.SYSTEM);
+    var order = new ArrayList<String>();
+    for (String id : List.of("a", "b", "c")) Fetcher.ahead(() -> fetcher.start(id, () -> order.add(id)));
+    for (String id : List.of("awaited", "c")) fetcher.start(id, () -> order.add(id));
+    workers.getFirst().run();
+    assertEquals(List.of("awaited", "c", "a", "b"), order);
+  }
+
   /** Each read waits until all are in flight, so one that stays in the queue behind another would hang. */
   @Test
   @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
