@@ -28,7 +28,8 @@ import nokv.spi.txn.Stages;
 
 /**
  * Behaves like a cluster's client: every answer comes later and on another thread, and blocking methods wait for it. The
- * first byte of a key is its region. The region {@code s} answers no read until {@link #leader} completes.
+ * first byte of a key is its region. The region {@code s} answers no read until {@link #leader} completes, except for
+ * its cached keys, which begin with {@code S}.
  */
 final class DelayedStore extends ForwardingKvStore implements BatchReader, RegionLookup {
   final CompletableFuture<Void> leader = new CompletableFuture<>();
@@ -105,7 +106,7 @@ final class DelayedStore extends ForwardingKvStore implements BatchReader, Regio
 
   @Override
   public long regionOf(byte[] key) {
-    return key[0];
+    return key[0] == 'S' ? 's' : key[0];
   }
 
   @Override

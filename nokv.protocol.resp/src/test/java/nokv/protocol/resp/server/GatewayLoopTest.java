@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -94,6 +95,25 @@ final class GatewayLoopTest {
       cluster.leader.complete(null);
       assertFalse(stalled.reply().startsWith("-CLUSTERDOWN"));
     }
+  }
+
+  /** Method: both commands wait behind a task, so that they form one batch. */
+  @Test
+  void aCachedKeyLeavesABatchThatWaitsForTheLeadersDisk() throws Exception {
+    var frontend = (RespFrontend) gateway.frontend();
+    var gathered = new CompletableFuture<Boolean>();
+    try (RawClient cold = gateway.client(); RawClient cached = gateway.client()) {
+      frontend.components().writes().runAlone(gathered::join);
+      cold.send("INCR s\r\n");
+      cached.send("INCR S\r\n");
+      Await.until("both wait", () -> frontend.waitingWrites() == 2);
+      gathered.complete(true);
+      assertEquals(":1\r\n", cached.reply());
+      Await.until("the cold key is read again, alone", () -> cluster.stalledReads.get() > 1);
+      cluster.leader.complete(null);
+      assertEquals(":1\r\n", cold.reply());
+    }
+    assertEquals(Set.of(), cluster.unfinished);
   }
 
   @Test

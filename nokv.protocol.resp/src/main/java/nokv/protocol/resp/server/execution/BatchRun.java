@@ -48,6 +48,8 @@ final class BatchRun {
   private static final int MAX_ATTEMPTS = 100;
   /** After so many conflicts, a long request of a node holds the writer for a whole attempt, which then succeeds. */
   private static final int MAX_CONFLICTS_BESIDE_WRITER = 2;
+  /** Far above a round trip under load, when batches are needed most. */
+  private static final Duration FETCH_PATIENCE = Duration.ofMillis(250);
   private static final long MIN_BACKOFF_MICROS = 200;
   private static final long MAX_BACKOFF_MICROS = 20_000;
 
@@ -110,9 +112,18 @@ final class BatchRun {
   private void begin(LoopSteps loop) {
     if (!location.isHere()) enter(Stage.FETCH);
     step(loop, () -> commands.begin(slices, Lane.LOOP),
-        () -> step(loop, commands::fetchRecords,
-            () -> step(loop, commands::fetchElements,
+        () -> step(loop, () -> unlessLate(commands.fetchRecords()),
+            () -> step(loop, () -> unlessLate(commands.fetchElements()),
                 () -> execute(loop))));
+  }
+
+  /** The keys of a gateway's batch arrive together. If the leader's disk delays them, the batch is dissolved. */
+  private CompletionStage<?> unlessLate(CompletionStage<?> fetch) {
+    if (slices.size() == 1 || keys().size() <= 1 || fetch.toCompletableFuture().isDone()) return fetch;
+    CompletableFuture<?> limited = fetch.toCompletableFuture().copy();
+    var timeout = runner.context().environment().timer()
+        .schedule(FETCH_PATIENCE, () -> limited.completeExceptionally(new RerunException(fetch)));
+    return limited.whenComplete((data, failure) -> timeout.cancel());
   }
 
   private void execute(LoopSteps loop) {
