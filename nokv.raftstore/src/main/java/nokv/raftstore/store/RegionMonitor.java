@@ -209,7 +209,8 @@ final class RegionMonitor {
         "store " + leader + " is the new leader of " + names(regions)));
     if (!justLost.isEmpty()) {
       events.report(Level.ERROR, "majority-lost", "store " + peers.storeId + " finds no leader for " + names(justLost)
-          + ". The keys can be neither read nor written here. " + cause(now <= busyUntil));
+          + ". Unless the other stores have one, the keys can be neither read nor written. "
+          + cause(now <= busyUntil));
     }
     if (!recovered.isEmpty()) {
       events.report(Level.INFO, "majority-restored", "there is a leader again for " + names(recovered));

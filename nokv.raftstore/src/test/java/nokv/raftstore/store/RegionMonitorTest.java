@@ -73,6 +73,8 @@ class RegionMonitorTest {
     assertEquals(2, sum("region.missing_replica", 2, 3), "both regions lack the replica on store 1");
     assertEquals(0, sum("region.without_leader", 2, 3));
     assertEquals("majority-lost", kinds(1).getLast());
+    assertTrue(cluster.store(1).environment.events().after(0).stream()
+        .anyMatch(event -> event.text().contains("Unless the other stores have one")));
 
     int during = kinds(3).size();
     cluster.partition(List.of());
