@@ -3,6 +3,15 @@
 {{ .Release.Name }}{{ if not (contains "nokv" .Release.Name) }}-nokv{{ end }}
 {{- end }}
 
+{{/*
+Each configuration has a ConfigMap of its own. A pod that an upgrade has not reached yet restarts with the old one, so a
+faulty value cannot spread.
+*/}}
+{{- define "nokv.configMap" -}}
+{{- $contents := print (include "nokv.config" .) (.Files.Glob "scripts/*").AsConfig }}
+{{- include "nokv.name" . }}-{{ sha256sum $contents | trunc 10 }}
+{{- end }}
+
 {{- define "nokv.authSecret" -}}
 {{ .Values.auth.existingSecret | default (print (include "nokv.name" .) "-auth") }}
 {{- end }}

@@ -11,7 +11,7 @@ securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
 {{- end }}
 volumes:
   - name: config
-    configMap: {name: {{ include "nokv.name" . }}, defaultMode: 365} # r-xr-xr-x
+    configMap: {name: {{ include "nokv.configMap" . }}, defaultMode: 365} # r-xr-xr-x
   - name: auth
     secret: {secretName: {{ include "nokv.authSecret" . | quote }}}
   - name: tls

@@ -13,6 +13,22 @@
   {{- fail "auth.existingSecret excludes auth.password and auth.secondPassword; put the passwords into that Secret" }}
 {{- end }}
 
+{{- /* The API server would refuse this only after Helm has changed the other objects. */}}
+{{- with dig "metadata" "annotations" "nokv/persistence" "" $installed }}
+  {{- if ne . (toJson $.Values.persistence) }}
+    {{- fail (printf "persistence is fixed at %s; to enlarge the volumes, edit their claims" .) }}
+  {{- end }}
+{{- end }}
+
+{{- /* Old pods that wait for the quorum keep a new StatefulSet from creating the pod that they wait for. */}}
+{{- range $index := list "1" "2" "3" "4" "5" }}
+  {{- if and (not $installed) (dig "metadata" "deletionTimestamp" ""
+      (lookup "v1" "Pod" $.Release.Namespace (printf "%s-%s" $name $index))) }}
+    {{- fail (printf "pods of the former release are still terminating; first run: %s=%s --grace-period=1"
+        "kubectl delete pod -l app.kubernetes.io/instance" $.Release.Name) }}
+  {{- end }}
+{{- end }}
+
 {{- /* Volumes outlast their release. */}}
 {{- $claims := dict }}
 {{- range $index := list "1" "2" "3" "4" "5" }}

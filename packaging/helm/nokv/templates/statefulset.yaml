@@ -6,6 +6,7 @@ kind: StatefulSet
 metadata:
   name: {{ include "nokv.name" . }}
   {{- include "nokv.metadata" . | nindent 2 }}
+  annotations: {nokv/persistence: {{ toJson .Values.persistence | quote }}}
 spec:
   replicas: {{ if .Values.recover.store }}0{{ else }}{{ .Values.replicas }}{{ end }}
   # The number of a pod is the ID of its store.
@@ -19,7 +20,6 @@ spec:
     metadata:
       labels: {{- merge dict $selector (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
-        checksum/config: {{ include "nokv.config" . | sha256sum | quote }}
         {{- if not .Values.auth.existingSecret }}
         {{- /* Sorted, so that swapping the two passwords restarts nothing. The admin password acts as a salt. */}}
         {{- $passwords := include "nokv.passwords" . | fromYaml | values | sortAlpha }}

@@ -42,7 +42,7 @@ class Release:
         self.await_rollout()
 
     def begin_upgrade(self, *values):
-        helm("upgrade", self.name, CHART, "--reset-then-reuse-values", "--set", ",".join(values))
+        helm("upgrade", self.name, CHART, "--reset-then-reuse-values", "--force-conflicts", "--set", ",".join(values))
 
     def upgrade(self, *values):
         self.begin_upgrade(*values)

@@ -124,6 +124,25 @@ class ClusterTest(unittest.TestCase):
             self.assertTrue(release.client(new, pod).ping())
             self.assertRaisesRegex(redis.RedisError, "invalid username-password", release.client(old, pod).ping)
 
+    def test_a_faulty_value_reaches_no_old_pod(self):
+        release = self.install("nokv-faulty")
+        release.await_service().set("key", "kept")
+        password = release.password()
+        self.assertRaisesRegex(RuntimeError, "persistence is fixed", release.upgrade,
+                               "persistence.size=20Gi", "auth.password=other")
+        self.assertEqual(password, release.password())
+        release.begin_upgrade("config.resp.maxmemory=lots")
+        wait_until("pod 3 has failed", lambda: "CrashLoopBackOff" in kubectl("get", "pods", release.selector))
+        kubectl("delete", "pod", "nokv-faulty-1", "--grace-period=1")
+
+        def serves():
+            with contextlib.suppress(redis.RedisError):
+                return release.client(pod=1).get("key") == "kept"
+        wait_until("pod 1 serves again", serves, 60)
+        helm("uninstall", release.name)
+        wait_until("pod 1 terminates", lambda: "deletionTimestamp" in get("pod", "nokv-faulty-1")["metadata"], 30)
+        self.assertRaisesRegex(RuntimeError, "still terminating", release.begin_install)
+
     def test_a_backup_with_plugin_data_restores_into_any_size(self):
         common = BUCKET, create_plugin(), "config.backup_series.interval=2s"
         source = self.install("nokv-source", *common, "backup.to=s3://backups/first")
@@ -172,6 +191,8 @@ class ClusterTest(unittest.TestCase):
         release = self.install("nokv-recover")
         self.assertEqual([True, 2], release.await_service().pipeline(False).set("key", "kept").wait(2, 20000).execute())
         self.assertRaisesRegex(RuntimeError, "majority of the pods is ready", release.upgrade, "recover.store=2")
+        for replicas in 4, 3:
+            kubectl("scale", "statefulset", release.name, f"--replicas={replicas}")
         release.destroy(1, 3)
         wait_until("the log advises recover", lambda: "launcher recover" in kubectl("logs", "nokv-recover-2"), 90)
         wait_until("no pod is ready", lambda: not get("statefulset", release.name)["status"].get("readyReplicas"), 30)

@@ -92,7 +92,9 @@ class TemplatesTest(unittest.TestCase):
                          spec["terminationGracePeriodSeconds"])
 
     def test_a_single_pod_blocks_no_drain(self):
-        self.assertEqual({"PodDisruptionBudget/nokv"}, render().keys() - render("replicas=1").keys())
+        self.assertEqual({"PodDisruptionBudget"},
+                         {each["kind"] for each in render().values()}
+                         - {each["kind"] for each in render("replicas=1").values()})
 
     def test_existing_secrets_make_the_output_repeatable(self):
         values = "auth.existingSecret=passwords,tls.existingSecret=certificate"

@@ -54,10 +54,12 @@ class Services:
         hosts, backends = LOCALHOST, {}
         for (namespace, name), service in self.services().items():
             address, domain = service["spec"]["clusterIP"], f"{name}.{namespace}.svc.cluster.local"
-            endpoints = list(self._ready_endpoints(namespace, name))
+            endpoints = list(self._endpoints(namespace, name, "ready"))
             if address == "None":
                 hosts += "".join(f"{ip} {host}.{domain}\n" for ip, host, _ in endpoints if host)
                 continue
+            # Like kube-proxy, falls back to terminating pods.
+            endpoints = endpoints or list(self._endpoints(namespace, name, "serving"))
             hosts += f"{address} {domain} {name}.{namespace}.svc {name}.{namespace} {name}\n"
             for port in service["spec"]["ports"]:
                 backends[address, port["port"]] = [(ip, ports[port.get("name", "")]) for ip, _, ports in endpoints]
@@ -67,12 +69,12 @@ class Services:
             background(self._accept, address)
         self._publish(hosts)
 
-    def _ready_endpoints(self, namespace, service):
+    def _endpoints(self, namespace, service, condition):
         for (its_namespace, _), each in self.slices().items():
             if (its_namespace, each["metadata"]["labels"]["kubernetes.io/service-name"]) == (namespace, service):
                 ports = {port["name"]: port["port"] for port in each.get("ports") or []}
                 for endpoint in each.get("endpoints") or []:
-                    if endpoint["conditions"]["ready"]:
+                    if endpoint["conditions"].get(condition):
                         yield endpoint["addresses"][0], endpoint.get("hostname"), ports
 
     def _publish(self, hosts):
