@@ -263,13 +263,13 @@ final class ScriptTest {
       assertFalse(handedOver.get());
 
       time.pass(Duration.ofSeconds(30));
-      assertTrue(served.frontend().stats().toString().contains("busy_with=a Lua script"));
+      assertTrue(served.frontend().stats().toString().contains("warning=a Lua script"));
       Await.until("the failover", handedOver::get);
       assertEquals("+OK\r\n", other.call("SCRIPT KILL"));
       assertEquals(":1\r\n", running.reply());
       assertTrue(running.reply().contains("Script killed by user"));
       assertEquals(":2\r\n", running.reply());
-      assertFalse(served.frontend().stats().toString().contains("busy_with"));
+      assertFalse(served.frontend().stats().toString().contains("warning"));
     }
   }
 

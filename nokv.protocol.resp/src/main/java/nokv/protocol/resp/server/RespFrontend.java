@@ -415,8 +415,8 @@ public final class RespFrontend implements ProtocolFrontend {
   @Override
   public Map<String, Object> stats() {
     Map<String, Object> figures = metrics.toTree();
-    if (scriptWatchdog.problem() instanceof String script) figures.put("busy_with", script);
-    String problem = replication.problem();
+    String problem = scriptWatchdog.problem();
+    if (problem == null) problem = replication.problem();
     if (problem == null) problem = gatewayModules.problem();
     if (problem != null) figures.put("warning", problem);
     return Map.of("resp", figures);

@@ -30,8 +30,7 @@ final class HealthCheck {
   /**
    * Returns the first reason why the process is not ready, or else all warnings.
    *
-   * @param stats by part; a part reports {@code waits_for}, {@code read_only}, {@code busy_with},
-   *     {@code unwritable} or {@code warning}
+   * @param stats by part; a part reports {@code waits_for}, {@code read_only}, {@code unwritable} or {@code warning}
    * @param probe throws if the store does not work; returns a warning about its data, or null
    */
   static Health of(Map<String, Object> stats, Map<String, Service> services, Supplier<@Nullable String> probe) {
@@ -50,7 +49,6 @@ final class HealthCheck {
     if (reported(stats, "read_only").anyMatch(Boolean.TRUE::equals)) {
       return new Health("read-only", "an earlier disk failure; see the log, then restart the node");
     }
-    if (reported(stats, "busy_with").findFirst().orElse(null) instanceof String what) return new Health("busy", what);
     if (reported(stats, "unwritable").findFirst().orElse(null) instanceof String why) {
       return new Health("unwritable", why);
     }

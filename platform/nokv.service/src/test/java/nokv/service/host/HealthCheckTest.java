@@ -32,8 +32,6 @@ final class HealthCheckTest {
   void onePartThatIsNotReadyDecides() {
     assertEquals(Health.waiting("a disk"), HealthCheck.of(Map.of(), reporting(Health.waiting("a disk")), () -> null));
     assertEquals("read-only", HealthCheck.of(Map.of("lsm", Map.of("read_only", true)), Map.of(), () -> null).status());
-    assertEquals(new Health("busy", "a script"), HealthCheck.of(
-        Map.of("resp", Map.of("busy_with", "a script"), "region", Map.of("unwritable", "full")), Map.of(), () -> null));
     assertEquals(new Health("unwritable", "full"),
         HealthCheck.of(Map.of("region", Map.of("unwritable", "full")), Map.of(), () -> null));
     assertEquals(Health.failed("a sync failed"), HealthCheck.of(Map.of(), Map.of(), () -> {

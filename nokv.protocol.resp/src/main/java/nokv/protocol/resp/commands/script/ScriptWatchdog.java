@@ -30,7 +30,7 @@ public final class ScriptWatchdog implements AutoCloseable {
     this.checks = PeriodicTask.start(environment, "scripts", Duration.ofSeconds(1), this::check);
   }
 
-  /** Returns why this process is not healthy; null = no script is overdue. */
+  /** Returns the warning for the health of this process; null = there is none. */
   public @Nullable String problem() {
     return scripts.isOverdue() ? PROBLEM : null;
   }
