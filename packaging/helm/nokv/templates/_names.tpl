@@ -4,8 +4,8 @@
 {{- end }}
 
 {{/*
-Each configuration has a ConfigMap of its own. A pod that an upgrade has not reached yet restarts with the old one, so a
-faulty value cannot spread.
+Each configuration has a ConfigMap of its own. A container that an upgrade has not reached yet restarts with the old
+one, which fits its image.
 */}}
 {{- define "nokv.configMap" -}}
 {{- $contents := print (include "nokv.config" .) (.Files.Glob "scripts/*").AsConfig }}

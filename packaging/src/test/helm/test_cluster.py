@@ -131,16 +131,15 @@ class ClusterTest(unittest.TestCase):
         self.assertRaisesRegex(RuntimeError, "persistence is fixed", release.upgrade,
                                "persistence.size=20Gi", "auth.password=other")
         self.assertEqual(password, release.password())
-        release.begin_upgrade("config.resp.maxmemory=lots")
-        wait_until("pod 3 has failed", lambda: "CrashLoopBackOff" in kubectl("get", "pods", release.selector))
-        kubectl("delete", "pod", "nokv-faulty-1", "--grace-period=1")
+        generation = get("statefulset", release.name)["metadata"]["generation"]
+        self.assertRaisesRegex(RuntimeError, "validate", release.begin_upgrade, "config.resp.maxmemory=lots")
+        self.assertIn("resp.maxmemory", kubectl("logs", "job/nokv-faulty-validate"))
+        self.assertEqual(generation, get("statefulset", release.name)["metadata"]["generation"])
+        release.upgrade(BUCKET, "backup.to=s3://backups/corrected", "config.resp.maxmemory=1GiB")
+        self.assertEqual("kept", release.client().get("key"))
 
-        def serves():
-            with contextlib.suppress(redis.RedisError):
-                return release.client(pod=1).get("key") == "kept"
-        wait_until("pod 1 serves again", serves, 60)
         helm("uninstall", release.name)
-        wait_until("pod 1 terminates", lambda: "deletionTimestamp" in get("pod", "nokv-faulty-1")["metadata"], 30)
+        wait_until("the pods terminate", lambda: "Terminating" in kubectl("get", "pods", release.selector), 30)
         self.assertRaisesRegex(RuntimeError, "still terminating", release.begin_install)
 
     def test_a_backup_with_plugin_data_restores_into_any_size(self):
