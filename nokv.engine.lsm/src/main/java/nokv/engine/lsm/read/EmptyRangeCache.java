@@ -45,6 +45,11 @@ import org.jspecify.annotations.Nullable;
 public final class EmptyRangeCache {
   static final int AGES = 3;
   static final long MAX_BYTES = 4 << 20;
+  /**
+   * Each put into a range leaves two. Beyond this size all ranges are dropped: they are mostly the gaps between the
+   * keys of a bulk load, which would go on splitting whatever an eviction has left.
+   */
+  static final long MAX_SPLIT_BYTES = 2 * MAX_BYTES;
   private static final int MAX_SEARCHES = 16;
   private static final KeyBound BEFORE_ALL = new KeyBound(-1, new byte[0]);
 
@@ -80,6 +85,7 @@ public final class EmptyRangeCache {
       for (EngineBatch.Entry entry : entries) {
         // The array belongs to the caller, which may change it later.
         if (entry.kind() == Kind.PUT) removeKey(new KeyBound(entry.family(), entry.key().clone()));
+        if (bytes > MAX_SPLIT_BYTES) dropRanges();
       }
       inUse = bytes > 0 || !searches.isEmpty();
     }
@@ -140,9 +146,13 @@ public final class EmptyRangeCache {
   public synchronized void beginChange() {
     runningChanges++;
     searches.clear();
+    dropRanges();
+    inUse = false;
+  }
+
+  private void dropRanges() {
     ages.forEach(Map::clear);
     bytes = 0;
-    inUse = false;
   }
 
   public synchronized void endChange() {
