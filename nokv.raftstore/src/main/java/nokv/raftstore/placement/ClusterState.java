@@ -35,7 +35,7 @@ final class ClusterState {
   /** Regions of the patrol in a round that follows the last one at once, as it does when an operator has finished. */
   private static final int REGIONS_PER_EARLY_ROUND = 128;
 
-  private record StoreLiveness(long sinceNanos, long lastNanos) {}
+  private record StoreLiveness(long sinceNanos, long lastNanos, boolean unwritable) {}
 
   private final Supplier<List<StoreMember>> stores;
   private final long reportNanos;
@@ -67,11 +67,11 @@ final class ClusterState {
 
   void onReport(StoreReport report, long nowNanos) {
     StoreLiveness before = storeLiveness.get(report.getStoreId());
-    // A store that cannot write is treated like one that has just started.
+    // A store that can write again is treated like one that has just started.
     long since = before == null || report.getUnwritable() || nowNanos - before.lastNanos > SILENT_REPORTS * reportNanos
         ? nowNanos
         : before.sinceNanos;
-    storeLiveness.put(report.getStoreId(), new StoreLiveness(since, nowNanos));
+    storeLiveness.put(report.getStoreId(), new StoreLiveness(since, nowNanos, report.getUnwritable()));
     report.getRegionsList().forEach(this::updateRegion);
   }
 
@@ -138,14 +138,16 @@ final class ClusterState {
     for (StoreMember store : stores.get()) {
       StoreLiveness known = storeLiveness.get(store.getStoreId());
       long silent = nowNanos - (known == null ? startNanos : known.lastNanos);
-      State state = silent >= goneNanos
-          ? State.GONE
-          : known == null || silent > SILENT_REPORTS * reportNanos
-              ? State.SILENT
-              : nowNanos - known.sinceNanos < STEADY_REPORTS * reportNanos ? State.NEW : State.STEADY;
+      State state = silent >= goneNanos ? State.GONE : stateOf(known, nowNanos);
       views.add(new StoreView(store.getStoreId(), state, silent / 1_000_000, store.getZone(),
           store.getState() == StoreMember.State.DRAINING));
     }
     return views;
+  }
+
+  private State stateOf(@Nullable StoreLiveness store, long nowNanos) {
+    if (store == null || nowNanos - store.lastNanos > SILENT_REPORTS * reportNanos) return State.SILENT;
+    if (store.unwritable) return State.UNWRITABLE;
+    return nowNanos - store.sinceNanos < STEADY_REPORTS * reportNanos ? State.NEW : State.STEADY;
   }
 }

@@ -48,6 +48,8 @@ record ClusterView(List<StoreView> stores, Map<Long, Totals> totals, List<Region
     STEADY,
     /** Reports, but has started only recently. */
     NEW,
+    /** Reports that it cannot write. */
+    UNWRITABLE,
     /** Does not report, but may return. */
     SILENT,
     /** Silent for so long that its peers are replaced. */
@@ -63,7 +65,7 @@ record ClusterView(List<StoreView> stores, Map<Long, Totals> totals, List<Region
    */
   record StoreView(long id, State state, long silentMillis, String zone, boolean draining) {
     boolean isUp() {
-      return state == State.STEADY || state == State.NEW;
+      return state != State.SILENT && state != State.GONE;
     }
 
     /** Returns true if the store's peers stay where they are. Otherwise they are moved to other stores. */

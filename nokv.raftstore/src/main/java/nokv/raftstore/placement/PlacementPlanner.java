@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Operators in progress count as finished, so nothing is decided twice. Uneven means a difference of at least two and
  * more than a twentieth. Every move makes fewer peers share a zone, or the difference smaller, so no move is ever
- * reversed. A store that has just started or is draining receives nothing, and no store takes part in more than a few
- * operators at a time.
+ * reversed. A draining store receives nothing. A store that has just started receives only a missing peer for which
+ * there is no other store, as after a lost disk. No store takes part in more than a few operators at a time.
  */
 /** Computes the operators for a state of the cluster. A pure function; each instance is used once. */
 final class PlacementPlanner {
@@ -248,6 +248,7 @@ final class PlacementPlanner {
         .orElse(null);
     if (kept.size() < replicas) {
       Long store = storeForNewPeer(status);
+      if (store == null && region.getPeersCount() < replicas) store = onlyStoreWithout(status);
       if (store == null || !canSend(status)) return;
       addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), store, 0,
           replaced != null && stores.isDraining(replaced.getStoreId())
@@ -293,6 +294,15 @@ final class PlacementPlanner {
         .filter(store -> stores.isTarget(store) && !has(region, store) && canCopy(store, status))
         .min(Comparator.<Long>comparingLong(store -> stores.peersInZone(region, store)).thenComparing(by(this::peers)))
         .orElse(null);
+  }
+
+  /** Returns the one store that lacks the region, if it has just started: waiting could not find a better one. */
+  private @Nullable Long onlyStoreWithout(RegionStatus status) {
+    var others = view.stores().stream().filter(store -> store.keepsPeers() && !has(status.getRegion(), store.id()))
+        .toList();
+    if (others.size() != 1) return null;
+    StoreView only = others.getFirst();
+    return only.state() == ClusterView.State.NEW && canCopy(only.id(), status) ? only.id() : null;
   }
 
   private static Comparator<Long> by(ToLongFunction<Long> count) {

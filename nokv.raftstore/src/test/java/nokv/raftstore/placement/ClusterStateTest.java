@@ -37,7 +37,7 @@ class ClusterStateTest {
   void aStoreThatCannotWriteIsGivenNothingUntilItHasWrittenForAWhile() {
     for (int second = 1; second < 6; second++) assertEquals(State.NEW, report(second, false));
     assertEquals(State.STEADY, report(6, false));
-    for (int second = 7; second < 30; second++) assertEquals(State.NEW, report(second, true));
+    for (int second = 7; second < 30; second++) assertEquals(State.UNWRITABLE, report(second, true));
     for (int second = 30; second < 34; second++) assertEquals(State.NEW, report(second, false));
     assertEquals(State.STEADY, report(34, false));
   }
