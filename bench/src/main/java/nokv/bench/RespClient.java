@@ -15,8 +15,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connection to a Redis server on this machine. Sends requests together, then reads all replies. Not thread-safe, except
- * that one thread may call {@link #sendNow} while another calls {@link #receive}.
+ * Connection to a Redis server on this machine. Sends requests together, then reads all replies. Not thread-safe,
+ * except that one thread may call {@link #sendNow} while another calls {@link #receive}.
  */
 final class RespClient implements AutoCloseable {
   private static final int BUFFER_BYTES = 1 << 16;

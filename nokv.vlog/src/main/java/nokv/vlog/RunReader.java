@@ -13,9 +13,9 @@ import nokv.spi.ValueStore;
  *
  * Problem: with one read for each value of 1 KB, a volume with 3,000 operations a second delivers 3 MB/s.
  *
- * Idea: each flush and compaction appends its values in key order, as a run. A pass therefore moves forward through many
- * runs at the same time. Each run gets a window, which doubles whenever the pass continues at its end. A value without
- * a predecessor is read alone, so values in random order cost no more than before.
+ * Idea: each flush and compaction appends its values in key order, as a run. A pass therefore moves forward through
+ * many runs at the same time. Each run gets a window, which doubles whenever the pass continues at its end. A value
+ * without a predecessor is read alone, so values in random order cost no more than before.
  *
  * A window may hold bytes that are later rewound and overwritten. No pass asks for those: it reads only values that
  * were committed before it began.

@@ -204,8 +204,8 @@ final class SentinelTest {
   }
 
   /**
-   * Goal: a client that leaves at {@code +switch-master} may repeat what is unanswered. Method: a pause keeps one command
-   * in flight, and further ones arrive during the switch.
+   * Goal: a client that leaves at {@code +switch-master} may repeat what is unanswered. Method: a pause keeps one
+   * command in flight, and further ones arrive during the switch.
    */
   @Test
   void aSwitchIsAnnouncedWhenEveryCommandIsAnsweredOrWillNeverRun() throws Exception {

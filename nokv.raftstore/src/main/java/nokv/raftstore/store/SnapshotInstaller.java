@@ -47,9 +47,9 @@ import nokv.spi.txn.Stages;
  * After a crash, installation restarts from the beginning if the state is APPLYING. It needs neither memory contents
  * nor the sender, and no reader ever sees a mixture of old and new data.
  *
- * In both ways, the flush protects against replay. The effects of entries are not in the engine's log; after a crash, unflushed
- * entries are applied again. Entries of the region from which this one was once split off would then restore this
- * region's initial state and keys.
+ * In both ways, the flush protects against replay. The effects of entries are not in the engine's log; after a crash,
+ * unflushed entries are applied again. Entries of the region from which this one was once split off would then restore
+ * this region's initial state and keys.
  */
 
 /** Installs staged snapshots and erases removed regions. Calls for one region must not overlap. */

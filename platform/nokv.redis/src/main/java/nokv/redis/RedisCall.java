@@ -69,9 +69,9 @@ public interface RedisCall {
   void reserve(long bytes);
 
   /**
-   * Announces that the handler will write or remove at least so many different records of the key at a position. If they
-   * cannot fit into the heap, the server ends the command here, without an effect. Preview: this method may change in
-   * any release.
+   * Announces that the handler will write or remove at least so many different records of the key at a position. If
+   * they cannot fit into the heap, the server ends the command here, without an effect. Preview: this method may change
+   * in any release.
    */
   default void expectWrites(int position, long records) {}
 

@@ -93,8 +93,8 @@ public final class DatabaseOperations {
   }
 
   /**
-   * If the cursor is at the metadata record of a large collection, deletes it as DEL does, and moves the cursor past its
-   * elements. Otherwise returns false.
+   * If the cursor is at the metadata record of a large collection, deletes it as DEL does, and moves the cursor past
+   * its elements. Otherwise returns false.
    */
   private static boolean deleteIfLarge(Keyspace keys, Cursor cursor) {
     byte[] encoded = cursor.key();

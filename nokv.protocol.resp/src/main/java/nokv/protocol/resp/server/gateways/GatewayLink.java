@@ -171,8 +171,8 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
   }
 
   /**
-   * Delays later confirmations until a message has had its effect, but not for so long that the link falls silent. Called
-   * on the event loop.
+   * Delays later confirmations until a message has had its effect, but not for so long that the link falls silent.
+   * Called on the event loop.
    */
   void confirmAfter(CompletionStage<?> effect) {
     var done = new CompletableFuture<Boolean>();

@@ -7,8 +7,8 @@ import nokv.spi.Environment;
 import nokv.spi.txn.Stages;
 
 /**
- * Names a new primary at a moment when no Sentinel client awaits the reply to a command that runs. Some clients, such as
- * go-redis, close their connections as soon as they learn the name, and send unanswered commands again.
+ * Names a new primary at a moment when no Sentinel client awaits the reply to a command that runs. Some clients, such
+ * as go-redis, close their connections as soon as they learn the name, and send unanswered commands again.
  *
  * <ol>
  *   <li>The former primary answers the commands that it has received from Sentinel clients, and executes no others.
