@@ -83,6 +83,34 @@ class ColdKeysTest {
   }
 
   @Test
+  void aMissAtTheLeaderStartsNoRequestAndCanBeRepeatedOnItsThread() {
+    var snapshot = script.get(local.snapshotAsync());
+    for (Reader reader : List.<Reader>of(local, snapshot,
+        script.get(local.beginAsync(TransactionOptions.READ_WRITE)))) {
+      MemoryOnly.run(() -> {
+        assertArrayEquals(HOT, reader.get(FAMILY, HOT));
+        assertTrue(assertThrows(MissException.class, () -> reader.getEntry(FAMILY, COLD)).fillsCache());
+      });
+    }
+    MemoryOnly.run(() -> assertTrue(
+        assertThrows(MissException.class, () -> snapshot.multiGet(FAMILY, List.of(HOT, COLD))).fillsCache()));
+    script.pass(Duration.ofMillis(200));
+    assertEquals(0, leader.diskReads);
+  }
+
+  @Test
+  void aTransactionAtTheLeaderSeesItsOwnWritesAndValidatesItsReads() {
+    var transaction = script.get(local.beginAsync(TransactionOptions.SERIALIZABLE));
+    transaction.put(FAMILY, COLD, HOT);
+    script.get(local.writeAsync(new WriteBatch().put(HOT, COLD)));
+    MemoryOnly.run(() -> {
+      assertArrayEquals(HOT, transaction.get(FAMILY, COLD));
+      assertArrayEquals(HOT, transaction.get(FAMILY, HOT));
+    });
+    assertConflict(transaction.commitAsync());
+  }
+
+  @Test
   void aCachedKeyOfACombinedGetDoesNotWaitForAColdOne() {
     script.cluster.network.filter = (from, to, said) -> said instanceof Request request
         && Arrays.equals(request.getGet().getKey().getKey().toByteArray(), COLD);

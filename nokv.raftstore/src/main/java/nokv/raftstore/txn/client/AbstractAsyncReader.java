@@ -12,7 +12,9 @@ import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Reader;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.fetch.FetchWaits;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
@@ -36,16 +38,26 @@ public abstract class AbstractAsyncReader implements Reader {
    */
   abstract void check();
 
+  /** Reads a key as this reader sees it, from the store of this process. See {@link LocalReader#get}. */
+  abstract @Nullable Entry getHere(LocalReader local, ColumnFamily family, byte[] key);
+
   /** Reads several keys at one version, which stays readable until the work is done. */
   abstract <T> CompletionStage<T> atVersion(LongFunction<CompletionStage<T>> work);
 
   @Override
   public byte @Nullable [] get(ColumnFamily family, byte[] key) {
-    return FetchWaits.await(getAsync(family, key));
+    return getEntry(family, key) instanceof Entry entry ? entry.value() : null;
   }
 
   @Override
   public @Nullable Entry getEntry(ColumnFamily family, byte[] key) {
+    // After a miss, the caller reads again. A request to this store would only read the key a third time.
+    if (clusterReader.local() instanceof LocalReader local && MemoryOnly.isActive()) {
+      check();
+      Limits.checkKey(key);
+      Entry here = getHere(local, family, key.clone());
+      if (ClusterReader.isKnown(here)) return here;
+    }
     return FetchWaits.await(getEntryAsync(family, key));
   }
 

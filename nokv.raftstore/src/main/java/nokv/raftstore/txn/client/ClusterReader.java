@@ -75,6 +75,12 @@ final class ClusterReader {
     return isKnown(here) ? CompletableFuture.completedFuture(here) : get(family, key.clone(), version, parts.begin());
   }
 
+  /** Returns null if this process has no store. */
+  @Nullable
+  LocalReader local() {
+    return parts.local();
+  }
+
   /** Reads a key from the store of this process, see {@link LocalReader#getFromMemory}. */
   @Nullable
   Entry getHere(int family, byte[] key, long version) {

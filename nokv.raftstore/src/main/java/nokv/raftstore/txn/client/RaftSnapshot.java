@@ -17,9 +17,11 @@ import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.feed.ChangeSource.Detail;
 import nokv.spi.feed.LastStates;
 import nokv.spi.feed.WrittenFamilies;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -67,6 +69,12 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
   }
 
   @Override
+  @Nullable
+  Entry getHere(LocalReader local, ColumnFamily family, byte[] key) {
+    return local.get(family.id(), key, timestamp);
+  }
+
+  @Override
   public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
     return checked(() -> {
       Limits.checkKey(key);
@@ -76,10 +84,16 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    if (keys.isEmpty() || !prefetchedReads.wereAnnounced(family.id(), keys)) return super.multiGet(family, keys);
+    if (keys.isEmpty() || !areAtHand(family, keys)) return super.multiGet(family, keys);
     var values = new ArrayList<byte @Nullable []>(keys.size());
     for (byte[] key : keys) values.add(get(family, key));
     return values;
+  }
+
+  /** Returns true if reading the keys one by one takes no further request. */
+  private boolean areAtHand(ColumnFamily family, List<byte[]> keys) {
+    return prefetchedReads.wereAnnounced(family.id(), keys)
+        || MemoryOnly.isActive() && clusterReader.prefetchHere(family.id(), keys);
   }
 
   @Override

@@ -49,6 +49,7 @@ import nokv.spi.Oracle;
 import nokv.spi.commit.BatchWriter;
 import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
+import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.KeyGroups;
@@ -161,8 +162,22 @@ public final class RaftStore extends AbstractAsyncReader
   }
 
   @Override
+  public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
+    if (keys.isEmpty() || clusterReader.local() == null || !MemoryOnly.isActive()) return super.multiGet(family, keys);
+    try (Snapshot snapshot = snapshot()) {
+      return snapshot.multiGet(family, keys);
+    }
+  }
+
+  @Override
   public void prefetch(ColumnFamily family, List<byte[]> keys) {
     var _ = clusterReader.prefetchHere(family.id(), keys);
+  }
+
+  @Override
+  @Nullable
+  Entry getHere(LocalReader local, ColumnFamily family, byte[] key) {
+    return local.get(family.id(), key, NEWEST);
   }
 
   @Override

@@ -18,6 +18,7 @@ import nokv.api.KeyRange;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
@@ -82,6 +83,14 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   @Override
   public void prefetch(ColumnFamily family, List<byte[]> keys) {
     prefetchedReads.prefetch(family.id(), keys);
+  }
+
+  @Override
+  @Nullable
+  Entry getHere(LocalReader local, ColumnFamily family, byte[] key) {
+    footprint.read(family.id(), key);
+    WriteSet.Write own = writes.get(family.id(), key);
+    return own == null ? local.get(family.id(), key, start) : own.read(key, start);
   }
 
   @Override
