@@ -2,6 +2,8 @@ package nokv.protocol.resp.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import com.codahale.metrics.Counter;
+import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -13,6 +15,7 @@ import nokv.api.Direction;
 import nokv.api.FeedStatus;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.NoKV;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.data.OrphanCollector;
@@ -166,6 +169,25 @@ final class OrphanCollectorTest {
       Await.until("the field has expired", () -> served.store().now() > expiry);
       completePass(served);
       for (String command = ""; !command.equals("HDEL h a");) command = TestReplica.text(replica.command());
+    }
+  }
+
+  @Test
+  void aPassReadsNoStringFromTheValueLog() throws IOException {
+    var metrics = new MetricRegistry();
+    try (var served = TestServer.on(NoKV.options().vfs("mem").metrics(metrics).open()); var client = served.client()) {
+      for (int i = 0; i < 50; i++) client.call("SET k" + i + " " + "v".repeat(5000));
+      client.call("RPUSH k25list a b c");
+      client.call("SET k25list v");
+      Counter reads = metrics.counter("value_log.reads");
+      long before = reads.getCount();
+
+      completePass(served);
+
+      assertEquals(before, reads.getCount());
+      assertEquals(51, countRecords(served.store()));
+      client.call("GET k1");
+      assertEquals(before + 1, reads.getCount());
     }
   }
 }

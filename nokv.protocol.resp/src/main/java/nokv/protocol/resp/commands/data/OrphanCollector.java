@@ -16,6 +16,7 @@ import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
+import nokv.api.Snapshot;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
@@ -173,10 +174,9 @@ public final class OrphanCollector implements CommitListener {
     long now = store.now();
     byte[] owner = {};
     boolean absent = true;
-    long live = 0;
-    long metadataVersion = 0;
-    byte[] record = {};
-    try (Cursor cursor = store.scan(ColumnFamily.REDIS, KeyRange.from(position), Direction.FORWARD)) {
+    Entry metadata = null;
+    try (Snapshot snapshot = store.snapshot();
+        Cursor cursor = snapshot.scan(ColumnFamily.REDIS, KeyRange.from(position), Direction.FORWARD)) {
       for (int steps = 0; cursor.next(); steps++) {
         byte[] encoded = cursor.key();
         int terminator = RedisKey.terminator(encoded);
@@ -187,28 +187,35 @@ public final class OrphanCollector implements CommitListener {
         if (another) {
           owner = metadataKey;
           absent = true;
+          metadata = null;
         }
         if (RedisKey.kind(encoded, terminator) == RedisKey.KIND_METADATA) {
           absent = false;
-          record = cursor.value();
-          metadataVersion = cursor.version();
-          if (isDue(record, now)) expired.add(metadataKey);
-          live = !Metadata.hasElements(record) ? 0 : Metadata.elementVersion(record);
           continue;
+        }
+        // Only now, because the record of a plain string is its value, and may take a read of the value log.
+        if (!absent && metadata == null) {
+          metadata = snapshot.getEntry(ColumnFamily.REDIS, metadataKey);
+          if (metadata == null) return metadataKey; // erased meanwhile
+          if (isDue(metadata.value(), now)) expired.add(metadataKey);
         }
         // all elements of one kind and version share this prefix: decide once, then skip them
         KeyRange siblings = KeyRange.prefix(Arrays.copyOf(encoded, metadataKey.length + Long.BYTES));
         long version = ByteBuffer.wrap(encoded).getLong(metadataKey.length);
-        if (absent || version != live && (version < metadataVersion || Staging.isRandom(version))) {
+        byte[] end = siblings.end();
+        if (metadata != null && version == liveVersion(metadata.value())) {
+          end = skipLive(metadata, encoded, siblings);
+        } else if (metadata == null || version < metadata.version() || Staging.isRandom(version)) {
           garbage.add(new OrphanedElements(metadataKey, absent, version, siblings));
         }
-        byte[] end = absent || version != live
-            ? siblings.end()
-            : skipLive(new Entry(metadataKey, record, metadataVersion, 0), encoded, siblings);
         if (end != null) cursor.seek(end);
       }
     }
     return new byte[0];
+  }
+
+  private static long liveVersion(byte[] record) {
+    return Metadata.hasElements(record) ? Metadata.elementVersion(record) : 0;
   }
 
   /** Returns where the pass goes on after an element of a live collection, and reports it if it was trimmed. */
