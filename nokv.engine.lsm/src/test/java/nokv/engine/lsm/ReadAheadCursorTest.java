@@ -21,10 +21,13 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a pinned cursor returns what any other does, although it reads values ahead. Method: no value is cached. */
 class ReadAheadCursorTest {
   private int reads;
+  private boolean inPageCache;
 
   private final Vfs disk = new ForwardingVfs(MemVfs.plain()) {
     @Override
@@ -33,7 +36,7 @@ class ReadAheadCursorTest {
       return !path.endsWith(".vlog") ? file : new ForwardingVfs.File(file) {
         @Override
         public boolean isCached(long position, long length) {
-          return false;
+          return inPageCache;
         }
 
         @Override
@@ -46,8 +49,10 @@ class ReadAheadCursorTest {
   };
 
   /** Method: five flushes of interleaved keys, so that the pass changes its run with every value. */
-  @Test
-  void aPassReadsManyMovedValuesAtOnce() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aPassReadsManyMovedValuesAtOnce(boolean cached) {
+    inPageCache = cached;
     var random = new SplittableRandom(1);
     var values = new byte[3000][];
     var options = Map.of(SingleThreadedNode.THRESHOLD, "", "memtable_size", "1MiB", "block_cache_size", "128KiB");
@@ -64,7 +69,7 @@ class ReadAheadCursorTest {
       try (var pin = node.engine.pin();
           var snapshot = node.engine.versions(0, KeyRange.ALL, pin);
           var scan = node.engine.scan(0, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
-        for (EngineCursor cursor : List.of(snapshot, scan)) {
+        for (EngineCursor cursor : cached ? List.of(snapshot) : List.of(snapshot, scan)) {
           reads = 0;
           for (byte[] value : values) {
             assertTrue(cursor.next());

@@ -60,12 +60,13 @@ public final class ValueReader {
     return values.beginPass(Math.min(MAX_PASS_BYTES, memory.limitBytes() / PASSES_PER_BUDGET));
   }
 
-  /** Like {@link #read} or {@link #readOnce}, but a pass reads a medium value that is not in memory. */
+  /** Like {@link #read} or {@link #readOnce}, but a pass reads ahead in medium values. */
   byte[] read(ValuePointer pointer, ValueStore.Pass pass, boolean worthCaching) {
     if (pass.isBuffered(pointer)) return pass.read(pointer);
-    if (!isMedium(pointer) || MemoryOnly.isActive() || cache.peek(pointer) != null || values.isCached(pointer)) {
-      return read(pointer, worthCaching);
-    }
+    if (!isMedium(pointer) || MemoryOnly.isActive() || cache.peek(pointer) != null) return read(pointer, worthCaching);
+    // A job's thread may wait, and the page cache would cost it two system calls for each value.
+    boolean isJob = !worthCaching && !Thread.currentThread().isVirtual();
+    if (!isJob && values.isCached(pointer)) return read(pointer, worthCaching);
     return fetcher.await(() -> pass.read(pointer));
   }
 
