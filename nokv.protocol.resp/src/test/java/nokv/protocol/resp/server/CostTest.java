@@ -35,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: no command reads or writes many more records than its answer needs. Method: a store that counts the records of
@@ -165,6 +166,19 @@ final class CostTest {
     assertEquals("", call(3, "KEYS *", 100));
     assertEquals("m15000 m17000 m7x", call(4, "KEYS *", 100));
     assertEquals("a b", call(4, "SMEMBERS m17000", 100));
+  }
+
+  /** Method: the database has so many keys around the list that narrowing the scan does not leave it out. */
+  @ParameterizedTest
+  @ValueSource(strings = {"FLUSHDB", "EVAL \"return redis.call('FLUSHDB')\" 0"})
+  void aFlushSkipsTheElementsOfOtherDatabases(String flush) throws IOException {
+    load(10, "n", 1000);
+    call(11, "RPUSH n500" + " item".repeat(5000), 6000);
+
+    assertEquals("+OK", call(10, flush, 2200));
+
+    assertEquals("", call(10, "KEYS *", 100));
+    assertEquals("item", call(11, "LINDEX n500 -1", 10));
   }
 
   @Test

@@ -52,7 +52,7 @@ public final class DatabaseOperations {
       } else {
         byte[] previous = {};
         while (cursor.next()) {
-          if (!isOf(cursor.key(), database) || deleteIfLarge(keys, cursor)) continue;
+          if (skipIfOther(cursor, database) || deleteIfLarge(keys, cursor)) continue;
           if (missingMetadata(previous, cursor.key()) instanceof byte[] key)
             keys.view.write(Keyspace.REDIS, key, null, 0);
           previous = cursor.key();
@@ -68,11 +68,11 @@ public final class DatabaseOperations {
   private static void deleteInParts(Keyspace keys, int database, Cursor cursor, WriteBatch writes) {
     byte[] previous = {};
     for (int run = 0; cursor.next(); run++) {
-      byte[] encoded = cursor.key();
-      if (!isOf(encoded, database)) {
+      if (skipIfOther(cursor, database)) {
         run = 0;
         continue;
       }
+      byte[] encoded = cursor.key();
       long bytes = writes.byteSize() + (long) RECORD_BYTES * writes.size();
       if (bytes >= FLUSH_BATCH_BYTES) writePart(keys, writes, database);
       if (keys.view.sharedStore && deleteIfLarge(keys, cursor)) continue;
@@ -142,8 +142,16 @@ public final class DatabaseOperations {
     return cursor;
   }
 
-  private static boolean isOf(byte[] encoded, int database) {
-    return database < 0 || RedisKey.db(encoded) == database;
+  /** Returns true if the cursor is at a record of another database. From an element, moves it past all of its key. */
+  private static boolean skipIfOther(Cursor cursor, int database) {
+    if (database < 0) return false;
+    byte[] encoded = cursor.key();
+    int terminator = RedisKey.terminator(encoded);
+    if (RedisKey.db(encoded, terminator) == database) return false;
+    if (RedisKey.kind(encoded, terminator) != RedisKey.KIND_METADATA) {
+      cursor.seek(RedisKey.positionAfter(encoded, terminator));
+    }
+    return true;
   }
 
   /** Writes the record of the flush apart from the deletions, which may then need a single region of a cluster. */
@@ -164,8 +172,8 @@ public final class DatabaseOperations {
     long bytes = 0;
     try (Cursor cursor = records(view, database)) {
       while (cursor.next()) {
+        if (skipIfOther(cursor, database)) continue;
         byte[] encoded = cursor.key();
-        if (!isOf(encoded, database)) continue;
         part.add(encoded);
         bytes += RECORD_BYTES + encoded.length;
         if (bytes < FLUSH_BATCH_BYTES) continue;
