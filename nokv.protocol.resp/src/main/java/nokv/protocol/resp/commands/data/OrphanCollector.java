@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * collection's element version in their keys, so they become invisible, but still take space. This job iterates over
  * all keys, a bounded number of steps at a time, and deletes the elements whose version differs from that in the
  * metadata record beside them, with one range delete for each kind of element. It needs one step per key and one seek
- * per kind of element of a key, not one per element.
+ * per kind of element of a key, not one per element. It reads the metadata record only of a key that has elements.
  *
  * Why this never deletes live elements: an element version is never used again, so elements without a reference stay
  * without one, with one exception. A transaction that began before the key expired may still commit a new metadata

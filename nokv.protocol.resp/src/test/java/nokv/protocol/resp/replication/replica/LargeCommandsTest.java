@@ -152,9 +152,10 @@ final class LargeCommandsTest {
     var action = new AtomicReference<Runnable>(() -> {});
     String half = many("RPUSH list", i -> i + (i % 2 == 0 ? PADDING : ""));
     List<String> data = List.of(half, "RPUSH list gone", half);
+    KvStore unobserved = smallStore();
     try (var reference = TestServer.inMemory();
         var expected = reference.client();
-        var served = TestServer.on(observingSteps(smallStore(), action));
+        var served = TestServer.on(observingSteps(unobserved, action));
         var client = served.client()) {
       load(reference, data);
       load(served, data);
@@ -168,7 +169,7 @@ final class LargeCommandsTest {
       }
       action.set(() -> {
         var counter = new Counter();
-        new OrphanCollector(served.store(), served.threads().environment(), counter, counter, (db, key, fields) -> {})
+        new OrphanCollector(unobserved, served.threads().environment(), counter, counter, (db, key, fields) -> {})
             .step();
       });
       load(served, List.of(command));
