@@ -348,6 +348,18 @@ final class SentinelTest {
   }
 
   @Test
+  void aPrimaryThatIsElectedAgainServesClientsThatItsCrashedSuccessorHadHeld() throws IOException {
+    servers.add(TestServer.gateway(new FakeStore(0)));
+    var server = RedisReplication.of(servers.get(0).frontend()).context().server();
+    new FakePrimary(0).handOver();
+    server.connections().sentinelClients.hold(List.of(), server.context().environment().timer());
+    new FakePrimary(1).handOver();
+    try (RawClient client = askAndConnect(0)) {
+      assertEquals("+OK\r\n", client.call("SET k v"));
+    }
+  }
+
+  @Test
   void aSentinelWaitsBrieflyForAPrimaryThatHasNotHeardOfTheClient() throws IOException {
     startCluster();
     askAndConnect(2).close();

@@ -56,6 +56,12 @@ final class SentinelCommands {
     this.server = server;
     this.gateways = server.gateways();
     gateways.onChange(this::announceMasters);
+    if (gateways.ownStore() instanceof Primary own) own.listen(() -> endHoldIfPrimary(own));
+  }
+
+  /** A successor that crashed during its failover never ends the hold, which would then close this primary's clients. */
+  private void endHoldIfPrimary(Primary own) {
+    if (own.isHere()) server.connections().sentinelClients.release();
   }
 
   /** Returns the gateway for a master name, whose changes are announced from now on. */
@@ -86,8 +92,8 @@ final class SentinelCommands {
   }
 
   /** A sentinel that did not know of the switch yet may have sent a client back. */
-  private synchronized void closeLateClients() {
-    if (!wasPrimary) closeSentinelClients(Connection::closePatiently);
+  private void closeLateClients() {
+    if (!gateways.self().hasAddressOf(gateways.primary())) closeSentinelClients(Connection::closePatiently);
   }
 
   /** Without a majority, their commands would wait until the deadline. */
