@@ -18,6 +18,7 @@ final class JvmOptionsTest {
   @TempDir
   Path home;
   private String jdk = "25.0.1";
+  private int processors = 2;
 
   @ParameterizedTest
   @CsvSource({"serve, NOKV_OPTS, '', -XX:+UseG1GC", "serve, NOKV_OPTS, -XX:MaxGCPauseMillis=9, -XX:+UseG1GC",
@@ -36,8 +37,19 @@ final class JvmOptionsTest {
   void onlyAJdkOnWhichTheTuningWasMeasuredGetsIt(String version, boolean tuned) throws Exception {
     jdk = version;
     List<String> options = options("serve", "NOKV_OPTS", "");
-    assertEquals(tuned, options.stream().anyMatch(each -> each.matches("-XX:-?(G1|GCTime|Initiating|Trim).*")));
+    assertEquals(tuned, options.stream().anyMatch(each -> each.matches("-XX:-?(G1|MaxNew|GCTime|Initiating|Trim).*")));
     assertTrue(options.contains("-XX:+ExitOnOutOfMemoryError"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, serve, -Xmx1g, -XX:MaxNewSize=96m", "4, serve, '', -XX:MaxNewSize=192m", "16, serve, '', ''",
+      "2, check, '', ''", "2, serve, -XX:+UseZGC, ''", "2, serve, -Xmn1g, ''", "2, serve, -XX:NewRatio=1, ''",
+      "2, serve, -XX:G1MaxNewSizePercent=30, ''"})
+  void aSmallMachineLimitsTheYoungGenerationUnlessTheUserHasSizedIt(int count, String command, String value,
+      String limit) throws Exception {
+    processors = count;
+    List<String> options = options(command, "NOKV_OPTS", value);
+    assertEquals(limit, String.join(" ", options.stream().filter(each -> each.startsWith("-XX:MaxNew")).toList()));
   }
 
   @Test
@@ -56,9 +68,11 @@ final class JvmOptionsTest {
     Files.copy(Path.of("../.mvn/find-jdk.sh"), bin.resolve("find-jdk.sh"));
     Files.writeString(home.resolve("release"), "JAVA_VERSION=\"" + jdk + "\"\n");
     assertTrue(Files.writeString(bin.resolve("java"), "#!/bin/sh\nprintf '%s\\n' \"$@\"").toFile().setExecutable(true));
+    assertTrue(Files.writeString(bin.resolve("nproc"), "#!/bin/sh\necho " + processors).toFile().setExecutable(true));
     Files.writeString(home.resolve("options"), "# mine\n-XX:+UseZGC\n");
     var builder = new ProcessBuilder("/bin/sh", "bin/nokv-launcher", command).directory(home.toFile());
-    builder.environment().keySet().retainAll(List.of("PATH"));
+    builder.environment().clear();
+    builder.environment().put("PATH", bin + ":" + System.getenv("PATH"));
     builder.environment().put("JAVA_HOME", home.toString());
     builder.environment().put("NOKV_AOT", "");
     builder.environment().put(variable, value);
