@@ -11,18 +11,22 @@ import io.netty.channel.uring.IoUringIoHandler;
  * Netty's handler for io_uring, prepared for its end only once. An event loop of Netty 4.2.21 does that twice, and then
  * now and then corrupts the native heap, which aborts the process. Once is enough, because a loop that is shutting down
  * accepts no more channels. {@code SocketTransportTest} shows if a later version still needs this class.
+ *
+ * <p>The handler also lets its {@link FairEventLoop} run tasks between the events of sockets.
  */
 final class RingHandler implements IoHandler {
   private final IoHandler handler;
+  private final FairEventLoop loop;
   private boolean prepared;
 
-  private RingHandler(IoHandler handler) {
+  private RingHandler(IoHandler handler, FairEventLoop loop) {
     this.handler = handler;
+    this.loop = loop;
   }
 
   static IoHandlerFactory newFactory() {
     IoHandlerFactory rings = IoUringIoHandler.newFactory();
-    return executor -> new RingHandler(rings.newHandler(executor));
+    return executor -> new RingHandler(rings.newHandler(executor), (FairEventLoop) executor);
   }
 
   @Override
@@ -49,7 +53,7 @@ final class RingHandler implements IoHandler {
 
   @Override
   public IoRegistration register(IoHandle handle) throws Exception {
-    return handler.register(handle);
+    return handler.register(loop.yieldingToTasks(handle));
   }
 
   @Override

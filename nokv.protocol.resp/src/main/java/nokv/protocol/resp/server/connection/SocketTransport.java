@@ -7,7 +7,6 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.ServerSocketChannel;
 import io.netty.channel.socket.SocketChannel;
@@ -124,6 +123,6 @@ public record SocketTransport(EventLoopGroup loops, Class<? extends ServerSocket
   }
 
   private static EventLoopGroup loops(int threads, IoHandlerFactory handlers) {
-    return new MultiThreadIoEventLoopGroup(threads, new DefaultThreadFactory("nokv-resp", true), handlers);
+    return FairEventLoop.newGroup(threads, new DefaultThreadFactory("nokv-resp", true), handlers);
   }
 }

@@ -3,17 +3,29 @@ package nokv.protocol.resp.server.connection;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.netty.bootstrap.Bootstrap;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandler.Sharable;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.uring.IoUringServerSocketChannel;
+import java.net.InetAddress;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Goal: the server starts wherever Java runs. Method: handlers that fail as io_uring does with a small ulimit -l. */
+/**
+ * Goal: the server starts wherever Java runs, and its event loops are fair. Method: handlers that fail as io_uring does
+ * with a small ulimit -l, and sockets that are never idle.
+ */
 final class SocketTransportTest {
   @Test
   void aRingThatCannotBeMadeMeansNioWhicheverLoopItIsFor() {
@@ -39,6 +51,40 @@ final class SocketTransportTest {
       for (var loop : loops) loop.submit(() -> {}).syncUninterruptibly();
       assertTrue(loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.MINUTES));
     });
+  }
+
+  /** Two sockets on one loop echo a byte to each other, so that the loop always has another event. */
+  @Test
+  void busySocketsDoNotStarveTasks() throws Exception {
+    var transport = SocketTransport.open(1);
+    try {
+      var echo = new SlowEcho();
+      var server = new ServerBootstrap().group(transport.loops()).channel(transport.channel()).childHandler(echo)
+          .bind(InetAddress.getLoopbackAddress(), 0).sync().channel();
+      new Bootstrap().group(transport.loops()).channel(transport.clientChannel()).handler(echo)
+          .connect(server.localAddress()).sync().channel().writeAndFlush(Unpooled.copyBoolean(true)).sync();
+      for (int task = 0; task < 100; task++) {
+        int reads = echo.readsBeforeTask.take();
+        assertTrue(reads <= 2, "a task has waited for " + reads + " reads");
+      }
+    } finally {
+      transport.loops().shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
+    }
+  }
+
+  /** Each read takes as long as a task may wait, and adds a task. */
+  @Sharable
+  private static final class SlowEcho extends ChannelInboundHandlerAdapter {
+    final BlockingQueue<Integer> readsBeforeTask = new LinkedBlockingQueue<>();
+    private int reads;
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) throws InterruptedException {
+      TimeUnit.NANOSECONDS.sleep(FairEventLoop.MAX_TASK_DELAY_NANOS);
+      int added = ++reads;
+      context.executor().execute(() -> readsBeforeTask.add(reads - added));
+      var _ = context.writeAndFlush(message);
+    }
   }
 
   @Test
