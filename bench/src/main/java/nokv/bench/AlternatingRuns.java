@@ -2,6 +2,7 @@ package nokv.bench;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.Callable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -27,6 +28,13 @@ final class AlternatingRuns {
   interface Scenario {
     void run(String engine, Deployment deployment, Report report) throws Exception;
 
+    /**
+     * Runs the client's code before the first run, which would otherwise share the processors with its compilation.
+     *
+     * @param spare starts a server that is not measured; the caller closes it
+     */
+    default void warmUpClient(Callable<Deployment> spare) throws Exception {}
+
     /** Returns the results of all runs. */
     List<Table> tables(Report report);
   }
@@ -42,6 +50,8 @@ final class AlternatingRuns {
     return options.run(engines, (work, report) -> {
       baseline.addTitle(report);
       if (engines.contains("kvrocks")) report.title("kvrocks", Versions.program("kvrocks"));
+      scenario.warmUpClient(
+          () -> Deployment.ofNode(chosen.getFirst(), options.home, options.redis, work.resolve("spare"), port));
       for (int run = 0; run < runs; run++) {
         for (String engine : run % 2 == 0 ? engines : engines.reversed()) {
           Path home = baseline.home(engine, options.home);

@@ -79,6 +79,13 @@ final class SteadyBench implements Callable<Integer>, AlternatingRuns.Scenario {
   }
 
   @Override
+  public void warmUpClient(Callable<Deployment> spare) throws Exception {
+    try (Deployment server = spare.call()) {
+      application(new BulkData(gigabytes)).during(server.awaitPrimary(), FixedRateLoad.waiting(seconds));
+    }
+  }
+
+  @Override
   public void run(String engine, Deployment deployment, Report report) throws Exception {
     var data = new BulkData(gigabytes);
     FixedRateLoad load = application(data);
