@@ -75,9 +75,20 @@ final class EqualStores implements AutoCloseable {
 
   /** Returns the Redis port of the primary. */
   int primaryPort() throws IOException {
-    try (var client = new RespClient(firstPort)) {
-      return Integer.parseInt(client.strings("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").getLast());
+    return primaryPort(List.of(port(1), port(2), port(3)));
+  }
+
+  /** Asks the first of these Redis ports that answers, because a benchmark may have killed any store. */
+  static int primaryPort(List<Integer> ports) throws IOException {
+    var failure = new IOException("no store answers at the ports " + ports);
+    for (int port : ports) {
+      try (var client = new RespClient(port)) {
+        return Integer.parseInt(client.strings("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").getLast());
+      } catch (IOException e) {
+        failure.addSuppressed(e);
+      }
     }
+    throw failure;
   }
 
   @Override
