@@ -8,6 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -66,6 +67,22 @@ final class AdminPageIT {
       assertTrue(Files.exists(backup.resolve("BACKUP")));
       assertEquals(List.of(), browser.errors);
       assertTrue(browser.requests.stream().allMatch(url -> url.startsWith(origin)), browser.requests.toString());
+    }
+  }
+
+  @Test
+  void tablesOutsideTheOverviewUseTheWholeWidth() throws Exception {
+    Path program = Chromium.program();
+    assumeTrue(program != null, "no Chromium in PATH");
+    try (var server = ServerProcess.start(directory.resolve("data"));
+        var browser = new Chromium(program, directory.resolve("profile"))) {
+      browser.open("http://127.0.0.1:" + server.port("admin") + "/#activity", ".panels > .wide");
+      for (int width : List.of(390, 1200, 1920)) {
+        browser.send("Emulation.setDeviceMetricsOverride",
+            Map.of("width", width, "height", 800, "deviceScaleFactor", 1, "mobile", false));
+        assertEquals("true", browser.evaluate("[...document.querySelectorAll('.panels > .wide')]"
+            + ".every(each => each.offsetWidth === each.parentElement.offsetWidth)"), width + " pixels");
+      }
     }
   }
 }
