@@ -62,7 +62,7 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
   String summary() throws IOException {
     var summary = new Table(List.of("workload", "NoKV", "compared with", "NoKV's relative throughput",
         "range over all workloads of this setup"));
-    var namesByOrigin = new LinkedHashMap<String, List<String>>();
+    var namesByMachine = new LinkedHashMap<String, List<String>>();
     for (PublishedTable published : tables) {
       String block = manual.read(published.name());
       Table table = Table.first(block).orElse(null);
@@ -74,13 +74,13 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
         String other = title(table, 1) + ": " + result(table, row, 1);
         summary.rows().add(List.of(words, result(table, row, 0), other, row.get(3) + "×", ratioRange(table)));
       }
-      namesByOrigin.computeIfAbsent(block.lines().toList().getLast(), _ -> new ArrayList<>())
-          .add("`" + published.name() + "`");
+      String machine = block.lines().toList().getLast().replaceFirst("^" + ORIGIN + ".*?; ", "Machine: ");
+      namesByMachine.computeIfAbsent(machine, _ -> new ArrayList<>()).add("`" + published.name() + "`");
     }
     var text = new StringBuilder(summary.markdown())
         .append("\nMedians of the rounds of `./nokv-bench publish`. Above 1×, NoKV is faster.\n");
-    namesByOrigin.forEach((origin, names) -> text
-        .append(namesByOrigin.size() == 1 ? "" : String.join(", ", names) + ": ").append(origin).append('\n'));
+    namesByMachine.forEach((machine, names) -> text
+        .append(namesByMachine.size() == 1 ? "" : String.join(", ", names) + ": ").append(machine).append('\n'));
     return text.toString();
   }
 }

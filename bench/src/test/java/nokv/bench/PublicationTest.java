@@ -64,11 +64,11 @@ final class PublicationTest {
   @Test
   void aFailedTableKeepsItsFiguresAndCommitWhileTheOthersAreWrittenAtOnce() throws Exception {
     var pages = publication("before\n" + block("summary") + "after\n");
-    pages.publish(TABLES, "old", _ -> report(1, 2).markdown());
+    pages.publish(TABLES, "1; old", _ -> report(1, 2).markdown());
     String old = pages.manual().read("b");
-    assertEquals(List.of("b"), pages.publish(TABLES, "new", table -> {
+    assertEquals(List.of("b"), pages.publish(TABLES, "2; new", table -> {
       if (!table.name().equals("b")) return report(3, 2).markdown() + "\n" + report(9, 9).markdown();
-      assertTrue(pages.manual().read("a").endsWith("Commit new."));
+      assertTrue(pages.manual().read("a").endsWith("Commit 2; new."));
       throw new IOException("no server");
     }));
     assertEquals(old, pages.manual().read("b"));
@@ -83,12 +83,20 @@ final class PublicationTest {
         | writes | 3/s | peer: 2/s | 1.50× | 1.50 |
 
         Medians of the rounds of `./nokv-bench publish`. Above 1×, NoKV is faster.
-        `a`, `c`: Commit new.
-        `b`: Commit old.
+        `a`, `c`: Machine: new.
+        `b`: Machine: old.
 
         <!--/bench:summary-->
         after
         """, Files.readString(pages.readme().file()));
+  }
+
+  @Test
+  void theReadmeNamesOneMachineOnceWhateverTheCommits() throws Exception {
+    var pages = publication(block("summary"));
+    pages.publish(TABLES, "1; small", _ -> report(1, 2).markdown());
+    pages.publish(TABLES.subList(0, 1), "2; small", _ -> report(1, 2).markdown());
+    assertTrue(pages.readme().read("summary").endsWith("faster.\nMachine: small."));
   }
 
   @Test
