@@ -298,7 +298,11 @@ public final class RaftNode {
 
   private void restartElectionTimeout() {
     electionElapsed = 0;
-    electionTimeout = (options.electionTicks() + random.nextInt(options.electionTicks())) << patience;
+    electionTimeout = randomTimeout() << patience;
+  }
+
+  private int randomTimeout() {
+    return options.electionTicks() + random.nextInt(options.electionTicks());
   }
 
   void becomeFollower(long newTerm, long newLeader) {
@@ -341,6 +345,11 @@ public final class RaftNode {
     if (!(role instanceof Leader)) return;
     becomeFollower(term, 0);
     abstainTicks = ticks;
+  }
+
+  /** Called when this follower's leader has stepped down. It is not merely slow, so the plain timeout applies. */
+  public void onLeaderSteppedDown() {
+    electionTimeout = Math.min(electionTimeout, randomTimeout());
   }
 
   /**

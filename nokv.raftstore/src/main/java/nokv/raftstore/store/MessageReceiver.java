@@ -181,7 +181,9 @@ final class MessageReceiver {
   private void receiveLost(RaftMessage note) {
     RegionPeer peer = peers.findRegistered(note.getRegionId());
     notifyRemoved(peer, note);
-    if (peer != null && RegionTransitions.contains(peer.region(), note.getFrom().getPeerId())) peer.ticker.rouse();
+    if (peer == null || !RegionTransitions.contains(peer.region(), note.getFrom().getPeerId())) return;
+    peer.ticker.rouse();
+    if (peer.follows(note.getFrom())) peer.node.onLeaderSteppedDown();
   }
 
   /**

@@ -90,6 +90,8 @@ final class StalledLeaders {
     int abstainTicks = (ABSTAIN_ELECTIONS * options.electionTicks()) << stall.doublings;
     stall.doublings = Math.min(MAX_DOUBLINGS, stall.doublings + 1);
     peer.handle(() -> peer.node.stepDown(abstainTicks));
+    // Followers that have raised their timeouts would otherwise wait until this peer campaigns again, and elect it.
+    peer.notifyOthers(note -> note.setLost(true));
   }
 
   private boolean awaitsCommit(RegionPeer peer) {

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.raft.RaftNode;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;
@@ -56,6 +57,20 @@ final class StalledLeadersTest {
     script.cluster.network.filter = (from, to, said) -> to == lagging && said instanceof Message.Append;
     script.get(write(10));
     aLeaderWhoseEntriesAreLostIsReplaced();
+  }
+
+  /** After false suspicions, their election timeouts are longer than the former leader abstains. */
+  @ParameterizedTest
+  @ValueSource(longs = {0, 2, 3})
+  void followersWithRaisedTimeoutsTakeOver(long lagging) {
+    for (long store = 2; store <= 3; store++) {
+      RaftNode node = script.peer(store, 1).node;
+      int usualTicks = node.quorumTicks();
+      for (int i = 0; i < 3; i++) node.step(new Message.HeartbeatResponse(101, 100 + store, firstTerm, 0));
+      assertEquals(8 * usualTicks, node.quorumTicks());
+      node.resume(0);
+    }
+    theFollowerWithTheLongerLogTakesOver(lagging);
   }
 
   @Test
