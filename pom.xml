@@ -394,7 +394,7 @@
       <activation><property><name>skipTests</name></property></activation>
       <properties><aot.training>full</aot.training></properties>
     </profile>
-    <!-- Builds only what serving needs, for ./nokv-launcher: no tests and no warnings. -->
+    <!-- Builds only what serving needs, for ./nokv-launcher: no tests, and no warning is an error. -->
     <profile>
       <id>unchecked</id>
       <properties>
@@ -405,10 +405,7 @@
           <plugins>
             <plugin>
               <artifactId>maven-compiler-plugin</artifactId>
-              <configuration>
-                <proc>none</proc><showWarnings>false</showWarnings><failOnWarning>false</failOnWarning>
-                <compilerArgs combine.self="override"><arg>-XDstringConcat=inline</arg></compilerArgs>
-              </configuration>
+              <configuration><failOnWarning>false</failOnWarning></configuration>
             </plugin>
           </plugins>
         </pluginManagement>
