@@ -107,7 +107,7 @@
             <configuration>
               <skip>${skipITs}</skip>
               <executable>/bin/sh</executable>
-              <arguments><argument>${project.basedir}/src/test/install.sh</argument><argument>${project.build.directory}</argument><argument>${project.version}</argument></arguments>
+              <arguments><argument>${project.basedir}/src/test/install.sh</argument><argument>${project.build.directory}</argument><argument>${project.version}</argument><argument>${test.excludedGroups}</argument></arguments>
             </configuration>
           </execution>
         </executions>

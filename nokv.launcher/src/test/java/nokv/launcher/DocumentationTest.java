@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the pages and comments refer to exists: files, headings, classes and their members. */
@@ -71,6 +72,7 @@ final class DocumentationTest {
     assertEquals(Set.of(), broken);
   }
 
+  @Tag("slow")
   @Test
   void namesInCommentsAndPagesExist() throws IOException {
     var names = new SourceNames();

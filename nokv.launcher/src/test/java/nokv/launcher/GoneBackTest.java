@@ -242,6 +242,7 @@ final class GoneBackTest {
         .withStoreId(1L).withDirectory(path(name)));
   }
 
+  @Tag("slow")
   @Test
   void aClusterOnCopiesRefusesTheVersionsThatItHasNotIssued() throws IOException {
     String file = cluster();

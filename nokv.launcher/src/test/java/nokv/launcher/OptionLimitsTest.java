@@ -26,6 +26,7 @@ import nokv.spi.Option;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Provider;
 import nokv.testkit.FreePorts;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -49,6 +50,7 @@ final class OptionLimitsTest {
   @TempDir
   Path directory;
 
+  @Tag("slow")
   @Test
   void anExtremeValueOpensOrIsOneLineAboutTheOption() throws Exception {
     Logging.toStandardError();

@@ -28,6 +28,7 @@ import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -173,6 +174,7 @@ final class SecurityPageTest {
       assertEquals(closed, refuses(process, "GET", "/data", wrong), where);
   }
 
+  @Tag("slow")
   @Test
   void eachWayOfSettingPasswordsClosesWhatThePageSays() throws IOException {
     List<List<String>> rows = table("what is set");

@@ -244,6 +244,7 @@ final class StandbyTest {
     return new HoconTopologyReader().read(file, Map.of(), PluginRegistry.installed());
   }
 
+  @Tag("slow")
   @Test
   void aClusterFollowsAnotherThroughAnyOfItsGatewaysUntilItIsPromoted() throws Exception {
     Path from = clusterFile("source");

@@ -46,6 +46,7 @@ class DslTest {
   @TempDir
   Path directory;
 
+  @Tag("slow")
   @Test
   void everyOperatorHasTheResultsThatItHasOnRocksDb() throws IOException {
     compare("DEFAULT", true);

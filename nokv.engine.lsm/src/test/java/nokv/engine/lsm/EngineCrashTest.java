@@ -208,6 +208,7 @@ class EngineCrashTest {
   }
 
   /** Every other operation has one of the two modes and one of the survival rates. */
+  @Tag("slow")
   @ParameterizedTest
   @CsvSource({"none, 1", "interval, 3"})
   void withoutSyncsAPrefixOfTheWritesSurvivesPowerLoss(String sync, int first) {

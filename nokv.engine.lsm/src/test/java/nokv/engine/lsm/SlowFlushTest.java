@@ -24,6 +24,7 @@ import nokv.spi.VfsFile;
 import nokv.testkit.ManualClock;
 import nokv.vfs.MemVfs;
 import nokv.vlog.InlineProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -117,6 +118,7 @@ class SlowFlushTest {
    * A flush of a few bytes takes as long as the sync of its table. That must not be taken for the time per byte of
    * later flushes, whatever the size of the values, and not either if only some syncs are slow.
    */
+  @Tag("slow")
   @ParameterizedTest
   @CsvSource({"1000000, 12, 1", "100000, 40, 1", "5000, 400, 1", "5000, 400, 0.1", "0, 100, 0.3"})
   void noWriteWaitsMuchLongerThanAFlushTakes(int valueBytes, int writes, double slowSyncs) {

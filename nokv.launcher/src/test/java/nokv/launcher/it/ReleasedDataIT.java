@@ -97,6 +97,7 @@ final class ReleasedDataIT {
   }
 
   /** The stores run in this process and issue the timestamps, which takes a fraction of the time of {@code cluster}. */
+  @Tag("slow")
   @ParameterizedTest
   @FieldSource("RELEASES")
   void theStoresOfAClusterHaveAllItsData(String release) throws Exception {

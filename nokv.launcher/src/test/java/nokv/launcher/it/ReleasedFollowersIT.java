@@ -30,6 +30,7 @@ import nokv.spi.NodeConfig;
 import nokv.testkit.Archives;
 import nokv.testkit.Await;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
@@ -109,6 +110,7 @@ final class ReleasedFollowersIT {
     }
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @FieldSource("RELEASES")
   void aSeriesOfBackupsIsRestoredAndContinued(String release) throws Exception {

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import nokv.launcher.InProcessLauncher;
 import nokv.testkit.ServerProcess;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
@@ -84,6 +85,7 @@ final class StartScriptIT {
   }
 
   /** Nothing changes after the reader has ended, so that the command cannot notice it by writing. */
+  @Tag("slow")
   @Test
   void aWatchEndsWithTheReaderOfItsOutput() throws Exception {
     try (var server = ServerProcess.start(data())) {
@@ -99,6 +101,7 @@ final class StartScriptIT {
     }
   }
 
+  @Tag("slow")
   @Test
   void aStoppedDirectoryCanBeInspected() throws Exception {
     try (var server = ServerProcess.start(data()); Jedis client = RedisClients.connect(server)) {

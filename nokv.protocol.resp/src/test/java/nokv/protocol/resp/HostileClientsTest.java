@@ -16,6 +16,7 @@ import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.ManualClock;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -318,6 +319,7 @@ final class HostileClientsTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void clientsWithUnreadLargeRepliesAreClosedWhenMemoryRunsOut() throws Exception {
     var deaf = new ArrayList<RawClient>();

@@ -22,6 +22,7 @@ import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -207,6 +208,7 @@ final class KeyChangeGroupsTest {
    * Goal: a group gets every change, also those made while it or the server was away. Method: writes of random keys and
    * of much else, so that old versions would be dropped; consumers that acknowledge only some entries; restarts.
    */
+  @Tag("slow")
   @Test
   void aGroupMissesNothingAcrossRestarts(@TempDir Path folder) throws IOException {
     long seed = 3;

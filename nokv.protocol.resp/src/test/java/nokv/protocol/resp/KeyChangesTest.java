@@ -407,6 +407,7 @@ final class KeyChangesTest {
    * Goal: a client that continues with its last ID gets each change exactly once. Method: several clients write random
    * keys, each its own. Meanwhile another reads with random options, and now and then loses its connection, or a reply.
    */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void nothingIsMissedWhileOthersWrite(boolean shared) throws Exception {

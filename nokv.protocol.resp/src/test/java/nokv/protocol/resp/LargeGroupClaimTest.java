@@ -22,6 +22,7 @@ import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -127,6 +128,7 @@ final class LargeGroupClaimTest {
     assertEquals(List.of("77-0"), ids(client.reply()));
   }
 
+  @Tag("slow")
   @Test
   void blockedReadersGetNewEntriesAndThoseThatBecomeIdle() throws IOException {
     fill("t");

@@ -103,6 +103,7 @@ final class SharedEvictionTest {
       Await.until("all gateways count the evicted keys", () -> client.info("evicted_keys") == evicted);
   }
 
+  @Tag("slow")
   @Test
   void withoutAPolicyEveryGatewayRefusesDataUntilOneDeletesSome() throws IOException {
     limit("noeviction");

@@ -26,6 +26,7 @@ import nokv.spi.EventLog;
 import nokv.spi.Security;
 import nokv.testkit.Await;
 import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -172,6 +173,7 @@ final class TlsFilesTest {
     assertEquals(1, files.renewals());
   }
 
+  @Tag("slow")
   @Test
   void aRunningServerTakesAnotherCertificateAndAuthority() throws Exception {
     String servers = sample("rsa.pem") + sample("ec.pem");

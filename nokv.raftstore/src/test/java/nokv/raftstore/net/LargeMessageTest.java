@@ -50,6 +50,7 @@ class LargeMessageTest extends LinkedStores<EchoEndpoint> {
   }
 
   /** The answer is as large as the request. */
+  @Tag("slow")
   @Test
   void smallRequestsOvertakeLargeOnesAndLargeAnswers() throws Exception {
     var large = client.callAlone(1, EchoEndpoint.get("x".repeat(LARGE)), LONG).toCompletableFuture();
@@ -72,6 +73,7 @@ class LargeMessageTest extends LinkedStores<EchoEndpoint> {
   }
 
   /** The leader repeats the append with every heartbeat, as long as the follower has not acknowledged it. */
+  @Tag("slow")
   @Test
   void heartbeatsOvertakeALargeAppendThatIsSentOnceAndInOrder() throws Exception {
     peer.send(1, append(7, 100, LARGE));

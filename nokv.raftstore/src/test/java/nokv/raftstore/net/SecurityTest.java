@@ -26,6 +26,7 @@ import nokv.testkit.Await;
 import nokv.testkit.Certificates;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -139,6 +140,7 @@ class SecurityTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void aRunningStoreTakesACertificateOfAnotherAuthority(@TempDir Path live) throws Exception {
     var files = new Security(Files.copy(ours.cert("node"), live.resolve("cert")),

@@ -190,6 +190,7 @@ class RegionSplitterTest {
   }
 
   /** With a fourth store, neighbours are on different stores. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {3, 4})
   void emptiedRegionsMergeButNotOverTheBoundsOfAConfigFileOrAnOperator(int stores) {

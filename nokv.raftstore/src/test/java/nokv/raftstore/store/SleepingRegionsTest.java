@@ -257,6 +257,7 @@ final class SleepingRegionsTest {
     assertTrue(mostAwake <= 4 * ElectionQueue.MAX_TURNS, mostAwake + " peers of a store were awake at once");
   }
 
+  @Tag("slow")
   @Test
   void theLossAndTheReturnOfAStoreWakeItsRegionsInTurns() {
     loseStoreAndGetItBack(MANY);
@@ -276,6 +277,7 @@ final class SleepingRegionsTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void idleRegionsDoNotHoldTheLogAboveItsLimitBesideABusyOne() {
     start(FEW, null, SMALL_LOG);

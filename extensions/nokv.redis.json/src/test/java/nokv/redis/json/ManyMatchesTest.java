@@ -76,6 +76,7 @@ final class ManyMatchesTest extends Servers {
         changes(members, "{}", "JSON.DEL", "$.*"));
   }
 
+  @Tag("slow")
   @Test
   void everyCommandChangesTensOfThousandsOfMatches() throws IOException {
     changeAll(20_000);

@@ -17,6 +17,7 @@ import nokv.spi.VfsFile;
 import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -92,6 +93,7 @@ class TableDamageTest {
     }
   }
 
+  @Tag("slow")
   @ParameterizedTest
   @EnumSource(names = {"LZ4", "ZSTD"})
   void everyDamagedByteOfACompressedTableIsDetected(Compression compression) {

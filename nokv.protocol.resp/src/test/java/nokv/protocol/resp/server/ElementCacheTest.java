@@ -72,6 +72,7 @@ final class ElementCacheTest {
     return client.pipeline(commands.size(), commands::get);
   }
 
+  @Tag("slow")
   @Test
   void twoGatewaysReplyAsANode() throws IOException {
     compare(1);

@@ -30,6 +30,7 @@ import nokv.spi.fetch.MissException;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -255,6 +256,7 @@ final class StepAsideTest {
   }
 
   /** At 100 %, no fetch ever helps, as with a cache that is too small for one block. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {5, 40, 100})
   void commandsTakeEffectOnceAndInOrderHoweverOftenTheyMiss(int percent) throws Exception {

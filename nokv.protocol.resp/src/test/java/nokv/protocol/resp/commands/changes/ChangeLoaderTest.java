@@ -29,6 +29,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -120,6 +121,7 @@ final class ChangeLoaderTest {
   }
 
   /** The index has room for nothing, for less than the large transactions, for a part, and for everything. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {1, 500, 5_000, 1 << 20})
   void aBacklogArrivesWholeAndInOrder(int indexBytes) {

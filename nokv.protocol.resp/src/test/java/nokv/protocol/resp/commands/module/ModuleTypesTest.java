@@ -19,6 +19,7 @@ import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.replication.primary.TestReplica;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -234,6 +235,7 @@ final class ModuleTypesTest extends ModuleServers {
   }
 
   /** The values exceed one part of a file and one command of the stream. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aReplicaOfANodeOrAClusterGetsLargeValuesByFileAndByStream(boolean cluster) throws IOException {

@@ -17,6 +17,7 @@ import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: what DUMP gives, RESTORE takes. Method: make transactions so small that ordinary values exceed them. */
@@ -43,6 +44,7 @@ final class LargeRestoreTest {
     return client.reply();
   }
 
+  @Tag("slow")
   @Test
   void aNodeRestoresValuesOfEveryTypeThatExceedATransaction() throws IOException {
     try (var node = TestServer.on(smallStore());

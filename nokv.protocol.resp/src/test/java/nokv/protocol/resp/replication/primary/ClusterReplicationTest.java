@@ -26,6 +26,7 @@ import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -269,6 +270,7 @@ final class ClusterReplicationTest {
   }
 
   /** The store deletes the keys one by one: short ones with a single write, long ones with several. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {1, 400})
   void afterFlushdbTheReplicaDeletesOneDatabaseAtOnceAndKeepsTheOthers(int nameBytes) throws IOException {

@@ -30,6 +30,7 @@ import nokv.spi.RestoredRecords;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -285,6 +286,7 @@ final class PrimaryFollowerTest {
   }
 
   /** The first is Redis 2.6, which has no acknowledgements either; the others are 2.8 up to its last releases. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"REPLCONF,PSYNC", "REPLCONF capa,REPLCONF version", "REPLCONF version"})
   void aPrimaryOfAnyVersionIsFollowed(String unknown) throws Exception {
@@ -314,6 +316,7 @@ final class PrimaryFollowerTest {
   }
 
   /** The last two are known, but not with these arguments. */
+  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"NEWCOMMAND x", "VADD v VALUES 1 1 e", "SELECT 16,SET k v", "RESTORE k 0 other-format",
       "SET k v NEWOPTION"})

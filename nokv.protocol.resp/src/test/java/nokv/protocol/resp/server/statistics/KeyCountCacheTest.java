@@ -216,6 +216,7 @@ final class KeyCountCacheTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void aLargeDatabaseIsExactAgainAfterAFlush() throws IOException {
     try (var it = new CountedStore(false)) {
