@@ -42,12 +42,12 @@ import org.junit.jupiter.api.io.TempDir;
  * Each row is a test of its own, and prints the processor time of all servers and the longest pause of that client.
  *
  * <p>The system property {@code nokv.elements} is the size of the values, and {@code nokv.commands} a regular
- * expression that selects rows. {@code nokv.stores} is the number of stores at which each row runs, in turn.
+ * expression that selects rows. {@code nokv.stores_per_row} is the number of stores at which each row runs, in turn.
  */
 final class LargeCommandsIT {
   private static final int ELEMENTS = Integer.getInteger("nokv.elements", 1_000_000) / 2 * 2;
   private static final Pattern SELECTED = Pattern.compile(System.getProperty("nokv.commands", ""));
-  private static final int STORES = Integer.getInteger("nokv.stores", 3);
+  private static final int STORES = Integer.getInteger("nokv.stores_per_row", 3);
   private static final Pattern REPEATED = Pattern.compile("<(.*?)>|`(.*?)`");
   private static final Map<String, String> HEAP = Map.of("NOKV_OPTS", "-Xmx1g");
 
