@@ -62,6 +62,8 @@ final class StandbyIT {
   private static void awaitEqual(RawClient source, RawClient standby) throws IOException {
     String digest = source.call("DEBUG DIGEST");
     assertTrue(digest.startsWith("+"), digest);
+    // In a cluster, a digest takes many requests, each of which may wait for an election or a lock.
+    standby.socket().setSoTimeout(120_000);
     Await.result("the standby has all keys", () -> standby.call("DEBUG DIGEST"), digest::equals);
   }
 
