@@ -9,7 +9,6 @@ import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -49,6 +48,7 @@ final class LargeCommandsIT {
   private static final Pattern SELECTED = Pattern.compile(System.getProperty("nokv.commands", ""));
   private static final int STORES = Integer.getInteger("nokv.stores_per_row", 3);
   private static final Pattern REPEATED = Pattern.compile("<(.*?)>|`(.*?)`");
+  private static final Pattern CPU_SECONDS = Pattern.compile("used_cpu_(?:sys|user):(\\S+)");
   private static final Map<String, String> HEAP = Map.of("NOKV_OPTS", "-Xmx1g");
 
   /** @param fill adds up to {@code together} elements */
@@ -230,9 +230,15 @@ final class LargeCommandsIT {
     if (creates || changes) copied = false;
   }
 
-  private long processorMillis() {
-    return ProcessHandle.current().children()
-        .flatMap(process -> process.info().totalCpuDuration().stream()).mapToLong(Duration::toMillis).sum();
+  private long processorMillis() throws IOException {
+    double seconds = 0;
+    for (int i = 0; i < servers.size(); i++) {
+      try (RawClient client = connect(i)) {
+        seconds += CPU_SECONDS.matcher(client.call("INFO cpu")).results()
+            .mapToDouble(field -> Double.parseDouble(field.group(1))).sum();
+      }
+    }
+    return Math.round(seconds * 1000);
   }
 
   private void runAt(int server, Row row) throws IOException {
