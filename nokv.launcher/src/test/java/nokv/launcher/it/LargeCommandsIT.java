@@ -5,18 +5,14 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -24,10 +20,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import nokv.testkit.Await;
-import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
-import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
@@ -48,8 +41,6 @@ final class LargeCommandsIT {
   private static final Pattern SELECTED = Pattern.compile(System.getProperty("nokv.commands", ""));
   private static final int STORES = Integer.getInteger("nokv.stores_per_row", 3);
   private static final Pattern REPEATED = Pattern.compile("<(.*?)>|`(.*?)`");
-  private static final Pattern CPU_SECONDS = Pattern.compile("used_cpu_(?:sys|user):(\\S+)");
-  private static final Map<String, String> HEAP = Map.of("NOKV_OPTS", "-Xmx1g");
 
   /** @param fill adds up to {@code together} elements */
   private record Value(String name, int together, String fill) {}
@@ -61,7 +52,7 @@ final class LargeCommandsIT {
     }
   }
 
-  private final List<ServerProcess> servers = Collections.synchronizedList(new ArrayList<>());
+  private final ObservedServers servers = new ObservedServers();
   private final List<String> faults = Collections.synchronizedList(new ArrayList<>());
 
   /** What the key v holds, and whether k holds the same. */
@@ -74,7 +65,7 @@ final class LargeCommandsIT {
 
   @AfterEach
   void stop() {
-    servers.forEach(ServerProcess::close);
+    servers.close();
   }
 
   private static List<String> lines() throws IOException {
@@ -103,8 +94,8 @@ final class LargeCommandsIT {
 
   @Test
   void everyCommandHasARowOrAReason() throws IOException {
-    servers.add(ServerProcess.start(directory));
-    try (RawClient client = connect(0)) {
+    servers.startNode(directory);
+    try (RawClient client = servers.connect(0)) {
       var missing = new TreeSet<>(
           client.call("COMMAND LIST").lines().filter(line -> line.matches("[a-z][^|]*")).toList());
       assertTrue(missing.contains("json.set"));
@@ -118,76 +109,15 @@ final class LargeCommandsIT {
   @Tag("long")
   @TestFactory
   Stream<DynamicTest> aNodeExecutesThemBesideAnotherWriter() throws IOException {
-    servers.add(ServerProcess.start(ServerProcess.DISTRIBUTION, HEAP, directory));
+    servers.startNode(directory);
     return selectedRows();
   }
 
   @Tag("long")
   @TestFactory
   Stream<DynamicTest> everyStoreExecutesThemWithoutAnElection() throws IOException {
-    startStores();
+    servers.startStores(directory);
     return selectedRows();
-  }
-
-  @Tag("long")
-  @Test
-  void eightWritersOfLargeValuesCauseNoElectionAndNoSnapshot() throws IOException {
-    startStores();
-    byte[] value = new byte[20_000_000];
-    new SplittableRandom(1).nextBytes(value);
-    long elections = elections();
-    try (RawClient other = connect(0)) {
-      var done = new AtomicBoolean();
-      var pause = CompletableFuture.supplyAsync(() -> longestPauseMillis(other, done, "large values"),
-          Thread.ofPlatform()::start);
-      try {
-        IntStream.range(0, 8)
-            .mapToObj(writer -> CompletableFuture.runAsync(() -> write(writer, value), Thread.ofPlatform()::start))
-            .toList().forEach(CompletableFuture::join);
-      } finally {
-        done.set(true);
-      }
-      System.out.printf("pause %5d ms: eight writers of 20 MB%n", pause.join());
-    }
-    assertEquals(List.of(), faults);
-    assertEquals(elections, elections());
-    for (ServerProcess server : servers) assertEquals(0, metric(server.get("/metrics"), "transport_snapshots_sent"));
-  }
-
-  private void write(int writer, byte[] value) {
-    try (RawClient client = connect(writer % servers.size())) {
-      for (int i = 0; i < 4; i++) {
-        client.command(List.of("SET".getBytes(StandardCharsets.UTF_8), new byte[] {'v', (byte) writer}, value));
-        assertEquals("+OK\r\n", client.reply());
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private void startStores() throws IOException {
-    String members = Stream.generate(() -> "127.0.0.1:" + FreePorts.free()).limit(3).collect(Collectors.joining(","));
-    Stream.of("1", "2", "3").map(id -> CompletableFuture.runAsync(() -> {
-      try {
-        servers.add(ServerProcess.start(ServerProcess.DISTRIBUTION, HEAP, directory.resolve(id), "--members", members,
-            "--store-id", id));
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
-    }, Thread.ofPlatform()::start)).toList().forEach(CompletableFuture::join);
-    for (int i = 0; i < 3; i++) {
-      try (RawClient client = connect(i)) {
-        Await.until("the store writes, and knows the others",
-            () -> client.call("DEL t").startsWith(":") && client.call("CLUSTER INFO").contains("cluster_size:1\r")
-                && client.call("CLUSTER INFO").contains("cluster_known_nodes:3\r"));
-      }
-    }
-  }
-
-  private RawClient connect(int server) throws IOException {
-    var client = new RawClient(new InetSocketAddress(servers.get(server).port("resp")));
-    client.socket().setSoTimeout(600_000);
-    return client;
   }
 
   private Stream<DynamicTest> selectedRows() throws IOException {
@@ -198,21 +128,17 @@ final class LargeCommandsIT {
 
   private void run(Row row) throws IOException {
     faults.clear();
-    long elections = elections();
+    long elections = servers.elections();
     if (!row.value.equals(filled)) fill(row.value);
     for (int i = 0; i < Math.min(STORES, servers.size()); i++) runAt(turn++ % servers.size(), row);
-    assertEquals(List.of(), faults, this::logs);
+    assertEquals(List.of(), faults, servers::logs);
     copied |= row.leavesCopy;
-    assertFalse(elections() > elections, () -> "an election\n" + logs());
-  }
-
-  private String logs() {
-    return servers.stream().map(ServerProcess::errors).collect(Collectors.joining("\n"));
+    assertFalse(servers.elections() > elections, () -> "an election\n" + servers.logs());
   }
 
   private void fill(Value value) throws IOException {
     copied = false;
-    try (RawClient client = connect(0)) {
+    try (RawClient client = servers.connect(0)) {
       assertEquals("+OK\r\n", client.call("FLUSHALL"));
       for (int from = 0; from < ELEMENTS; from += value.together) {
         String reply = execute(client, value.fill, from, Math.min(ELEMENTS, from + value.together));
@@ -230,24 +156,13 @@ final class LargeCommandsIT {
     if (creates || changes) copied = false;
   }
 
-  private long processorMillis() throws IOException {
-    double seconds = 0;
-    for (int i = 0; i < servers.size(); i++) {
-      try (RawClient client = connect(i)) {
-        seconds += CPU_SECONDS.matcher(client.call("INFO cpu")).results()
-            .mapToDouble(field -> Double.parseDouble(field.group(1))).sum();
-      }
-    }
-    return Math.round(seconds * 1000);
-  }
-
   private void runAt(int server, Row row) throws IOException {
-    try (RawClient client = connect(server); RawClient other = connect(server)) {
+    try (RawClient client = servers.connect(server); RawClient other = servers.connect(server)) {
       String name = row.name() + " at a " + client.call("ROLE").lines().toList().get(2);
       prepareKeys(client, row);
-      long processor = processorMillis();
+      long processor = servers.processorMillis();
       var done = new AtomicBoolean();
-      var pause = CompletableFuture.supplyAsync(() -> longestPauseMillis(other, done, name),
+      var pause = CompletableFuture.supplyAsync(() -> ObservedServers.longestPauseMillis(other, done, faults),
           Thread.ofPlatform()::start);
       long start = System.nanoTime();
       try {
@@ -257,41 +172,8 @@ final class LargeCommandsIT {
         done.set(true);
       }
       System.out.printf("%6d ms, processor %6d ms, pause %5d ms: %s%n", (System.nanoTime() - start) / 1_000_000,
-          processorMillis() - processor, pause.join(), name);
+          servers.processorMillis() - processor, pause.join(), name);
     }
-  }
-
-  /** Returns the number of elections besides the first of each region: a split has one, too. */
-  private long elections() throws IOException {
-    if (servers.size() == 1) return 0;
-    long count = 0;
-    for (ServerProcess server : servers) {
-      String metrics = server.get("/metrics");
-      count += metric(metrics, "region_elections") - metric(metrics, "region_leaders");
-    }
-    return count;
-  }
-
-  private static long metric(String metrics, String name) {
-    return (long) Double
-        .parseDouble(Pattern.compile("(?m)^\\w*" + name + "(?:_total)?(?:\\{.*})? (\\S+)").matcher(metrics)
-            .results().findFirst().orElseThrow().group(1));
-  }
-
-  private long longestPauseMillis(RawClient writer, AtomicBoolean done, String beside) {
-    long longest = 0;
-    try {
-      do {
-        long start = System.nanoTime();
-        String reply = writer.call("INCR other");
-        longest = Math.max(longest, System.nanoTime() - start);
-        if (!reply.startsWith(":")) faults.add("the writer beside " + beside + ": " + reply);
-        Thread.sleep(25);
-      } while (!done.get());
-    } catch (IOException | InterruptedException e) {
-      faults.add("the writer beside " + beside + ": " + e);
-    }
-    return longest / 1_000_000;
   }
 
   /** Executes commands with some elements. Returns the first line of the first error, or of the last reply. */

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Goal: whatever happens to the primary, NoKV loses and duplicates no job of a real client, and every client continues.
  * Method: new servers for each {@link Fault}, with {@link Client#MATRIX} on each {@link Route}. Redis with Sentinel
- * goes through the same, for the table of {@code three-machines.md}, which is written to {@code target/faults.md}.
+ * goes through the same, for the table of {@code testing.md}, which is written to {@code target/faults.md}.
  *
  * <p>It needs Celery, Sidekiq, BullMQ, and the permission to create user namespaces. The system property
  * {@code nokv.faults} selects faults by a regular expression. The logs stay in {@code target/faults}.
