@@ -73,7 +73,7 @@ public final class HealthSummary {
     return isComplete() ? leaders.stream().mapToInt(figure).min().orElse(0) : 0;
   }
 
-  /** See {@link ClusterHealth#storesMayFail}. */
+  /** See {@link nokv.spi.health.ClusterHealth#storesMayFail}. */
   public int storesMayFail() {
     return hasOlderRelease() && !isComplete() ? -1 : least(ReplicationReport::getMayFail);
   }
@@ -91,7 +91,7 @@ public final class HealthSummary {
     return reports().mapToLong(ReplicationReport::getTerm).max().orElse(0);
   }
 
-  /** See {@link ClusterHealth#primary}. */
+  /** See {@link nokv.spi.health.ClusterHealth#primary}. */
   public long primary() {
     return storesWith(answer -> answer.getReplication().getPrimary() && answer.getReplication().getTerm() == term())
         .stream().findFirst().orElse(0L);
@@ -116,7 +116,7 @@ public final class HealthSummary {
   }
 
   /**
-   * See {@link ClusterHealth#warning}.
+   * See {@link nokv.spi.health.ClusterHealth#warning}.
    *
    * @param replicas the number that each region should have
    */
