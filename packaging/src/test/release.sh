@@ -18,9 +18,17 @@ for copy in first second; do
   mkdir "$work/$copy"
   tar -C "$tree" --exclude=target --exclude=.git --exclude=nokv-data -cf - . | tar -C "$work/$copy" -xmf -
   (cd "$work/$copy" && ./mvnw -B -ntp "$@" deploy -Prelease -Dmaven.test.skip -DskipTests -Dmaven.install.skip \
-    -Drelease.group=$group -Drelease.url=https://project.invalid -Drelease.scm.url=https://sources.invalid \
-    -Drelease.scm.connection=scm:git:https://sources.invalid -Drelease.developer.name=Test \
-    -Drelease.developer.email=test@project.invalid) >"$work/log" 2>&1 || fail "the $copy build failed"
+    -Daot.training=short -Drelease.group=$group -Drelease.url=https://project.invalid \
+    -Drelease.scm.url=https://sources.invalid -Drelease.scm.connection=scm:git:https://sources.invalid \
+    -Drelease.developer.name=Test -Drelease.developer.email=test@project.invalid &&
+    touch "$work/$copy.built") >"$work/$copy.log" 2>&1 &
+  # The builds overlap. Without this offset, timestamps in their files could be equal by chance.
+  sleep 20
+done
+wait
+for copy in first second; do
+  mv "$work/$copy.log" "$work/log"
+  [ -f "$work/$copy.built" ] || fail "the $copy build failed"
   grep 'complete artifacts' "$work/log" || fail "the $copy build did not check its result"
 done
 
