@@ -1,11 +1,13 @@
 package nokv.launcher;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,8 +29,17 @@ import nokv.config.HoconTopologyReader;
 import nokv.launcher.cli.StoreAccess.Used;
 import nokv.launcher.cli.StoreSource;
 import nokv.service.host.ClusterProbe;
+import nokv.spi.Clock;
+import nokv.spi.Environment;
+import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
+import nokv.spi.UnfinishedMark;
+import nokv.spi.commit.BatchWriter;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.RequestDeadline;
+import nokv.spi.txn.Stages;
 import nokv.testkit.Await;
 import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
@@ -220,6 +231,38 @@ final class StandbyTest {
         await(standby, "/health", "was dropped");
         await(standby, "/events", "standby-feed-ended");
         assertContains("nokv_standby_feed_ended 1", standby.ask("/metrics"));
+      }
+    }
+  }
+
+  @Test
+  void aClientThatOpensBeforeItsClusterWritesToNoStandbyAndNoPartialRestore() throws Exception {
+    NodeConfig config = read(clusterFile("late"));
+    try (var threads = Environment.system(2, 1 << 28, new MetricRegistry());
+        var node = Node.assemble(config, threads.environment(), PluginRegistry.installed())) {
+      KvStore early = node.store();
+      var batch = new WriteBatch().put(KEY, KEY);
+      List<Runnable> writes = List.of(() -> early.put(KEY, KEY), () -> early.transact(t -> t.put(KEY, KEY)),
+          () -> Stages.await(early.writeAsync(batch)), () -> {
+            Clock clock = threads.environment().clock();
+            var commit = new BatchWriter.Commit(batch, RequestDeadline.since(clock, clock.nanos()));
+            Stages.await(((BatchWriter) early).writeEach(List.of(commit)).getFirst());
+          });
+      try (var cluster = new RunningNode(config.withStoreId(1L))) {
+        var record = new StandbyRecord(StandbyRecord.Phase.COPYING, 1, "elsewhere", StandbyRecord.Position.NONE);
+        cluster.store().put(ColumnFamily.STANDBY, StandbyRecord.key(), record.encode());
+        for (Runnable write : writes) assertContains("elsewhere", assertThrows(ReadOnlyException.class, write::run));
+        cluster.store().write(new WriteBatch().delete(ColumnFamily.STANDBY, StandbyRecord.key())
+            .put(ColumnFamily.STANDBY, UnfinishedMark.clusterKey(), new byte[0]));
+        assertContains("`restore` has not", assertThrows(NoKVException.class, () -> early.put(KEY, KEY)));
+        assertNull(early.get(KEY));
+        cluster.store().delete(ColumnFamily.STANDBY, UnfinishedMark.clusterKey());
+        for (Runnable write : writes) {
+          cluster.store().delete(KEY);
+          write.run();
+          assertArrayEquals(KEY,
+              Stages.await(((BatchReader) early).getEach(ColumnFamily.DEFAULT, List.of(KEY)).getFirst()));
+        }
       }
     }
   }

@@ -153,7 +153,7 @@ public final class Node implements AutoCloseable {
   /**
    * Returns the store that the replicator provides over the engine, with timestamps from the oracle. That of a
    * standby is a {@link StandbyStore}. A client of a cluster whose configuration has no {@code standby.source} asks the
-   * cluster if it is one, and waits up to 3 s for the answer.
+   * cluster if it is one, and waits up to 3 s for the answer. Without one, it asks again before its first write.
    *
    * @return the store
    */
@@ -200,7 +200,8 @@ public final class Node implements AutoCloseable {
     try {
       state = askCluster(client);
     } catch (NoKVException e) {
-      return client; // A client opens without its cluster, and its first request reports the failure.
+      // A client opens without its cluster, and its first request reports the failure.
+      return UncheckedClient.of(client);
     }
     if (state.unfinished != null) throw new NoKVException(config.source() + ": " + state.unfinished);
     return state.guarded;

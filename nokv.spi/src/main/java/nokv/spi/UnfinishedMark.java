@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Preview: this class may change in any release.
  */
 public final class UnfinishedMark {
+  static final String INCOMPLETE_CLUSTER = "the cluster is incomplete: `restore` has not finished. Unless it is still "
+      + "running, start the stores with empty directories and restore again";
   private static final String PREFIX = "UNFINISHED-";
   private static final String LOCK = "LOCK";
 
@@ -257,9 +259,6 @@ public final class UnfinishedMark {
    * @return what was interrupted, and what to do; null = the cluster has no mark
    */
   public static @Nullable String ofCluster(Reader cluster) {
-    return cluster.get(ColumnFamily.STANDBY, clusterKey()) == null
-        ? null
-        : "the cluster is incomplete: `restore` has not finished. Unless it is still running, start the stores with "
-            + "empty directories and restore again";
+    return cluster.get(ColumnFamily.STANDBY, clusterKey()) == null ? null : INCOMPLETE_CLUSTER;
   }
 }
