@@ -56,9 +56,11 @@ final class FaultMatrixIT {
   private static void check(Fault fault, FaultRun.Outcome outcome) {
     assertEquals(0, outcome.jobs().lost(), outcome::toString);
     assertEquals(0, outcome.jobs().duplicated(), outcome::toString);
-    // No server can save the job whose reply to BRPOP is under way when the connection ends.
-    boolean mayLoseReply = outcome.client().popsJobs() && outcome.route() != Route.OTHER && fault != Fault.FULL_DISK;
-    assertTrue(outcome.jobs().dropped() <= (mayLoseReply ? 1 : 0), outcome::toString);
+    // A worker can lose the job that it has just popped when its connections end. Every failover ends those of
+    // Sentinel clients.
+    boolean disconnects = fault == Fault.FULL_DISK ? outcome.route() == Route.SENTINEL : outcome.route() != Route.OTHER;
+    boolean mayDrop = outcome.client().popsJobs() && disconnects;
+    assertTrue(outcome.jobs().dropped() <= (mayDrop ? 1 : 0), outcome::toString);
     assertTrue(outcome.resumed(), outcome::toString);
   }
 
