@@ -63,7 +63,7 @@ final class Promotion {
     }
     StandbyStore store = node.store().unwrap(StandbyStore.class).orElse(null);
     if (store == null) {
-      // A client opens as an ordinary one if its cluster does not answer.
+      // A client opens without a StandbyStore if its cluster does not answer.
       boolean missed = !node.config().topology().embedded()
           && StandbyRecord.unpromoted(node.store().get(ColumnFamily.STANDBY, StandbyRecord.key())) != null;
       if (!missed) throw noStandby(node);
