@@ -92,6 +92,7 @@ public final class Router {
   private final @Nullable Long commonDeadlineNanos;
   /** Shared with other operations; null = this router has none. */
   private final @Nullable RequestDeadline requestDeadline;
+  private final Runnable whenBlocked;
 
   /**
    * Limits for the retries of a request.
@@ -140,6 +141,7 @@ public final class Router {
     lastFailureNanos = new AtomicLong(environment.clock().nanos());
     commonDeadlineNanos = null;
     requestDeadline = null;
+    whenBlocked = () -> {};
     for (var region : topology.regions()) {
       var seed = Region.newBuilder().setId(region.id())
           .setEpoch(Epoch.newBuilder().setVersion(region.version()).setConfVersion(region.confVersion()));
@@ -155,7 +157,7 @@ public final class Router {
     }
   }
 
-  private Router(Router other, long deadlineNanos, @Nullable RequestDeadline request) {
+  private Router(Router other, long deadlineNanos, @Nullable RequestDeadline request, Runnable whenBlocked) {
     environment = other.environment;
     network = other.network;
     settings = other.settings;
@@ -166,6 +168,7 @@ public final class Router {
     lastFailureNanos = other.lastFailureNanos;
     commonDeadlineNanos = deadlineNanos;
     requestDeadline = request;
+    this.whenBlocked = whenBlocked;
   }
 
   /**
@@ -175,23 +178,27 @@ public final class Router {
    * @param request what the operation belongs to; null = nothing
    */
   public Router forOperation(@Nullable RequestDeadline request) {
-    return new Router(this, beginCall(request), request);
+    return new Router(this, beginCall(request), request, whenBlocked);
   }
 
   /** Returns a router like this one whose time limit begins now. */
   public Router renewed() {
-    return new Router(this, beginCall(null), requestDeadline);
+    return new Router(this, beginCall(null), requestDeadline, whenBlocked);
   }
 
-  /** Returns a router like this one whose deadline is later. */
-  public Router endingLater(long nanos) {
-    return new Router(this, deadlineNanos() + nanos, requestDeadline);
+  /**
+   * Returns a router like this one whose deadline is later.
+   *
+   * @param whenBlocked runs at each {@link #onBlocked} of that router and of those derived from it
+   */
+  public Router endingLater(long nanos, Runnable whenBlocked) {
+    return new Router(this, deadlineNanos() + nanos, requestDeadline, whenBlocked);
   }
 
   /** Returns a router like this one whose deadline is earlier, by a part of the remaining time. */
   public Router endingEarlier(double part) {
     long remaining = Math.max(0, remainingNanos());
-    return new Router(this, deadlineNanos() - (long) (remaining * part), requestDeadline);
+    return new Router(this, deadlineNanos() - (long) (remaining * part), requestDeadline, whenBlocked);
   }
 
   public boolean endsBefore(Router other) {
@@ -202,6 +209,11 @@ public final class Router {
   public void onFailure() {
     lastFailureNanos.set(environment.clock().nanos());
     if (requestDeadline != null) requestDeadline.onCallFailed();
+  }
+
+  /** Notes that a call waits for a leader or a lock. A leader that is only slow or busy does not count. */
+  public void onBlocked() {
+    whenBlocked.run();
   }
 
   /** Returns the time that a request sent now has; 0 or less if the deadline has passed. */
@@ -444,7 +456,7 @@ public final class Router {
         long asked = error.getServerIsBusy().getBackoffMillis() * 1000;
         if (asked > 0) route.setLeader(peer);
         long micros = Math.max(pauseMicros, asked);
-        yield asked > 0 && micros < FIRST_WAIT_MICROS ? waitBriefly(trial) : backOff(trial, micros, false);
+        yield asked > 0 && micros < FIRST_WAIT_MICROS ? waitBriefly(trial) : nextWait(trial, micros, false);
       }
       case DISK_FULL -> throw failure(trial);
       case INVALID_REQUEST -> throw new InvalidArgumentException(error.getMessage());
@@ -490,6 +502,11 @@ public final class Router {
   }
 
   private AttemptResult.Retry backOff(RetryState trial, long atLeastMicros, boolean renew) {
+    onBlocked();
+    return nextWait(trial, atLeastMicros, renew);
+  }
+
+  private AttemptResult.Retry nextWait(RetryState trial, long atLeastMicros, boolean renew) {
     retries.inc();
     trial.waits++;
     trial.newRound();

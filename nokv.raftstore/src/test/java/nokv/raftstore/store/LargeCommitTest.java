@@ -1,13 +1,16 @@
 package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import nokv.api.ColumnFamily;
@@ -18,6 +21,9 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.raftstore.proto.Key;
+import nokv.raftstore.proto.Mutation;
+import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.txn.client.RaftStore;
@@ -36,12 +42,22 @@ class LargeCommitTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final int KEYS = 20_000;
   private static final byte[] OTHER = {'z'};
+  private static final byte[] IN_SECOND_REGION = {'z', 'z'};
   private static final Duration SYNC = Duration.ofMillis(400);
 
-  private final ScriptedCluster script = new ScriptedCluster(1, 3);
-  private final RaftStore client = new RaftStore(script.cluster.world.start().environment(), script.router,
-      script.cluster.oracle, 64 << 20, Duration.ofHours(1));
+  private final ScriptedCluster script = new ScriptedCluster(1, 3, "zz");
+  private final RaftStore client = newClient();
   private int commits;
+
+  private RaftStore newClient() {
+    return new RaftStore(script.cluster.world.start().environment(), script.router, script.cluster.oracle, 64 << 20,
+        Duration.ofHours(1));
+  }
+
+  /** Writes a value beside which no other large commit of the client runs. */
+  private static CompletableFuture<?> writeLarge(RaftStore writer, byte[] key) {
+    return writer.writeAsync(new WriteBatch().put(key, new byte[5 << 20])).toCompletableFuture();
+  }
 
   private static byte[] key(int number) {
     return ByteBuffer.allocate(Integer.BYTES).putInt(number).array();
@@ -83,6 +99,43 @@ class LargeCommitTest {
     byte[] value = new byte[1 << 20];
     Arrays.setAll(writes, i -> client.writeAsync(new WriteBatch().put(key(i), value)).toCompletableFuture());
     assertOthersGoOnBeyondTheDeadline(CompletableFuture.allOf(writes));
+  }
+
+  @Test
+  void largeValuesKeepTheirTurnWhileTheLeaderWritesThoseOfOtherClients() {
+    script.cluster.stores.forEach(store -> store.slowLog(Duration.ofMillis(1500)));
+    List<RaftStore> clients = List.of(client, newClient(), newClient());
+    var writes = new CompletableFuture<?>[9];
+    Arrays.setAll(writes, i -> writeLarge(clients.get(i % clients.size()), key(i)));
+
+    script.get(CompletableFuture.allOf(writes));
+
+    assertEquals(writes.length, countKeys());
+  }
+
+  @Test
+  void aLargeValueWithoutALeaderLetsTheNextOneBegin() {
+    script.cluster.network.filter = (from, to, said) -> said instanceof Request request
+        && request.getContext().getRegionId() == 2;
+
+    assertGivesWay(writeLarge(client, IN_SECOND_REGION));
+  }
+
+  @Test
+  void aLargeValueBehindALockLetsTheNextOneBegin() {
+    var key = Key.newBuilder().setKey(ByteString.copyFrom(OTHER));
+    var lock = Prewrite.newBuilder().addMutations(Mutation.newBuilder().setOp(Mutation.Op.DELETE).setKey(key))
+        .setPrimary(key).setStartVersion(script.get(script.cluster.oracle.next())).setLockTtlMillis(60_000);
+    script.get(script.router.send(OTHER, Request.newBuilder().setPrewrite(lock)));
+
+    assertGivesWay(writeLarge(client, OTHER));
+  }
+
+  private void assertGivesWay(CompletableFuture<?> blocked) {
+    CompletableFuture<?> next = writeLarge(client, key(0));
+    script.cluster.await("the next write", Duration.ofSeconds(4), next::isDone);
+    next.join();
+    assertFalse(blocked.isDone());
   }
 
   @Test

@@ -19,7 +19,10 @@ import nokv.spi.Timer;
 final class LargeCommits {
   /** The default of {@code raft.commands_size}: more would wait at a store, where the time counts. */
   private static final long MAX_BYTES = 5 << 20;
-  /** After so long without any success, a commit lets the next one begin: it may wait for a lock or a leader. */
+  /**
+   * After so long without any success, a commit that has had to wait for a lock or a leader lets the next one begin. One
+   * that is only slow keeps its turn: the next would use up its deadline at the store, and delay other clients there.
+   */
   private static final Duration PATIENCE = Duration.ofSeconds(3);
 
   private final Environment environment;
@@ -41,19 +44,20 @@ final class LargeCommits {
     var over = new CompletableFuture<Boolean>();
     var _ = over.thenRun(() -> admission.leave(bytes));
     return admission.enter(bytes).thenCompose(_ -> {
-      giveWayIfStuck(over);
-      return commit.apply(operation.extended(Math.max(0, lastSuccessNanos - queued)));
+      var blocked = new CompletableFuture<Boolean>();
+      giveWayIfStuck(blocked, over);
+      return commit.apply(operation.extended(Math.max(0, lastSuccessNanos - queued), () -> blocked.complete(true)));
     }).whenComplete((version, failure) -> {
       if (failure == null) lastSuccessNanos = environment.clock().nanos();
       over.complete(true);
     });
   }
 
-  private void giveWayIfStuck(CompletableFuture<Boolean> over) {
+  private void giveWayIfStuck(CompletionStage<Boolean> blocked, CompletableFuture<Boolean> over) {
     long before = lastSuccessNanos;
     Timer.Cancellable check = environment.timer().schedule(PATIENCE, () -> {
-      if (lastSuccessNanos == before) over.complete(true);
-      else giveWayIfStuck(over);
+      if (lastSuccessNanos == before) blocked.thenAccept(over::complete);
+      else giveWayIfStuck(blocked, over);
     });
     var _ = over.thenRun(check::cancel);
   }

@@ -85,9 +85,13 @@ final class Operation {
     return new Operation(parts, router.renewed(), tentative);
   }
 
-  /** Returns an operation whose deadline is later. */
-  Operation extended(long nanos) {
-    return new Operation(parts, router.endingLater(nanos), tentative);
+  /**
+   * Returns an operation whose deadline is later.
+   *
+   * @param whenBlocked runs whenever that operation waits for a leader or a lock
+   */
+  Operation extended(long nanos, Runnable whenBlocked) {
+    return new Operation(parts, router.endingLater(nanos, whenBlocked), tentative);
   }
 
   boolean hasTime() {
@@ -155,6 +159,7 @@ final class Operation {
       router.onFailure();
       return CompletableFuture.failedFuture(ProtoConversions.toException(reason));
     }
+    router.onBlocked();
     return parts.environment.timer().completeAfter(Duration.ofNanos(micros * 1000));
   }
 }
