@@ -72,18 +72,23 @@ final class SortedSetAlgebra {
       return sorted != null ? sorted.size() : plain != null ? plain.size : 0;
     }
 
+    private double product(double score) {
+      return counts ? weight : weight * score;
+    }
+
     private double weighted(double score) {
-      double product = counts ? weight : weight * score;
+      double product = product(score);
       return Double.isNaN(product) ? 0 : product;
     }
 
+    /** Returns the weighted score; null = not a member. 0 times infinity stays NaN, for the aggregate to handle. */
     @Nullable
     Double scoreOf(byte[] member) {
       if (sorted != null) {
-        return sorted.scoreOf(member) instanceof Double score ? Double.valueOf(weighted(score)) : null;
+        return sorted.scoreOf(member) instanceof Double score ? Double.valueOf(product(score)) : null;
       }
       return plain != null && plain.get(RedisCollection.SET_MEMBER, member) != null
-          ? Double.valueOf(weighted(1))
+          ? Double.valueOf(product(1))
           : null;
     }
 
@@ -142,8 +147,9 @@ final class SortedSetAlgebra {
         for (Source source : sources) source.counts = args.isNext("COUNT");
         aggregate = switch (args.nextUpper()) {
           case "SUM", "COUNT" -> SortedSetAlgebra::sum;
-          case "MIN" -> Math::min;
-          case "MAX" -> Math::max;
+          // Unlike Math.min and Math.max, these keep the first of 0 and -0, and ignore NaN, as Redis does.
+          case "MIN" -> (soFar, next) -> next < soFar ? next : soFar;
+          case "MAX" -> (soFar, next) -> next > soFar ? next : soFar;
           default -> throw RedisError.SYNTAX;
         };
       } else if (!stores && operation != Operation.CARDINALITY && args.accepts("WITHSCORES")) {
