@@ -50,16 +50,15 @@ final class FaultMatrixIT {
     Path logs = Servers.newDirectory("nokv-" + fault);
     var servers = new NoKVServers(logs, fault == Fault.FULL_DISK);
     assertAll(
-        run("NoKV", servers, fault, List.of(Route.values()), logs).stream().map(each -> () -> check(fault, each)));
+        run("NoKV", servers, fault, List.of(Route.values()), logs).stream().map(each -> () -> check(each)));
   }
 
-  private static void check(Fault fault, FaultRun.Outcome outcome) {
+  private static void check(FaultRun.Outcome outcome) {
     assertEquals(0, outcome.jobs().lost(), outcome::toString);
     assertEquals(0, outcome.jobs().duplicated(), outcome::toString);
     // A worker can lose the job that it has just popped when its connections end. Every failover ends those of
-    // Sentinel clients.
-    boolean disconnects = fault == Fault.FULL_DISK ? outcome.route() == Route.SENTINEL : outcome.route() != Route.OTHER;
-    boolean mayDrop = outcome.client().popsJobs() && disconnects;
+    // Sentinel clients. The primary recognizes them by their host, which its other clients share here.
+    boolean mayDrop = outcome.client().popsJobs() && outcome.route() != Route.OTHER;
     assertTrue(outcome.jobs().dropped() <= (mayDrop ? 1 : 0), outcome::toString);
     assertTrue(outcome.resumed(), outcome::toString);
   }
