@@ -165,6 +165,11 @@ final class DiskSpace {
     return isScarce() ? 0 : lastFreeBytes;
   }
 
+  /** True if tables of this size, and their manifest edit, fit on the disk now. */
+  boolean hasRoom(long tableBytes) {
+    return vfs.freeBytes(directory.path()) >= tableBytes + MIN_BYTES;
+  }
+
   /** Size of tables and value log. */
   long storeBytes() {
     return storeBytes.getAsLong();

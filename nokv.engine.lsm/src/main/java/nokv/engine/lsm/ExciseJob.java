@@ -1,8 +1,10 @@
 package nokv.engine.lsm;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import nokv.api.DiskFullException;
 import nokv.engine.lsm.compaction.CompactionPlan;
 import nokv.engine.lsm.compaction.CompactionRunner;
 import nokv.engine.lsm.compaction.FilteringIterator;
@@ -19,9 +21,9 @@ import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.ValueHeader;
 
 /**
- * Physically removes key ranges from the tables in one manifest edit. Tables inside a range are dropped unread. Tables
- * that reach beyond it are rewritten without the ranges. Below level 0 they are split at the gaps; at level 0 each
- * piece would need a compaction of its own.
+ * Physically removes key ranges from the tables in one manifest edit, or table by table on a full disk. Tables inside a
+ * range are dropped unread. Tables that reach beyond it are rewritten without the ranges. Below level 0 they are split
+ * at the gaps; at level 0 each piece would need a compaction of its own.
  *
  * @param spans at least one; ascending, without overlaps
  */
@@ -37,25 +39,39 @@ record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables,
   }
 
   /** @param job its inputs are all tables that overlap {@link #cover}, and are claimed */
-  void run(CompactionPlan job) {
+  void run(CompactionPlan job, DiskSpace space) {
+    List<CompactionPlan.Input> rewritten = job.inputs().stream().filter(input -> !contains(input.table()))
+        .sorted(Comparator.comparingLong(input -> input.table().bytes())).toList();
+    if (space.hasRoom(rewritten.stream().mapToLong(input -> input.table().bytes()).sum())) {
+      run(job.inputs());
+      return;
+    }
+    // Each edit frees space for the next, or for the next attempt.
+    space.release(new DiskFullException("erasing a range needs space to rewrite tables"));
+    List<CompactionPlan.Input> dropped = job.inputs().stream().filter(input -> contains(input.table())).toList();
+    if (!dropped.isEmpty()) run(dropped);
+    for (CompactionPlan.Input input : rewritten) run(List.of(input));
+  }
+
+  private void run(List<CompactionPlan.Input> inputs) {
     try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
-      Result result = prepare(job, edit);
+      Result result = prepare(inputs, edit);
       edit.sync(false);
       edit.installAndInvalidateCaches(result.removed, result.rewritten, List.of());
     }
   }
 
   /** Like {@link #run}, but the caller syncs and installs the edit. */
-  Result prepare(CompactionPlan job, TableEditor.Edit edit) {
+  Result prepare(List<CompactionPlan.Input> inputs, TableEditor.Edit edit) {
     int stripe = SuperVersion.stripe();
     SuperVersion superVersion = versions.enter(stripe);
     try {
       var result = new Result(new ArrayList<>(), new ArrayList<>());
-      for (CompactionPlan.Input input : job.inputs()) {
+      for (CompactionPlan.Input input : inputs) {
         if (spans.stream().noneMatch(input.table().span()::overlaps)) continue;
         TableFile table = superVersion.levels.byNumber(Set.of(input.table().number())).getFirst();
         result.removed.add(new TableAtLevel(input.level(), table));
-        if (spans.stream().anyMatch(span -> span.contains(table.meta.span()))) {
+        if (contains(table.meta)) {
           table.meta.valueReferences().forEach(edit.values.dropped::add);
           continue;
         }
@@ -81,6 +97,10 @@ record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables,
       if (entry.header(header).isPointer()) edit.values.dropped.add(header.pointer());
       return false;
     }));
+  }
+
+  private boolean contains(TableMeta table) {
+    return spans.stream().anyMatch(span -> span.contains(table.span()));
   }
 
   private boolean contains(int family, byte[] key) {

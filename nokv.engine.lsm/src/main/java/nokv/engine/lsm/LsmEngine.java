@@ -607,7 +607,8 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   @Override
   public CompletionStage<Void> erase(int family, KeyRange range) {
     var job = new ExciseJob(options, versions, tables, List.of(span(family, range)));
-    return flush().thenCompose(flushed -> scheduler.request(() -> compactor.excise(job.cover(), job::run)));
+    return flush().thenCompose(
+        flushed -> scheduler.request(() -> compactor.excise(job.cover(), plan -> job.run(plan, space))));
   }
 
   // State

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
 import nokv.api.CorruptException;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.engine.lsm.wal.Wal;
@@ -21,20 +22,23 @@ final class ReplicatorLog implements EngineLog {
 
   private final Wal wal;
   private final CommitQueue queue;
+  private final Runnable admission;
   private final Runnable onRelease;
   private final LongSupplier firstNeededByMemtables;
   private List<Position> recoveredPositions;
   private volatile long firstNeededSegment;
 
   /**
+   * @param admission throws {@link DiskFullException} while no records are accepted
    * @param recoveredPositions positions of the replicator's records at opening
    * @param firstNeededByMemtables the first segment that a memtable needs
    * @param onRelease recycles segments that are no longer needed
    */
-  ReplicatorLog(Wal wal, CommitQueue queue, List<Position> recoveredPositions, LongSupplier firstNeededByMemtables,
-      Runnable onRelease) {
+  ReplicatorLog(Wal wal, CommitQueue queue, Runnable admission, List<Position> recoveredPositions,
+      LongSupplier firstNeededByMemtables, Runnable onRelease) {
     this.wal = wal;
     this.queue = queue;
+    this.admission = admission;
     this.recoveredPositions = recoveredPositions;
     this.firstNeededByMemtables = firstNeededByMemtables;
     this.onRelease = onRelease;
@@ -57,6 +61,11 @@ final class ReplicatorLog implements EngineLog {
         return CompletableFuture.failedFuture(new InvalidArgumentException("a replicator's record has type "
             + record.type() + ", expected " + FIRST_REPLICATOR_TYPE + " to " + LAST_REPLICATOR_TYPE));
       }
+    }
+    try {
+      admission.run();
+    } catch (DiskFullException e) {
+      return CompletableFuture.failedFuture(e);
     }
     synchronized (this) {
       // Pin the current segment before the records are written, so that no flush recycles it meanwhile.

@@ -201,7 +201,7 @@ final class TableStaging implements AutoCloseable {
         if (spans.isEmpty()) return run(() -> commit(null, edit -> ExciseJob.Result.NONE, records, recordSequence));
         var job = new ExciseJob(options, versions, tables, spans);
         return scheduler.request(() -> compactor.excise(job.cover(),
-            plan -> commit(plan.span(), edit -> job.prepare(plan, edit), records, recordSequence)));
+            plan -> commit(plan.span(), edit -> job.prepare(plan.inputs(), edit), records, recordSequence)));
       });
     }
 

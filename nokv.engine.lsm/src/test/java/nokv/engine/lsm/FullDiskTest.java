@@ -14,6 +14,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.api.DiskFullException;
@@ -23,6 +25,7 @@ import nokv.engine.lsm.compaction.CompactionRateLimiter;
 import nokv.engine.lsm.level.StoreDirectory;
 import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
+import nokv.spi.EngineLog;
 import nokv.spi.EventLog;
 import nokv.testkit.ManualClock;
 import nokv.testkit.Seeds;
@@ -82,6 +85,56 @@ class FullDiskTest {
       assertEquals("disk-free", reported.getFirst());
     }
     assertEquals(List.of(), EngineOpeningTest.problems(disk));
+  }
+
+  @Test
+  void aRangeIsErasedOnADiskThatAReplicatorKeepsFull() {
+    var disk = MemVfs.plain();
+    disk.capacity(8 << 20);
+    try (var node = new SingleThreadedNode(disk, 1, Map.of("level0_compaction_trigger", "100",
+        "level0_slowdown_trigger", "1000"))) {
+      // Each table has keys on both sides of the range's start, and together they exceed the reserve.
+      for (int i = 0; i < 15_000; i++) {
+        put(node, i * 7919 % 15_000, 150);
+        if (i % 50 == 0) node.runTasks();
+      }
+      node.await(node.engine.flush());
+      boolean erased = false;
+      for (int attempt = 0; attempt < 30 && !erased; attempt++) {
+        appendUntilRefused(node);
+        var erasure = node.engine.erase(0, new KeyRange("key3".getBytes(), null)).toCompletableFuture();
+        node.runTasks();
+        node.fireTimers();
+        erased = erasure.state() == Future.State.SUCCESS;
+      }
+      assertTrue(erased);
+      assertNull(node.engine.get(0, "key3".getBytes(), Timestamp.MAX));
+      assertEquals(150, node.engine.get(0, "key2".getBytes(), Timestamp.MAX).length);
+      assertTrue(put(node, 1, 150));
+    }
+  }
+
+  @Test
+  void aReplicatorDoesNotUseUpTheReleasedReserve() {
+    var disk = MemVfs.plain();
+    disk.capacity(8 << 20);
+    try (var node = new SingleThreadedNode(disk, 1, Map.of())) {
+      for (int i = 0; i < 100; i++) put(node, i, 150);
+      appendUntilRefused(node);
+      var _ = node.engine.flush();
+      node.runTasks();
+      appendUntilRefused(node);
+      assertTrue(disk.freeBytes("db") > 64 << 10, disk.freeBytes("db") + " bytes are free");
+    }
+  }
+
+  private static void appendUntilRefused(SingleThreadedNode node) {
+    var records = List.of(new EngineLog.Record(EngineLog.FIRST_REPLICATOR_TYPE, new byte[4096]));
+    CompletableFuture<?> append;
+    do {
+      append = node.engine.log().append(records).toCompletableFuture();
+      node.runTasks();
+    } while (append.state() == Future.State.SUCCESS);
   }
 
   private static Object warning(SingleThreadedNode node) {

@@ -33,6 +33,7 @@ final class SpaceForecast {
     double margin = warns ? HYSTERESIS : 1;
     warns = freeBytes < margin * LOW * capacityBytes
         || (nanos >= WINDOW.toNanos() && minutes < margin * SOON.toMinutes());
+    if (freeBytes < 1 << 20 && warns) return "is full";
     return warns ? "has " + (freeBytes >> 20) + " MiB left" + timeLeft(minutes) : null;
   }
 

@@ -75,7 +75,7 @@ final class LogTruncator {
     if (overLimit) freeOldestSegment(batch);
     else shrinkIfQuiet(batch);
     if (batch.isEmpty()) truncateLongLogs(batch, Math.max(options.keepBytes(), extraBytes));
-    peers.removedRegions.removeLogs(batch);
+    peers.removedRegions.removeLogs(batch, logWriter::hasStepsOf);
     if (!batch.isEmpty()) logWriter.append(batch, logs::release);
     else if (all) logs.release();
   }

@@ -234,11 +234,8 @@ final class MessageReceiver {
   private void receiveRemoved(RegionPeer peer, RaftMessage note) {
     if (note.getEpoch().getConfVersion() <= peer.region().getEpoch().getConfVersion()) return;
     if (note.getMergedInto() == 0) peer.onRemovedByGroup();
-    // The removal cannot be stored yet. The note will be repeated.
-    if (disk.problem() != null) return;
-    // Committed but unapplied entries may create regions that had made promises before a crash. Apply them first; the
-    // note will be repeated.
-    if (peer.appliedIndex() < peer.node.committed()) return;
+    // The note will be repeated.
+    if (!peer.mayBeErased()) return;
     // The region that merged this one may still have to apply that merge on this store, or even a split before it. It
     // needs this peer then.
     byte[] start = note.getStartKey().toByteArray();
@@ -250,7 +247,9 @@ final class MessageReceiver {
     // Keep the peer's own epoch. The epoch of the note may belong to a newer peer of the region on this store, which
     // must not be mistaken for this one.
     var last = peer.region().toBuilder().clearMerge().build();
-    peer.applier.runAfterAll(() -> loop.post(() -> peers.onRemoved(peer,
-        new RegionState(last, peer.peerId, RegionState.Status.TOMBSTONE, peer.appliedIndex(), 0))));
+    peer.applier.runAfterAll(() -> loop.post(() -> {
+      if (!peer.mayBeErased() || !peer.region().getEpoch().equals(last.getEpoch())) return;
+      peers.onRemoved(peer, new RegionState(last, peer.peerId, RegionState.Status.TOMBSTONE, peer.appliedIndex(), 0));
+    }));
   }
 }

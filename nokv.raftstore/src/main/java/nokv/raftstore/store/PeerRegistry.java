@@ -488,7 +488,7 @@ final class PeerRegistry {
   /** Erases the keys of a removed region. The intention is made durable first, so that a crash only delays the work. */
   private void erase(RegionState state) {
     removedRegions.startErasing(state.region());
-    snapshotInstaller.flushAndSave(state.with(RegionState.Status.ERASING))
+    snapshotInstaller.flushWith(state.with(RegionState.Status.ERASING))
         .thenCompose(marked -> snapshotInstaller.erase(RegionState.range(state.region())))
         .thenCompose(erased -> snapshotInstaller.save(state))
         .whenComplete((done, error) -> loop.post(() -> {

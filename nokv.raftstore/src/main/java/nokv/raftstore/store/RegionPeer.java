@@ -83,6 +83,8 @@ final class RegionPeer {
   final RegionMerge regionMerge;
   private Region region;
   private long appliedIndex;
+  /** The last entry that the applier has received, or may have applied before a crash. */
+  private long submittedIndex;
   /** Store of each peer by peer id, including some former and future members. */
   private final Map<Long, Peer> knownPeers = new HashMap<>();
 
@@ -131,6 +133,7 @@ final class RegionPeer {
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);
+    submittedIndex = node.committed();
     if (log.hasState()) node.withholdVote(promise.earlierTicksLeft());
     appends = new PeerAppends(loop, node, peers.followers, this::sendNow);
     this.applier = applier.apply(this);
@@ -224,6 +227,14 @@ final class RegionPeer {
   /** Returns true if the peer is no member of its group any more, although this store has not applied the removal. */
   boolean isRemovedByGroup() {
     return removedByGroup;
+  }
+
+  /**
+   * Returns false while committed entries have to be applied first: they may create regions that had made promises
+   * before a crash. Entries that wait for a full disk have created none, and only the erasure frees that disk.
+   */
+  boolean mayBeErased() {
+    return appliedIndex >= (logWriter.diskFull() == null ? node.committed() : submittedIndex);
   }
 
   /** Records that the group has removed this peer. A peer that is added later has another id. */
@@ -419,7 +430,7 @@ final class RegionPeer {
     boolean changes = false;
     for (LogEntry entry : entries) changes |= entry.isChange() || RegionCommand.changesRegions(entry.data());
     if (!changes && deferredApplies.isEmpty()) {
-      applier.submit(work);
+      submit(work);
       return;
     }
     var append = changes ? new Ready.StorageAppend(node.hardState(), null, List.of(), true, List.of()) : null;
@@ -429,10 +440,15 @@ final class RegionPeer {
     appends.releaseWithCommit();
   }
 
+  private void submit(Applier.EntriesTask work) {
+    submittedIndex = Math.max(submittedIndex, work.entries().getLast().index());
+    applier.submit(work);
+  }
+
   @SuppressWarnings("ReferenceEquality")
   private void submitDeferred(Ready.StorageAppend append) {
     if (deferredApplies.isEmpty() || deferredApplies.getFirst().append != append) return;
-    do applier.submit(deferredApplies.remove().work);
+    do submit(deferredApplies.remove().work);
     while (!deferredApplies.isEmpty() && deferredApplies.getFirst().append == null);
   }
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
@@ -113,10 +114,15 @@ final class RegionTombstones {
         && brokenRegions.stream().noneMatch(each -> RegionState.overlap(each, region));
   }
 
-  /** Removes the logs of regions whose tombstones are durable. */
-  void removeLogs(LogBatch batch) {
+  /**
+   * Removes the logs of regions whose tombstones are durable.
+   *
+   * @param isWritten true for a log whose last steps still wait, as after a full disk
+   */
+  void removeLogs(LogBatch batch, Predicate<RegionLog> isWritten) {
     withLogs.removeIf(region -> {
       RegionLog log = logs.region(region);
+      if (isWritten.test(log)) return false;
       if (log.hasState()) batch.remove(log);
       else logs.forget(region);
       return !log.hasState();

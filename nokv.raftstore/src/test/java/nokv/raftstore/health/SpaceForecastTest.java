@@ -26,4 +26,10 @@ final class SpaceForecastTest {
     assertEquals("has 810 MiB left", at(1, 810));
     assertEquals("null", at(2, 900));
   }
+
+  @Test
+  void aFullDiskGetsNoForecast() {
+    at(0, 100);
+    assertEquals("is full", at(60, 0));
+  }
 }

@@ -309,6 +309,13 @@ final class SimulatedStore {
     disk.capacity(0);
   }
 
+  /** Leaves so many bytes free. Unlike after {@link #fillDisk}, the space of deleted files can be used again. */
+  void limitDisk(long freeBytes) {
+    long much = 1L << 40;
+    disk.capacity(much);
+    disk.capacity(much - disk.freeBytes(DIRECTORY) + freeBytes);
+  }
+
   void freeDisk() {
     full = false;
     disk.capacity(Long.MAX_VALUE);

@@ -197,6 +197,34 @@ class UnwritableStoreTest {
     cluster.healAndAwaitEqualReplicas();
   }
 
+  /** @param valueBytes below and above the threshold of the value log */
+  @ParameterizedTest
+  @ValueSource(ints = {150, 2000})
+  void aFullStoreErasesARemovedRegionAndWritesAgain(int valueBytes) {
+    start();
+    SimulatedStore full = cluster.stores.getLast();
+    full.limitDisk(4 << 20);
+    for (int key = 0; key < (2 << 20) / valueBytes;) {
+      var batch = new EngineBatch();
+      while (batch.byteSize() < 16 << 10) batch.put(0, ("z" + key++).getBytes(), 1, 0, 0, new byte[valueBytes]);
+      var flushed = full.engine.writeAsync(batch).thenCompose(_ -> full.engine.flush()).toCompletableFuture();
+      cluster.await("a flush", SOON, flushed::isDone);
+    }
+    cluster.pass(Duration.ofSeconds(10));
+    full.limitDisk(0);
+    while (full.store.disk.problem() == null) writeAll(20);
+    cluster.await("another leader", SOON, () -> led(full) == 0);
+    writeAll(20);
+    assertNotNull(full.store.disk.problem());
+
+    long peer = full.store.peers.findActive(2).peerId;
+    cluster.administer(2, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, full.id, peer));
+    cluster.await("free space", Duration.ofSeconds(30),
+        () -> full.engine.vfs().freeBytes("") > 1 << 20 && full.store.disk.problem() == null);
+    writeAll(20);
+    cluster.healAndAwaitEqualReplicas();
+  }
+
   @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {0, 200})

@@ -75,6 +75,11 @@ public final class RaftLogWriter {
     return diskFull == null && !isHanging();
   }
 
+  /** Returns true if the next append will write to a log. */
+  public boolean hasStepsOf(RegionLog log) {
+    return pendingSteps.stream().anyMatch(step -> step.log.region() == log.region());
+  }
+
   public boolean isAppending() {
     return appending;
   }

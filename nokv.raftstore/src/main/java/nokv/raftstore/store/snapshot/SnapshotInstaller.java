@@ -137,9 +137,9 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
     return batch;
   }
 
-  /** Writes the region's state durably, after flushing the effects of all its entries. */
-  public CompletionStage<Void> flushAndSave(RegionState state) {
-    return flush().thenCompose(flushed -> save(state));
+  /** Flushes the region's state with the effects of all its entries. Takes no space in the log of a full disk. */
+  public CompletionStage<Void> flushWith(RegionState state) {
+    return retryWhileFull(() -> engine.apply(addState(new EngineBatch(), state))).thenCompose(applied -> flush());
   }
 
   /** Writes the region's state durably. */
