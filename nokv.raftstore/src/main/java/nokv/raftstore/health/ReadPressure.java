@@ -2,9 +2,11 @@ package nokv.raftstore.health;
 
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
 import java.util.stream.Stream;
 import nokv.raftstore.proto.DiskReads;
 import nokv.raftstore.proto.DiskReport;
+import nokv.raftstore.proto.StoreReportResult;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -16,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  * serves hardly more reads than a typical other one, which is several times as fast. Both must hold in many
  * measurements in a row, so a pause of the process counts only once.
  *
- * Beside a primary, the other disks may be idle. While one disk is saturated, placement asks them for a ReadProbe,
- * and only the reads that they have really served in a second count as their speed.
+ * The other disks may be idle: beside a primary, or because their data are cached. While one disk is saturated,
+ * placement asks them for a ReadProbe, and only the reads that they have really served in a second count as their speed.
  *
  * A store without leaders reads nothing, and cannot know if its disk has recovered. So it stays slow for a fixed time,
  * and takes its leaders back during the same time again. A relapse doubles that time. The store keeps this state
@@ -54,21 +56,41 @@ public final class ReadPressure {
     slowNanos = nowNanos - MAX_HOLD_NANOS;
   }
 
+  /**
+   * Adds to the answer for a store the reads to compare its disk with, or the probe that another store needs from it.
+   *
+   * @param spread true if all stores lead regions, so that their clients' reads usually show their speed
+   */
+  public static void compare(DiskReport own, List<DiskReport> others, boolean spread,
+      StoreReportResult.Builder answer) {
+    boolean busy = own.getReads().getWaiting() >= 0.5;
+    var speeds = others.stream().map(each -> spread && each.getProbedPerSecond() == 0 ? each.getReads() : proven(each));
+    if (busy && typical(speeds) instanceof DiskReads typical) answer.setTypicalReads(typical);
+    answer.setProbeBytes(
+        others.stream().filter(each -> !spread || !busy && !isComparable(each.getReads(), own.getReads()))
+            .mapToLong(ReadPressure::probeBytes).max().orElse(0));
+  }
+
+  /** A disk that serves far fewer reads proves nothing: it might saturate under the same load. */
+  private static boolean isComparable(DiskReads saturated, DiskReads other) {
+    return saturated.getPerSecond() <= MAX_LOAD_RATIO * other.getPerSecond();
+  }
+
   /** Returns the reads of the median store by speed, or null if fewer than two stores read from their disks. */
-  public static @Nullable DiskReads typical(Stream<DiskReads> others) {
+  static @Nullable DiskReads typical(Stream<DiskReads> others) {
     var sorted = others.filter(each -> each.getPerSecond() >= 1).sorted(Comparator.comparingDouble(ReadPressure::speed))
         .toList();
     return sorted.size() < 2 ? null : sorted.get((sorted.size() - 1) / 2);
   }
 
   /** Returns the reads that a disk has proved to serve, for clients or in a probe; none if it was slow lately. */
-  public static DiskReads proven(DiskReport disk) {
+  private static DiskReads proven(DiskReport disk) {
     double perSecond = Math.max(disk.getReads().getPerSecond(), disk.getProbedPerSecond());
     return DiskReads.newBuilder().setPerSecond(disk.getSlowPercent() > 0 ? 0 : perSecond).setWaiting(1).build();
   }
 
   /** Returns the size of the reads with which other disks can be compared to this one; 0 = there is no need. */
-  public static long probeBytes(DiskReport disk) {
+  static long probeBytes(DiskReport disk) {
     if (!disk.getSaturated() || disk.getSlowPercent() == 100) return 0;
     DiskReads reads = disk.getReads();
     return Math.max(BLOCK_BYTES, (long) (reads.getBytesPerSecond() / Math.max(1, reads.getPerSecond())));
@@ -100,7 +122,7 @@ public final class ReadPressure {
 
     boolean saturated = isSaturated(waiting, perSecond);
     boolean slow = saturated && typical != null && speed(typical) >= LEAST_SPEED_RATIO * speed(average)
-        && average.getPerSecond() <= MAX_LOAD_RATIO * typical.getPerSecond();
+        && isComparable(average, typical);
     saturatedInARow = saturated ? saturatedInARow + 1 : 0;
     slowInARow = slow ? slowInARow + 1 : 0;
     if (saturatedInARow >= MEASUREMENTS_IN_A_ROW) saturatedNanos = nowNanos;

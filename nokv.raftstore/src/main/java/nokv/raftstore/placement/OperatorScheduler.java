@@ -20,7 +20,6 @@ import nokv.raftstore.health.ReadPressure;
 import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.placement.ClusterView.Totals;
 import nokv.raftstore.proto.ChangePeer;
-import nokv.raftstore.proto.DiskReads;
 import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.MergeRegion;
 import nokv.raftstore.proto.Peer;
@@ -122,14 +121,9 @@ final class OperatorScheduler {
 
   /** Gives a store with a busy disk the reads to compare with, and asks for the probe that another one needs. */
   synchronized void compareDisks(StoreReport report, StoreReportResult.Builder result) {
-    boolean busy = report.getDisk().getReads().getWaiting() >= 0.5;
-    if (balances && !busy) return;
     List<DiskReport> others = state.stores(environment.clock().nanos()).stream()
         .filter(store -> store.id() != report.getStoreId() && store.isUp()).map(ClusterView.StoreView::disk).toList();
-    DiskReads typical = ReadPressure
-        .typical(others.stream().map(balances ? DiskReport::getReads : ReadPressure::proven));
-    if (busy && typical != null) result.setTypicalReads(typical);
-    if (!balances) result.setProbeBytes(others.stream().mapToLong(ReadPressure::probeBytes).max().orElse(0));
+    ReadPressure.compare(report.getDisk(), others, balances, result);
   }
 
   /** Returns true if all stores have had the time to report. */

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import nokv.raftstore.proto.DiskReads;
 import nokv.raftstore.proto.DiskReport;
+import nokv.raftstore.proto.StoreReportResult;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -72,5 +73,22 @@ final class ReadPressureTest {
     var disk = DiskReport.newBuilder().setReads(reads(100, 20).toBuilder().setBytesPerSecond(100 << 20));
     assertEquals(0, ReadPressure.probeBytes(disk.build()));
     assertEquals(1 << 20, ReadPressure.probeBytes(disk.setSaturated(true).build()));
+  }
+
+  private static StoreReportResult compare(DiskReport own, DiskReport... others) {
+    var answer = StoreReportResult.newBuilder();
+    ReadPressure.compare(own, List.of(others), true, answer);
+    return answer.build();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, 500, 100", "3, 500, 100", "0, 35, 0"})
+  void storesOfAShardedClusterWithCachedDataProveTheirSpeedByAProbe(int perSecond, int probed, int slowPercent) {
+    var saturated = DiskReport.newBuilder().setReads(reads(30, 15)).setSaturated(true).build();
+    var cached = DiskReport.newBuilder().setReads(reads(perSecond, 0.001)).build();
+    assertEquals(16 << 10, compare(cached, cached, saturated).getProbeBytes());
+    assertEquals(0, compare(DiskReport.newBuilder().setReads(SOUND).build(), saturated).getProbeBytes());
+    DiskReport proven = cached.toBuilder().setProbedPerSecond(probed).build();
+    assertEquals(slowPercent, run(20, 30, 500, compare(saturated, proven, proven).getTypicalReads()));
   }
 }
