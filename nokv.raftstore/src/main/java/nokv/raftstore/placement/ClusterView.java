@@ -1,5 +1,6 @@
 package nokv.raftstore.placement;
 
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongPredicate;
@@ -99,7 +100,11 @@ record ClusterView(List<StoreView> stores, Map<Long, Totals> totals, List<Region
             + " there are only the stores " + usable + " for them; start another store first";
       }
       LongPredicate takes = each -> running ? space.hasRoom(each, status) : space.fits(each, status);
-      if (usable.stream().filter(each -> holders.contains(each) || takes.test(each)).count() < replicas) {
+      long missing = Math.max(0, replicas - usable.stream().filter(holders::contains).count());
+      var targets = usable.stream().filter(each -> !holders.contains(each) && takes.test(each))
+          .sorted(Comparator.comparingDouble(space::use)).limit(missing).toList();
+      targets.forEach(each -> space.copy(each, status));
+      if (targets.size() < missing) {
         return "no other store has space for region " + status.getRegion().getId() + " ("
             + (status.getApproximateBytes() >> 20) + " MiB); enlarge a disk or start another store first";
       }

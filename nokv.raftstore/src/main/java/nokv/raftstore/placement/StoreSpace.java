@@ -102,6 +102,12 @@ final class StoreSpace {
     for (Disk each : disks.values()) if (Math.abs(each.free - free) <= free / 16) each.room -= neededBytes(region);
   }
 
+  /** Counts a copy as if it had arrived. */
+  void copy(long store, RegionStatus region) {
+    add(store, region, 1);
+    disk(store).room -= region.getApproximateBytes();
+  }
+
   /** Returns true if a region can be moved to a store. */
   boolean hasRoom(long store, RegionStatus region) {
     return leaves(RESERVE, disk(store), region);
