@@ -53,6 +53,7 @@ final class CostTest {
   private static final int ELEMENTS = 9000;
 
   private final AtomicLong records = new AtomicLong();
+  private final AtomicLong singleReads = new AtomicLong();
   /** Of the values that transactions and snapshots have read and written. */
   private final AtomicLong bytesRead = new AtomicLong();
   private final AtomicLong bytesWritten = new AtomicLong();
@@ -147,6 +148,16 @@ final class CostTest {
       assertTrue(bytesWritten.get() <= maxBytes, bytesWritten + " bytes written");
     }
 
+    /** Each single read is a round trip for a store without the replica. */
+    @ParameterizedTest
+    @ValueSource(strings = {"SMISMEMBER s", "ZMSCORE z"})
+    void oneLongMemberDoesNotMakeACommandReadTheOthersSingly(String command) throws IOException {
+      singleReads.set(0);
+      call(13, "EVAL \"ARGV[3] = string.rep('x', 70000) return #redis.call(unpack(ARGV))\" 0 "
+          + inParts(command, "e#").getFirst(), ELEMENTS);
+      assertTrue(singleReads.get() < 10, singleReads + " reads");
+    }
+
     @Test
     void anOffsetInARangeByMemberIsSearched() throws IOException {
       for (String command : inParts("ZADD words", "0 #")) call(13, command, Long.MAX_VALUE);
@@ -184,6 +195,7 @@ final class CostTest {
   private <T> T counted(T target, Class<?>... types) {
     return (T) Proxy.newProxyInstance(getClass().getClassLoader(), types, (proxy, method, arguments) -> {
       if (List.of("next", "put", "delete").contains(method.getName())) records.incrementAndGet();
+      if (method.getName().equals("get")) singleReads.incrementAndGet();
       try {
         Object result = method.invoke(target, arguments);
         if (method.getName().equals("put")) bytesWritten.addAndGet(((byte[]) arguments[2]).length);

@@ -256,8 +256,9 @@ public abstract class RedisCollection {
   public void prefetch(byte kind, List<byte[]> elements) {
     if (elements.size() < 2) return;
     for (byte[] element : elements) checkLength(kind, element);
-    for (byte[] element : elements) if (element.length == LongElement.STORED_BYTES || isLong(kind, element)) return;
-    var found = new PrefetchedElements(this, kind, elements);
+    var ordinary = new ArrayList<>(elements);
+    ordinary.removeIf(element -> element.length == LongElement.STORED_BYTES || isLong(kind, element));
+    var found = new PrefetchedElements(this, kind, ordinary);
     if (size > 0) found.read();
     prefetched = found;
   }
