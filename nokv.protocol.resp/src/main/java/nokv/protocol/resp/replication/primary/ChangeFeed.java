@@ -244,14 +244,14 @@ final class ChangeFeed {
   /** Brings the stream to a new state of the store, which new replicas then receive. */
   private void advance() {
     changing = false;
-    if (follower.base() == null) lag.onSnapshot();
+    if (follower.base() == null) lag.onSnapshot(server.nanos());
     List<Replica> added;
     synchronized (this) {
       added = List.copyOf(joining);
     }
     if (added.isEmpty() && (follower.target() == null || !server.isStreaming())) {
       releaseSnapshots();
-      lag.onReached();
+      lag.onReached(changing);
       return;
     }
     if (follower.base() == null) {
@@ -270,7 +270,7 @@ final class ChangeFeed {
       sendExpiries(from, to, keys);
       follower.setBase(null);
     }
-    lag.onReached();
+    lag.onReached(changing);
     synchronized (this) {
       joining.removeAll(added);
     }
