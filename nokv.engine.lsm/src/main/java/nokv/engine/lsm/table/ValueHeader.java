@@ -110,17 +110,22 @@ public final class ValueHeader {
 
   /** Like the other {@link #read}, for a header in an array. */
   ValueHeader read(byte[] source, int at, int length, long version) {
-    byte first = source[at];
-    if ((first & (HAS_START | HAS_EXPIRY)) != 0) {
-      read(MemorySegment.ofArray(source), at, length, version);
-    } else {
-      tag = first;
-      start = 0;
-      expiry = 0;
-      valueAt = at + 1L;
-      valueLength = length - 1;
-    }
     array = source;
+    int end = at + length;
+    tag = source[at++];
+    start = 0;
+    expiry = 0;
+    if ((tag & HAS_START) != 0) {
+      long age = Varint.get(source, at);
+      at += Varint.bytes(age);
+      start = version - age;
+    }
+    if ((tag & HAS_EXPIRY) != 0) {
+      expiry = Varint.get(source, at);
+      at += Varint.bytes(expiry);
+    }
+    valueAt = at;
+    valueLength = end - at;
     return this;
   }
 

@@ -1,6 +1,7 @@
 package nokv.raftstore.txn.client;
 
 import java.lang.foreign.MemorySegment;
+import java.util.Objects;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.Cursor;
@@ -88,7 +89,9 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
 
   @Override
   public byte[] key() {
-    return remote != null ? remote.key() : current().key();
+    if (remote != null) return remote.key();
+    current();
+    return Objects.requireNonNull(position).clone();
   }
 
   @Override
