@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>nokv</groupId>
   <artifactId>nokv-parent</artifactId>
-  <version>0.3.0</version>
+  <version>0.4.0</version>
   <packaging>pom</packaging>
   <name>NoKV</name>
   <description>A plugin-based storage platform for the JVM: embedded, replicated, and spoken to in the Redis protocol.</description>
