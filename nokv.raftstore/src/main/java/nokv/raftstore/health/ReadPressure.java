@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * measurements in a row, so a pause of the process counts only once.
  *
  * The other disks may be idle: beside a primary, or because their data are cached. While one disk is saturated,
- * placement asks them for a ReadProbe, and only the reads that they have really served in a second count as their speed.
+ * placement asks them for a ReadProbe, and only the reads that they have really served count as their speed.
  *
  * A store without leaders reads nothing, and cannot know if its disk has recovered. So it stays slow for a fixed time,
  * and takes its leaders back during the same time again. A relapse doubles that time. The store keeps this state
@@ -116,7 +116,8 @@ public final class ReadPressure {
     lastReads = reads;
     lastMillis = millis;
     average = DiskReads.newBuilder().setPerSecond(smooth(average.getPerSecond(), perSecond))
-        .setWaiting(smooth(average.getWaiting(), waiting))
+        // A long queue that has ended would make this disk look busy for half a minute.
+        .setWaiting(smooth(Math.min(average.getWaiting(), Math.max(1, waiting)), waiting))
         .setBytesPerSecond(smooth(average.getBytesPerSecond(), (bytes - lastBytes) / seconds)).build();
     lastBytes = bytes;
 

@@ -2,6 +2,7 @@ package nokv.raftstore.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.stream.Stream;
@@ -52,6 +53,14 @@ final class ReadPressureTest {
       "a hot spot, 100, 240, 10, 0.01", "slower but fast enough, 1000, 5, 1000, 0.1", "few reads, 2, 100, 2, 0.002"})
   void aDiskIsNotSlowIf(String name, int perSecond, int millisEach, double othersPerSecond, double othersWaiting) {
     assertEquals(0, run(100, perSecond, millisEach, reads(othersPerSecond, othersWaiting)), name);
+  }
+
+  @Test
+  void aDiskShowsItsSpeedSoonAfterItsQueueHasMovedToASlowerOne() {
+    run(20, 100, 300, SOUND);
+    run(3, 20, 4, SOUND);
+    DiskReads reported = pressure.update(reads + 20, millis + 80, 0, null, ++second * 1_000_000_000).getReads();
+    assertTrue(reported.getWaiting() < 0.5, reported.toString());
   }
 
   @Test
