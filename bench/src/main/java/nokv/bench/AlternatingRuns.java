@@ -49,7 +49,6 @@ final class AlternatingRuns {
     List<String> engines = baseline.after(chosen);
     return options.run(engines, (work, report) -> {
       baseline.addTitle(report);
-      if (engines.contains("kvrocks")) report.title("kvrocks", Versions.program("kvrocks"));
       scenario.warmUpClient(
           () -> Deployment.ofNode(chosen.getFirst(), options.home, options.redis, work.resolve("spare"), port));
       for (int run = 0; run < runs; run++) {

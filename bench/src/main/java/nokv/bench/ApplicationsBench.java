@@ -14,7 +14,7 @@ import picocli.CommandLine.Option;
 /** Runs the workloads of {@link ApplicationData}. All servers run during all rows, and short slices alternate. */
 @Command(name = "applications", mixinStandardHelpOptions = true, sortOptions = false,
     description = "Compares NoKV with Redis and Kvrocks on leaderboards, timelines, tags and other collections: 50 "
-        + "clients, no syncs. Needs redis-server, redis-benchmark and kvrocks.")
+        + "clients. Needs redis-server, redis-benchmark and kvrocks.")
 final class ApplicationsBench implements Callable<Integer> {
   private static final int CLIENTS = 50;
   /** A server may take a second for a request, so the first slices have few. */
@@ -25,6 +25,8 @@ final class ApplicationsBench implements Callable<Integer> {
       description = "default: ${DEFAULT-VALUE}")
   private List<String> named = List.of();
 
+  @Option(names = "--sync", defaultValue = "none", description = "none or always (default: ${DEFAULT-VALUE})")
+  private String sync = "";
   @Option(names = "--elements", defaultValue = "1000000",
       description = "size of the large collections (default: ${DEFAULT-VALUE})")
   private int elements;
@@ -57,12 +59,11 @@ final class ApplicationsBench implements Callable<Integer> {
     List<String> engines = baseline.after(named);
     return runs.run(engines, (work, report) -> {
       baseline.addTitle(report);
-      if (engines.contains("kvrocks")) report.title("kvrocks", Versions.program("kvrocks"));
       var servers = new ArrayList<Server>();
       try {
         for (String engine : engines) {
           int port = firstPort + servers.size();
-          ServerProcesses processes = RedisServers.start(engine, "none", baseline.home(engine, runs.home), runs.redis,
+          ServerProcesses processes = RedisServers.start(engine, sync, baseline.home(engine, runs.home), runs.redis,
               port, work.resolve(engine));
           servers.add(new Server(engine, port, processes, new HashMap<>()));
         }
@@ -70,7 +71,6 @@ final class ApplicationsBench implements Callable<Integer> {
         for (Server server : servers) load(server, data, report);
         for (Workload workload : data.workloads()) measure(workload, servers, report);
         for (Server server : servers) runLargeCommands(server, data, report);
-        System.out.println(report.rates().markdown());
       } finally {
         for (Server server : servers) server.processes.close();
       }

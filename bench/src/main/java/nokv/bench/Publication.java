@@ -1,18 +1,28 @@
 package nokv.bench;
 
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
- * Writes tables into the manual. The README's block is made from the manual's blocks, so the two agree even if only
- * some tables are measured.
+ * Writes tables into the manual. The README's block and chart are made from the manual's blocks, so they agree even
+ * if only some tables are measured.
+ *
+ * @param tests the page with the block {@link Headline#FAULTS}
+ * @param tables those that the manual has; any other is only measured
  */
-record Publication(Page manual, Page readme, List<PublishedTable> tables) {
+record Publication(Page manual, Page tests, Page readme, Path chart, List<PublishedTable> tables,
+    List<Headline> headlines) {
   private static final String SUMMARY = "summary";
   private static final String ORIGIN = "Commit ";
+
+  /** What the README shows. */
+  record Summary(String markdown, String svg) {}
 
   @FunctionalInterface
   interface Measurement {
@@ -29,58 +39,57 @@ record Publication(Page manual, Page readme, List<PublishedTable> tables) {
     var failed = new ArrayList<String>();
     for (PublishedTable table : chosen) {
       try {
-        manual.write(table.name(), measurement.run(table) + "\n" + ORIGIN + commitAndMachine + ".");
+        String results = measurement.run(table);
+        if (!tables.contains(table)) continue;
+        manual.write(table.name(), results + "\n" + ORIGIN + commitAndMachine + ".");
       } catch (IOException | IllegalStateException e) {
         System.err.println(table.name() + ": " + e.getMessage());
         failed.add(table.name());
         continue;
       }
-      readme.write(SUMMARY, summary());
+      Summary summary = summary();
+      readme.write(SUMMARY, summary.markdown);
+      Files.writeString(chart, summary.svg);
     }
     return failed;
   }
 
-  /** Returns the lowest and the highest ratio, so that the choice of a row hides no loss. */
-  private static String ratioRange(Table table) {
-    List<String> ratios = table.rows().stream().map(row -> row.get(3)).filter(ratio -> ratio.matches("[0-9.]+"))
-        .sorted(Comparator.comparingDouble(Double::parseDouble)).toList();
-    return ratios.size() < 2 ? String.join("", ratios) : ratios.getFirst() + " to " + ratios.getLast();
-  }
-
-  private static String title(Table table, int engine) {
-    return table.header().get(1 + engine).replace(Report.RATE_UNIT, "");
-  }
-
-  /** Returns a throughput without its spread, followed by the p99 latency if the table has one. */
-  private static String result(Table table, List<String> row, int engine) {
-    String rate = row.get(1 + engine).replaceFirst("±.*", "") + "/s";
-    int latencies = table.header().indexOf(title(table, engine) + Report.LATENCY_UNIT);
-    return latencies < 0 ? rate : rate + ", p99 " + row.get(latencies).split(" / ", -1)[1] + " ms";
-  }
-
-  /** Returns the README's block. */
-  String summary() throws IOException {
-    var summary = new Table(List.of("workload", "NoKV", "compared with", "NoKV's relative throughput",
-        "range over all workloads of this setup"));
-    var namesByMachine = new LinkedHashMap<String, List<String>>();
-    for (PublishedTable published : tables) {
-      String block = manual.read(published.name());
-      Table table = Table.first(block).orElse(null);
-      if (table == null || published.headlines().isEmpty()) continue;
-      for (List<String> row : table.rows()) {
-        String words = published.headlines().get(row.getFirst());
-        if (words == null) continue;
-        if (block.contains(ServerWarmUp.NOT_QUIET)) words += " (JVM not fully warm)";
-        String other = title(table, 1) + ": " + result(table, row, 1);
-        summary.rows().add(List.of(words, result(table, row, 0), other, row.get(3) + "×", ratioRange(table)));
-      }
-      String machine = block.lines().toList().getLast().replaceFirst("^" + ORIGIN + ".*?; ", "Machine: ");
-      namesByMachine.computeIfAbsent(machine, _ -> new ArrayList<>()).add("`" + published.name() + "`");
+  /** Returns the lowest and the highest ratio to each peer, so that the choice of a row hides no loss. */
+  private static String ratioRanges(Table table) {
+    var ranges = new ArrayList<String>();
+    for (String title : table.header()) {
+      if (!title.startsWith(Report.RATIO)) continue;
+      List<String> ratios = table.rows().stream().map(row -> row.get(table.header().indexOf(title)))
+          .filter(ratio -> ratio.matches("[0-9.]+")).sorted(Comparator.comparingDouble(Double::parseDouble)).toList();
+      if (ratios.size() < 2) continue;
+      ranges.add(ratios.getFirst() + " to " + ratios.getLast() + "× " + title.substring(Report.RATIO.length()));
     }
-    var text = new StringBuilder(summary.markdown())
-        .append("\nMedians of the rounds of `./nokv-bench publish`. Above 1×, NoKV is faster.\n");
+    return String.join("; ", ranges);
+  }
+
+  Summary summary() throws IOException {
+    var answers = new Table(List.of("question", "result", "throughput in all rows of its table"));
+    var drawing = new Chart();
+    var namesByMachine = new LinkedHashMap<String, List<String>>();
+    for (Headline headline : headlines) {
+      String block = (headline.block().equals(Headline.FAULTS) ? tests : manual).read(headline.block());
+      Table table = Table.first(block).orElse(null);
+      if (table == null) continue;
+      List<Headline.Bar> bars = headline.bars().apply(table);
+      drawing.add(headline.question(), headline.conditions(), bars);
+      String warmth = block.contains(ServerWarmUp.NOT_QUIET) ? " (JVM not fully warm)" : "";
+      String figures = bars.stream().map(bar -> bar.label() + ": **" + Table.figure(bar.value()) + "**")
+          .collect(Collectors.joining("; "));
+      answers.rows()
+          .add(List.of(headline.question(), headline.conditions() + warmth + ". " + figures, ratioRanges(table)));
+      String origin = block.lines().toList().getLast();
+      if (!origin.startsWith(ORIGIN)) continue;
+      namesByMachine.computeIfAbsent(origin.replaceFirst(".*?; ", "Machine: "), _ -> new ArrayList<>())
+          .add("`" + headline.block() + "`");
+    }
+    var text = new StringBuilder(answers.markdown()).append('\n');
     namesByMachine.forEach((machine, names) -> text
         .append(namesByMachine.size() == 1 ? "" : String.join(", ", names) + ": ").append(machine).append('\n'));
-    return text.toString();
+    return new Summary(text.toString(), drawing.svg());
   }
 }

@@ -19,14 +19,14 @@ import picocli.CommandLine.Parameters;
 
 /** Runs the benchmark of each table in a process of its own, so that none inherits the threads or code of another. */
 @Command(name = "publish", mixinStandardHelpOptions = true, sortOptions = false,
-    description = "Measures the tables of docs/internals/benchmarks.md, and writes them there and into README.md. "
-        + "Needs redis-server, redis-benchmark, etcd, kvrocks and fio on the PATH.")
+    description = "Measures the tables of docs/internals/benchmarks.md, and writes them there and into README.md "
+        + "and its chart. Needs redis-server, redis-benchmark, etcd and kvrocks on the PATH.")
 final class PublishCommand implements Callable<Integer> {
   /** A benchmark counts as hung after this multiple of its planned duration. */
   private static final long TIMEOUT_FACTOR = 4;
 
   @Parameters(paramLabel = "TABLE", completionCandidates = Names.class,
-      description = "${COMPLETION-CANDIDATES}; default: all")
+      description = "${COMPLETION-CANDIDATES}; default: those of the page. The others are only printed")
   private List<String> names = new ArrayList<>();
 
   @Option(names = "--trial", description = "check the setup: measure at tiny sizes, and write to copies of the pages")
@@ -54,8 +54,10 @@ final class PublishCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     try {
-      var chosen = names.isEmpty() ? PublishedTable.ALL : names.stream().map(PublishCommand::table).toList();
-      var publication = new Publication(page("docs/internals/benchmarks.md"), page("README.md"), PublishedTable.ALL);
+      var chosen = names.isEmpty() ? PublishedTable.MANUAL : names.stream().map(PublishCommand::table).toList();
+      var publication = new Publication(new Page(output("docs/internals/benchmarks.md")),
+          new Page(Path.of("docs/internals/testing.md")), new Page(output("README.md")),
+          output("docs/guide/images/results.svg"), PublishedTable.MANUAL, Headline.ALL);
       List<String> failed = publication.publish(chosen, Versions.commitAndMachine(), this::measure);
       if (failed.isEmpty()) return 0;
       System.err.println("Failed tables are unchanged. Repeat with ./nokv-bench publish " + String.join(" ", failed));
@@ -71,11 +73,12 @@ final class PublishCommand implements Callable<Integer> {
         "no table named " + name + "; available: " + PublishedTable.ALL.stream().map(PublishedTable::name).toList());
   }
 
-  private Page page(String name) throws IOException {
-    if (!trial) return new Page(Path.of(name));
-    Path copy = Files.writeString(Files.createTempFile("nokv-trial", ".md"), Files.readString(Path.of(name)));
+  private Path output(String name) throws IOException {
+    if (!trial) return Path.of(name);
+    Path copy = Files.writeString(Files.createTempFile("nokv-trial", "-" + Path.of(name).getFileName()),
+        Files.readString(Path.of(name)));
     System.out.println("The copy of " + name + " is " + copy);
-    return new Page(copy);
+    return copy;
   }
 
   private String measure(PublishedTable table) throws IOException, InterruptedException {

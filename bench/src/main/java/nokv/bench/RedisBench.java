@@ -52,6 +52,9 @@ final class RedisBench implements Callable<Integer> {
           + "${DEFAULT-VALUE})")
   private List<String> rows = List.of();
 
+  @Option(names = "--engines", split = ",", defaultValue = "nokv,redis",
+      description = "also kvrocks (default: ${DEFAULT-VALUE})")
+  private List<String> named = List.of();
   @Option(names = "--rounds", defaultValue = "7", description = "rounds (default: ${DEFAULT-VALUE})")
   private int rounds;
 
@@ -83,7 +86,7 @@ final class RedisBench implements Callable<Integer> {
 
   @Option(
       names = "--port", defaultValue = "21100",
-      description = "the first of three ports to use (default: ${DEFAULT-VALUE})")
+      description = "the first of four ports to use (default: ${DEFAULT-VALUE})")
   private int port;
 
   @Override
@@ -135,7 +138,7 @@ final class RedisBench implements Callable<Integer> {
   }
 
   private List<String> engines() {
-    return baseline.after(RedisServers.ENGINES);
+    return baseline.after(named);
   }
 
   /** Runs a row for the warm-up time. Returns the last rate. */

@@ -18,7 +18,9 @@ final class Report {
   static final String RATE = "opsPerSecond";
   /** Ends of the headings of an engine's columns. */
   static final String RATE_UNIT = ", ops/s";
-  static final String LATENCY_UNIT = ", p50 / p99 in ms";
+  private static final String LATENCY_UNIT = ", p50 / p99 in ms";
+  /** Start of the heading of a column that compares with a peer. */
+  static final String RATIO = "throughput relative to ";
   private static final String P50 = "p50Micros";
   private static final String P99 = "p99Micros";
 
@@ -148,7 +150,7 @@ final class Report {
   Table rates() {
     var header = new ArrayList<>(List.of("workload"));
     for (String engine : engines) header.add(titleOf(engine) + RATE_UNIT);
-    for (String peer : peers()) header.add("throughput relative to " + titleOf(peer));
+    for (String peer : peers()) header.add(RATIO + titleOf(peer));
     List<String> timed = engines.stream()
         .filter(engine -> metricsByRow.keySet().stream().anyMatch(row -> !values(row, engine, P99).isEmpty())).toList();
     for (String engine : timed) header.add(titleOf(engine) + LATENCY_UNIT);

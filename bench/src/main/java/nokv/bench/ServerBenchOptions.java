@@ -40,6 +40,7 @@ final class ServerBenchOptions {
     var report = new Report(engines);
     try {
       if (engines.contains("redis")) report.title("redis", Versions.program(redis));
+      if (engines.contains("kvrocks")) report.title("kvrocks", Versions.program("kvrocks"));
       rows.measure(work, report);
     } catch (IllegalStateException e) {
       System.err.println(e.getMessage());

@@ -78,23 +78,24 @@ final class ServerProcesses implements AutoCloseable {
 
   /** Returns a counter of a NoKV process, by its name for Prometheus. */
   long counter(String name, String counter) throws IOException {
-    try (var page = route(name, "/metrics").toURL().openStream()) {
-      String text = new String(page.readAllBytes(), StandardCharsets.UTF_8);
-      return (long) Double.parseDouble(find("(?m)^" + counter + "(?:\\{.*})? (.*)", text));
-    }
+    return (long) Double.parseDouble(find("(?m)^" + counter + "(?:\\{.*})? (.*)", page(name, "/metrics")));
   }
 
   /** Returns true if a NoKV process serves, and has no warning. */
   boolean isHealthy(String name) {
-    try (var page = route(name, "/health").toURL().openStream()) {
-      return !new String(page.readAllBytes(), StandardCharsets.UTF_8).contains("\"warning\"");
+    try {
+      return !page(name, "/health").contains("\"warning\"");
     } catch (IOException e) {
       return false;
     }
   }
 
-  private URI route(String name, String path) throws IOException {
-    return URI.create(find("admin on (http://[\\d.:]+)", Files.readString(log(name))) + path);
+  /** Returns the answer of a route of a NoKV process. */
+  String page(String name, String path) throws IOException {
+    var route = URI.create(find("admin on (http://[\\d.:]+)", Files.readString(log(name))) + path);
+    try (var page = route.toURL().openStream()) {
+      return new String(page.readAllBytes(), StandardCharsets.UTF_8);
+    }
   }
 
   double largest(Gauge gauge) throws IOException {

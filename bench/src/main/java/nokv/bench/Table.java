@@ -44,6 +44,11 @@ record Table(List<String> header, List<List<String>> rows) {
     return shown.scale() > 0 ? shown.toPlainString() : String.format(Locale.ROOT, "%,.0f", shown);
   }
 
+  /** Reads a {@link #figure}, which a spread may follow. */
+  static double parse(String cell) {
+    return cell.equals(MISSING) ? Double.NaN : Double.parseDouble(cell.replaceAll(",|±.*", ""));
+  }
+
   static String ratio(double own, double other) {
     double ratio = rounded(own) / rounded(other);
     return Double.isFinite(ratio) ? String.format(Locale.ROOT, "%.2f", ratio) : MISSING;

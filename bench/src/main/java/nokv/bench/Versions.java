@@ -33,7 +33,8 @@ final class Versions {
 
   /** Returns the commit of the working directory and the machine. Changed pages do not count as changes. */
   static String commitAndMachine() throws IOException, InterruptedException {
-    boolean changed = !output("git", "status", "--porcelain", "--untracked-files=no", "--", ":!*.md").isEmpty();
+    boolean changed = !output("git", "status", "--porcelain", "--untracked-files=no", "--", ":!*.md", ":!*.svg")
+        .isEmpty();
     var system = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
     return "%s%s; %s processors (%s), %s GiB, Java %s".formatted(output("git", "rev-parse", "--short=8", "HEAD"),
         changed ? " with changes" : "", system.getAvailableProcessors(),

@@ -11,6 +11,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import javax.xml.parsers.DocumentBuilderFactory;
+import javax.xml.xpath.XPathFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -18,7 +20,9 @@ import picocli.CommandLine;
 /** Goal: a reader can check each published figure, and no text is lost. Method: invented results, small pages. */
 final class PublicationTest {
   private static final List<PublishedTable> TABLES = Stream.of("a", "b", "c")
-      .map(name -> new PublishedTable(name, 1, "", "", "", Map.of("set", "writes"))).toList();
+      .map(name -> new PublishedTable(name, 1, "", "", "")).toList();
+  private static final List<Headline> HEADLINES = TABLES.stream()
+      .map(each -> new Headline("Fast?", "Writes < 1 KB", each.name(), table -> Headline.rates(table, "set"))).toList();
 
   @TempDir
   Path directory;
@@ -36,8 +40,9 @@ final class PublicationTest {
   }
 
   private Publication publication(String readme) throws IOException {
-    return new Publication(new Page(Files.writeString(directory.resolve("m"), block("a") + block("b") + block("c"))),
-        new Page(Files.writeString(directory.resolve("r"), readme)), TABLES);
+    var manual = new Page(Files.writeString(directory.resolve("m"), block("a") + block("b") + block("c")));
+    return new Publication(manual, manual, new Page(Files.writeString(directory.resolve("r"), readme)),
+        directory.resolve("chart"), TABLES, HEADLINES);
   }
 
   /** The median of the rounds' ratios is 4, and the ratio of the exact medians 3.09. */
@@ -67,13 +72,12 @@ final class PublicationTest {
         before
         <!--bench:summary-->
 
-        | workload | NoKV | compared with | NoKV's relative throughput | range over all workloads of this setup |
-        |---|---|---|---|---|
-        | writes | 3/s | peer: 2/s | 1.50× | 1.50 |
-        | writes | 1/s | peer: 2/s | 0.50× | 0.50 |
-        | writes | 3/s | peer: 2/s | 1.50× | 1.50 |
+        | question | result | throughput in all rows of its table |
+        |---|---|---|
+        | Fast? | Writes < 1 KB. NoKV: **3**; peer: **2** |  |
+        | Fast? | Writes < 1 KB. NoKV: **1**; peer: **2** |  |
+        | Fast? | Writes < 1 KB. NoKV: **3**; peer: **2** |  |
 
-        Medians of the rounds of `./nokv-bench publish`. Above 1×, NoKV is faster.
         `a`, `c`: Machine: new.
         `b`: Machine: old.
 
@@ -87,7 +91,7 @@ final class PublicationTest {
     var pages = publication(block("summary"));
     pages.publish(TABLES, "1; small", _ -> report(1, 2).markdown());
     pages.publish(TABLES.subList(0, 1), "2; small", _ -> report(1, 2).markdown());
-    assertTrue(pages.readme().read("summary").endsWith("faster.\nMachine: small."));
+    assertTrue(pages.readme().read("summary").endsWith("|\n\nMachine: small."));
   }
 
   @Test
@@ -99,18 +103,17 @@ final class PublicationTest {
     });
     var pages = publication(block("summary"));
     pages.publish(TABLES, "new", _ -> report.markdown());
-    assertTrue(pages.readme().read("summary").contains("| 3.00× | 0.06 to 12.00 |"));
+    assertTrue(pages.readme().read("summary").contains("| 0.06 to 12.00× peer |"));
   }
 
   @Test
-  void measuredLatenciesReachBothPages() throws Exception {
+  void measuredLatenciesReachTheManual() throws Exception {
     Report report = report(3, 1);
     report.add("set", "nokv", Map.of("p50Micros", 700.0, "p99Micros", 2500.0));
     report.add("set", "peer", Map.of("p50Micros", 9.0, "p99Micros", 12.0));
     var pages = publication(block("summary"));
     pages.publish(TABLES, "new", _ -> report.markdown());
     assertTrue(pages.manual().read("a").contains("| 3.00 | 0.7 / 2.5 | 0.009 / 0.012 |"));
-    assertTrue(pages.readme().read("summary").contains("| 3/s, p99 2.5 ms | peer: 1/s, p99 0.012 ms |"));
   }
 
   @Test
@@ -133,15 +136,17 @@ final class PublicationTest {
 
   @Test
   void anOverrideReplacesOrAddsItsOption() {
-    var table = new PublishedTable("a", 1, "steady", "--runs 3", "", Map.of());
+    var table = new PublishedTable("a", 1, "steady", "--runs 3", "");
     assertEquals("steady --runs 1 --rate 5", table.arguments(false, Map.of("runs", "1", "rate", "5")));
   }
 
   @Test
   void theReadmeAgreesWithTheManual() throws IOException {
-    var pages = new Publication(new Page(Path.of("../docs/internals/benchmarks.md")), new Page(Path.of("../README.md")),
-        PublishedTable.ALL);
-    assertEquals(pages.summary().strip(), pages.readme().read("summary"));
+    var pages = new Publication(new Page(Path.of("../docs/internals/benchmarks.md")),
+        new Page(Path.of("../docs/internals/testing.md")), new Page(Path.of("../README.md")),
+        Path.of("../docs/guide/images/results.svg"), PublishedTable.MANUAL, Headline.ALL);
+    assertEquals(pages.summary().markdown().strip(), pages.readme().read("summary"));
+    assertEquals(pages.summary().svg(), Files.readString(pages.chart()));
   }
 
   @Test
@@ -162,5 +167,30 @@ final class PublicationTest {
         assertEquals(table.startsServers(), parsed.hasSubcommand(), table.name());
       }
     }
+  }
+
+  @Test
+  void theBarsOfTheChartAreInProportionToTheFigures() throws Exception {
+    var pages = publication(block("summary"));
+    pages.publish(TABLES.subList(0, 1), "new", _ -> report(1000, 4000).markdown());
+    var chart = DocumentBuilderFactory.newInstance().newDocumentBuilder().parse(pages.chart().toFile());
+    assertEquals("4",
+        XPathFactory.newInstance().newXPath().evaluate("//g/rect[2]/@width div //g/rect[1]/@width", chart));
+  }
+
+  @Test
+  void severalRowsGiveTheirGeometricMean() {
+    Report report = report(1000, 5);
+    report.add("get", "nokv", Map.of(Report.RATE, 100_000.0));
+    report.add("get", "peer", Map.of(Report.RATE, 20.0));
+    assertEquals(List.of(new Headline.Bar("NoKV", 10_000), new Headline.Bar("peer", 10)),
+        Headline.rates(report.rates(), ".et"));
+  }
+
+  @Test
+  void aTableThatTheManualLacksChangesNoPage() throws Exception {
+    var pages = publication(block("summary"));
+    assertEquals(List.of(), pages.publish(List.of(new PublishedTable("d", 1, "", "", "")), "", _ -> "figures"));
+    assertEquals("", pages.readme().read("summary"));
   }
 }
