@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * A block of benchmarks.md, and the benchmark that fills it.
+ * A named run of a benchmark. Those in {@link #MANUAL} each fill a block of benchmarks.md.
  *
  * @param seconds planned duration on 2 processors, with the longest warm-up
  * @param size further arguments of a measurement
