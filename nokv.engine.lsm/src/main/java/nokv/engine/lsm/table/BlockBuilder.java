@@ -88,6 +88,11 @@ final class BlockBuilder {
     entries++;
   }
 
+  /** Decodes the last value from its copy. An array is faster than sources that are on and off the heap in turn. */
+  void readLastHeader(ValueHeader header, int valueLength, long version) {
+    header.read(values.array, values.size - valueLength, valueLength, version);
+  }
+
   private void addRestart(int number) {
     if (2 * number == restarts.length) restarts = Arrays.copyOf(restarts, 2 * restarts.length);
     restarts[2 * number] = heads.size;

@@ -80,7 +80,11 @@ final class BloomFilter {
     int i = 0;
     for (; i + Long.BYTES <= length; i += Long.BYTES) h = fold(h ^ (long) LONG.get(bytes, i), SECRET_1);
     long rest = 0;
-    for (int shift = 0; i < length; i++, shift += Byte.SIZE) rest |= (bytes[i] & 0xffL) << shift;
+    if (i < length && i > 0) {
+      rest = (long) LONG.get(bytes, length - Long.BYTES) >>> (i + Long.BYTES - length) * Byte.SIZE;
+    } else {
+      for (int shift = 0; i < length; i++, shift += Byte.SIZE) rest |= (bytes[i] & 0xffL) << shift;
+    }
     return fold(fold(h ^ rest, SECRET_1), SECRET_0);
   }
 

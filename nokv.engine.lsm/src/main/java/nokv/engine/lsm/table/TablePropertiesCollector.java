@@ -1,6 +1,5 @@
 package nokv.engine.lsm.table;
 
-import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -8,7 +7,6 @@ import java.util.Map;
 import nokv.engine.lsm.table.TableProperties.Reference;
 import nokv.spi.Kind;
 import nokv.spi.ValuePointer;
-import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /** Collects the {@link TableProperties} while a table is written. Not thread-safe. */
@@ -24,7 +22,6 @@ final class TablePropertiesCollector {
   private static final int UNIT_BITS = 11;
   private static final int UNITS_BITS = Integer.SIZE - UNIT_BITS;
 
-  private final ValueHeader header = new ValueHeader();
   private final Map<SegmentKey, SegmentUsage> valueSegments = new LinkedHashMap<>();
   private long entries;
   private long deletes;
@@ -44,7 +41,6 @@ final class TablePropertiesCollector {
   private long[] valueExpiries = {};
   private int valueExpiryCount;
   private final StoredBytes.Builder storedBytes = new StoredBytes.Builder();
-  private final KeyRunsCollector keyRuns = new KeyRunsCollector();
   private final GarbageForecast garbage = new GarbageForecast();
   /** Version of the last put or delete of the current key. */
   private long replacedAt = GarbageForecast.NEVER;
@@ -55,15 +51,13 @@ final class TablePropertiesCollector {
     return entries;
   }
 
-  void add(byte[] key, int keyLength, boolean newUserKey, MemorySegment value, long valueAt, int valueLength) {
+  void add(byte[] key, int keyLength, boolean newUserKey, ValueHeader header, int valueLength) {
     if (entries++ == 0) smallest = Arrays.copyOf(key, keyLength - InternalKey.TRAILER_BYTES);
     long version = InternalKey.version(key, keyLength);
     updateBounds(version, InternalKey.sequence(key, keyLength));
     keyBytes += keyLength;
     valueBytes += valueLength;
-    header.read(value, valueAt, valueLength, version);
     if (header.kind() == Kind.DELETE) deletes++;
-    if (key[InternalKey.FAMILY_OFFSET] == KeyGroups.FAMILY) keyRuns.add(key, keyLength, version, header);
     long expiry = header.expiryMillis();
     if (expiry != 0) addExpiry(expiry);
     if (newUserKey) replacedAt = GarbageForecast.NEVER;
@@ -146,9 +140,9 @@ final class TablePropertiesCollector {
     return storedBytes.build();
   }
 
-  @Nullable
-  KeyRuns keyRuns(byte @Nullable [] largest) {
-    return TableProperties.spansGroups(smallest, largest) ? keyRuns.build() : null;
+  /** Returns true if a table that ends with this key has {@link KeyRuns}. */
+  boolean spansGroups(byte @Nullable [] largest) {
+    return TableProperties.spansGroups(smallest, largest);
   }
 
   TableProperties properties(int rangeDeletes, byte @Nullable [] largest, boolean outOfOrder, long halfExpired,

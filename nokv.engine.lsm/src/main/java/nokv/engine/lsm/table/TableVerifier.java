@@ -14,6 +14,7 @@ final class TableVerifier {
   private final Footer footer;
   private final TableIterator.BlockSource source;
   private final TablePropertiesCollector statistics = new TablePropertiesCollector();
+  private final ValueHeader header = new ValueHeader();
   private byte[] key = new byte[64];
   private byte[] last = new byte[64];
   private int lastLength;
@@ -78,6 +79,7 @@ final class TableVerifier {
     var cursor = new BlockIterator();
     cursor.reset(source.block(part, block));
     boolean first = true;
+    int component = 0;
     for (boolean valid = cursor.first(); valid; valid = cursor.next()) {
       IteratorEntry at = cursor.entry();
       int length = at.keyLength();
@@ -87,14 +89,16 @@ final class TableVerifier {
         throw fault(offset, shown(key, length) + " comes after " + shown(last, lastLength) + ", which is not smaller");
       if (first) verifyIndexes(number, part, block, key, length);
       int userLength = length - InternalKey.TRAILER_BYTES;
-      boolean sameUserKey = length == lastLength && Arrays.equals(key, 0, userLength, last, 0, userLength);
-      int component = footer.hasPartitions() ? InternalKey.componentLength(key, length) : 0;
-      if ((first || !sameUserKey)
-          && !(part.filter.mayContain(BloomFilter.hash(key, userLength))
-              && (component == 0 || part.filter.mayContain(BloomFilter.hash(key, component))))) {
+      boolean sameUserKey = InternalKey.sameUserKey(key, length, last, lastLength);
+      // The records of a collection share their first component.
+      boolean sameComponent = component > 0 && userLength >= component
+          && Arrays.equals(key, 0, component, last, 0, component);
+      if (!sameComponent && footer.hasPartitions()) component = InternalKey.componentLength(key, length);
+      if ((first || !sameUserKey) && !part.filter.mayContain(BloomFilter.hash(key, userLength))
+          || !sameComponent && component > 0 && !part.filter.mayContain(BloomFilter.hash(key, component))) {
         throw fault(index.offset(number), "the filter lacks " + shown(key, length));
       }
-      statistics.add(key, length, !sameUserKey, at.value(), at.valueOffset(), at.valueLength());
+      statistics.add(key, length, !sameUserKey, at.header(header), at.valueLength());
       byte[] previous = last;
       last = key;
       lastLength = length;

@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import nokv.engine.lsm.table.TableFormat.Handle;
 import nokv.spi.VfsFile;
+import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +48,8 @@ public final class TableWriter implements AutoCloseable {
   private int previousLength;
 
   private final TablePropertiesCollector statistics = new TablePropertiesCollector();
+  private final KeyRunsCollector keyRuns = new KeyRunsCollector();
+  private final ValueHeader header = new ValueHeader();
   private final List<RangeTombstone> rangeTombstones = new ArrayList<>();
   private boolean outOfOrder;
   private boolean finished;
@@ -93,8 +96,11 @@ public final class TableWriter implements AutoCloseable {
     boolean newUserKey = keyLength != previousLength
         || Arrays.mismatch(key, 0, userLength, previous, 0, userLength) >= 0;
     if (newUserKey || keys == 0) addToFilter(key, keyLength);
-    statistics.add(key, keyLength, newUserKey, value, valueAt, valueLength);
     data.add(key, keyLength, value, valueAt, valueLength);
+    long version = InternalKey.version(key, keyLength);
+    data.readLastHeader(header, valueLength, version);
+    statistics.add(key, keyLength, newUserKey, header, valueLength);
+    if (key[InternalKey.FAMILY_OFFSET] == KeyGroups.FAMILY) keyRuns.add(key, keyLength, version, header);
     if (previous.length < keyLength) previous = new byte[2 * keyLength];
     System.arraycopy(key, 0, previous, 0, keyLength);
     previousLength = keyLength;
@@ -160,7 +166,8 @@ public final class TableWriter implements AutoCloseable {
     handles[TableFormat.INDEX] = writeBlock(indexOfParts.finish());
     byte[] largest = previousLength == 0 ? null : Arrays.copyOf(previous, previousLength - InternalKey.TRAILER_BYTES);
     TableProperties properties = statistics.properties(rangeTombstones.size(), largest, outOfOrder,
-        statistics.halfExpired(), statistics.rewriteAt(), statistics.storedBytes(), statistics.keyRuns(largest));
+        statistics.halfExpired(), statistics.rewriteAt(), statistics.storedBytes(),
+        statistics.spansGroups(largest) ? keyRuns.build() : null);
     handles[TableFormat.PROPERTIES] = writeBlock(properties.encode());
     MemorySegment footer = arena.allocate(TableFormat.FOOTER_BYTES);
     TableFormat.writeFooter(footer, handles);

@@ -73,6 +73,18 @@ class TableComponentsTest {
     assertTrue(wrong < 5 * keys * 0.013, wrong + " false positives in " + 5 * keys);
   }
 
+  /** The hash is part of the table format: another one would hide stored keys. */
+  @Test
+  void keysOfEveryLengthKeepTheirHashes() {
+    var key = new byte[40];
+    for (int i = 0; i < key.length; i++) key[i] = (byte) (37 * i + 200);
+
+    long sum = 0;
+    for (int length = 0; length <= key.length; length++) sum += BloomFilter.hash(key, length);
+
+    assertEquals(0x8e96ab2b9856d700L, sum);
+  }
+
   private static long hash(int number) {
     byte[] key = String.format("key%012d", number).getBytes(java.nio.charset.StandardCharsets.US_ASCII);
     return BloomFilter.hash(key, key.length);
