@@ -73,6 +73,8 @@ public final class Wal implements AutoCloseable {
   /** Allocated at once. A new segment begins with less, since opening a small store writes and reads all of it. */
   private static final long ALLOCATION_BYTES = 1 << 20;
   private static final long FIRST_ALLOCATION_BYTES = 64 << 10;
+  /** Between these two sizes, a segment grows by this part of its records. */
+  private static final int GROWTH_DIVISOR = 8;
   /** A group of this size extends the file itself: zeros would double its cost, and spare it no sync of metadata. */
   private static final long UNALLOCATED_BYTES = 2 * ALLOCATION_BYTES;
   /** The part of a segment that is allocated at once if its size is limited. */
@@ -263,7 +265,7 @@ public final class Wal implements AutoCloseable {
 
   private void allocate(VfsFile target, long needed) {
     if (needed <= allocated) return;
-    long further = Math.clamp(needed, FIRST_ALLOCATION_BYTES, ALLOCATION_BYTES);
+    long further = Math.clamp(needed / GROWTH_DIVISOR, FIRST_ALLOCATION_BYTES, ALLOCATION_BYTES);
     long size = Math.max(needed, Math.min(segmentBytes, needed + Math.min(further, segmentLimit / PART_ALLOCATED)));
     allocated = allocateUpTo(target, needed, size);
   }

@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -99,6 +100,24 @@ final class WalTest {
       var recovered = new Run(disk.afterPowerLoss(0), 0, 1, 1);
       recovered.wal.close();
       assertEquals(List.of(1L, 2L, 3L, 4L), recovered.replayed);
+    }
+  }
+
+  @Test
+  void aYoungSegmentIsLittleLargerThanItsRecordsAndGrowsRarely() {
+    var disk = MemVfs.strict(1);
+    disk.createDirectories(DIRECTORY);
+    try (Wal wal = Wal.open(test.environment, disk, DIRECTORY, 64 << 20, 0, (_, _, _, _) -> true)) {
+      var sizes = new HashSet<Long>();
+      for (int number = 1; number <= 1000; number++) {
+        stage(wal, number, 2000);
+        wal.write();
+        try (VfsFile file = disk.open(DIRECTORY + "/wal/" + disk.list(DIRECTORY + "/wal").getFirst(), Vfs.Mode.READ)) {
+          assertTrue(file.size() <= wal.position().offset() * 9 / 8 + (64 << 10), "at record " + number);
+          sizes.add(file.size());
+        }
+      }
+      assertTrue(sizes.size() < 25, sizes::toString);
     }
   }
 
