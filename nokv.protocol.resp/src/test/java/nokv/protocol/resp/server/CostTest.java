@@ -37,6 +37,7 @@ import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -48,6 +49,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * the commands, with a large database 0 in tables and memtables, and large collections in database 5.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("extended")
 final class CostTest {
   private static final int KEYS = 160_000;
   private static final int ELEMENTS = 9000;
@@ -279,8 +281,8 @@ final class CostTest {
 
   @Test
   void aDenseHyperLogLogIsReadAndWrittenInPieces() throws IOException {
-    call(12, "PFADD p" + IntStream.range(0, 4000).mapToObj(i -> " " + i).collect(Collectors.joining()), 1);
-    assertEquals(":1", call(12, "PFADD p a b c", 20));
+    call(12, "PFADD p" + IntStream.range(0, 4000).mapToObj(i -> " " + i).collect(Collectors.joining()), 16);
+    assertEquals(":1", call(12, "PFADD p a b c", 4));
 
     assertEquals(":1", call(12, "PFADD p visitor", 2));
     assertPieces(2, 1);
