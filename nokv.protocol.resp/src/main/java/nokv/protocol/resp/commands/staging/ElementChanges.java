@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.staging;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
 import nokv.api.ColumnFamily;
@@ -119,10 +120,14 @@ final class ElementChanges {
   }
 
   private void copyUnchanged(KeyRange range, Staging target) {
-    try (Cursor cursor = transaction.scan(ColumnFamily.REDIS, range, Direction.FORWARD)) {
+    try (Cursor cursor = transaction.scan(ColumnFamily.REDIS, range, Direction.FORWARD);
+        PackedWrites.View changes = writes.view(Direction.FORWARD)) {
+      changes.seek(range.start());
+      byte[] changed = changes.next();
       while (cursor.next()) {
         byte[] key = cursor.key();
-        if (writes.get(key) == null) target.write(storedKey(key), cursor.value(), cursor.expiryMillis());
+        while (changed != null && Arrays.compareUnsigned(changed, key) < 0) changed = changes.next();
+        if (!Arrays.equals(changed, key)) target.write(storedKey(key), cursor.value(), cursor.expiryMillis());
       }
     }
   }

@@ -34,6 +34,8 @@ final class PackedWrites {
 
   /** Only a single leaf can be empty. */
   private List<List<byte[]>> leaves = new ArrayList<>(List.of(new ArrayList<>()));
+  /** The leaf of the last read or write. Bulk commands go through their keys in order. */
+  private int lastLeaf;
   private int openViews;
   private int size;
   private long byteSize;
@@ -60,7 +62,7 @@ final class PackedWrites {
     }
     byte[] packed = pack(key, value, expiryMillis);
     boolean appends = size > 0 && compare(leaves.getLast().getLast(), key) < 0;
-    int index = appends ? leaves.size() - 1 : findLeaf(leaves, key);
+    int index = appends ? leaves.size() - 1 : leafOf(key);
     List<byte[]> leaf = leaves.get(index);
     int position = appends ? -leaf.size() - 1 : find(leaf, key);
     if (position >= 0) {
@@ -78,7 +80,7 @@ final class PackedWrites {
 
   /** Returns a copy of the last write of a key, or null. */
   WriteSet.@Nullable Write get(byte[] key) {
-    List<byte[]> leaf = leaves.get(findLeaf(leaves, key));
+    List<byte[]> leaf = leaves.get(leafOf(key));
     int position = find(leaf, key);
     return position < 0 ? null : writeOf(leaf.get(position));
   }
@@ -135,6 +137,13 @@ final class PackedWrites {
       if (!closed && seen == leaves) openViews--;
       closed = true;
     }
+  }
+
+  private int leafOf(byte[] key) {
+    boolean same = (lastLeaf == 0 || compare(leaves.get(lastLeaf).getFirst(), key) <= 0)
+        && (lastLeaf == leaves.size() - 1 || compare(leaves.get(lastLeaf + 1).getFirst(), key) > 0);
+    if (!same) lastLeaf = findLeaf(leaves, key);
+    return lastLeaf;
   }
 
   /** Returns the last leaf that begins at or below a key, or else the first. */

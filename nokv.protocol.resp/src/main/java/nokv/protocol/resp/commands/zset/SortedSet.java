@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
@@ -34,6 +35,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SortedSet {
   static final int SCORE_BYTES = Long.BYTES;
+  static final Comparator<ScoredMember> BY_MEMBER = (a, b) -> Arrays.compareUnsigned(a.member(), b.member());
+  /** The order of ranks, in which -0 equals 0. */
+  static final Comparator<ScoredMember> BY_SCORE = (a, b) -> a.score() == b.score()
+      ? BY_MEMBER.compare(a, b)
+      : Double.compare(a.score(), b.score());
   private static final byte[] NOTHING = {};
 
   private final RankedCollection elements;
@@ -60,6 +66,17 @@ public final class SortedSet {
   public static SortedSet create(Keyspace keys, byte[] key) {
     keys.remove(key);
     return new SortedSet(new MemberCollection(keys, key, Type.ZSET));
+  }
+
+  /** Replaces the value of a key by distinct members. If one is too long for this key, nothing changes. */
+  static void store(Keyspace keys, byte[] key, List<ScoredMember> members) {
+    expectChanges(keys, key, members.size());
+    members.stream().map(ScoredMember::member).max(Comparator.comparingInt(member -> member.length)).ifPresent(
+        longest -> new MemberCollection(keys, key, Type.ZSET).checkLength(ElementKind.ZSET_SCORE,
+            scoreKey(0, longest)));
+    SortedSet target = create(keys, key);
+    target.addAll(members);
+    if (!members.isEmpty()) target.save();
   }
 
   /** Returns the score of one member, or null; see {@link RedisCollection#getWithoutSnapshot}. */
@@ -118,6 +135,30 @@ public final class SortedSet {
     if (old != null) elements.remove(ElementKind.ZSET_SCORE, scoreKey(old, member));
     elements.put(ElementKind.ZSET_MEMBER, member, bytes(toOrderedBits(score)));
     elements.add(ElementKind.ZSET_SCORE, byScore, NOTHING);
+  }
+
+  /** Adds distinct new members. Writes each kind of record in its order, which saves a search for each. */
+  private void addAll(List<ScoredMember> members) {
+    int added = 0;
+    for (; added < members.size() && elements.isInline(); added++) {
+      put(members.get(added).member(), members.get(added).score(), null);
+    }
+    var rest = new ArrayList<>(members.subList(added, members.size()));
+    rest.sort(BY_MEMBER);
+    for (ScoredMember each : rest) {
+      elements.put(ElementKind.ZSET_MEMBER, each.member(), bytes(toOrderedBits(each.score())));
+    }
+    rest.sort(BY_SCORE);
+    for (ScoredMember each : rest) elements.add(ElementKind.ZSET_SCORE, scoreKey(each.score(), each.member()), NOTHING);
+  }
+
+  /** Removes members of this set, which are best in the order of their ranks. */
+  void removeAll(List<ScoredMember> members) {
+    var names = new byte[members.size()][];
+    Arrays.setAll(names, i -> members.get(i).member());
+    Arrays.sort(names, Arrays::compareUnsigned);
+    for (byte[] name : names) elements.delete(ElementKind.ZSET_MEMBER, name);
+    for (ScoredMember each : members) elements.remove(ElementKind.ZSET_SCORE, scoreKey(each.score(), each.member()));
   }
 
   public boolean remove(byte[] member) {

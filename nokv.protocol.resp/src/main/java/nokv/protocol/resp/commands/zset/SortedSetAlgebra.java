@@ -4,8 +4,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.function.DoubleBinaryOperator;
 import java.util.function.Predicate;
 import nokv.api.Direction;
@@ -24,10 +22,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Union, intersection and difference of sorted sets. Members of a plain set count with score 1. */
 final class SortedSetAlgebra {
-  /** The sum turns -0, which a weight can make, into the equal score 0. */
-  private static final Comparator<ScoredMember> ORDER = Comparator
-      .comparingDouble((ScoredMember member) -> member.score() + 0.0)
-      .thenComparing(ScoredMember::member, Arrays::compareUnsigned);
 
   /** Members that are looked up together: enough for a scan, if they are neighbours. */
   private static final int READ_TOGETHER = 16 << 10;
@@ -173,7 +167,7 @@ final class SortedSetAlgebra {
     } else if (stores) {
       SortedSetRangeCommands.store(call, found);
     } else {
-      found.sort(ORDER);
+      found.sort(SortedSet.BY_SCORE);
       SortedSetRangeCommands.reply(call, found, scores, call.reply().resp3());
     }
   }
@@ -186,17 +180,30 @@ final class SortedSetAlgebra {
   }
 
   private static List<ScoredMember> union(List<Source> sources, DoubleBinaryOperator aggregate) {
-    var all = new TreeMap<byte[], Double>(Arrays::compareUnsigned);
+    var all = new ArrayList<ScoredMember>();
     sources.sort(Comparator.comparingLong(Source::size));
-    for (Source source : sources) {
-      source.forEach(member -> {
-        all.merge(member.member(), member.score(), aggregate::applyAsDouble);
-        return true;
-      });
+    for (int i = 0, distinct = 0; i < sources.size(); i++) {
+      sources.get(i).forEach(all::add);
+      // Sets that overlap must not fill the memory, and many small ones must not each cost a pass.
+      if (all.size() < 2L * distinct && i < sources.size() - 1) continue;
+      mergeEqual(all, aggregate);
+      distinct = all.size();
     }
-    var found = new ArrayList<ScoredMember>(all.size());
-    for (Map.Entry<byte[], Double> each : all.entrySet()) found.add(new ScoredMember(each.getKey(), each.getValue()));
-    return found;
+    return all;
+  }
+
+  /** Leaves each member once. Its scores are aggregated in the given order, on which the rounding of a sum depends. */
+  private static void mergeEqual(List<ScoredMember> members, DoubleBinaryOperator aggregate) {
+    members.sort(SortedSet.BY_MEMBER);
+    int distinct = 0;
+    for (int i = 0; i < members.size(); i++) {
+      ScoredMember next = members.get(i);
+      if (distinct > 0 && Arrays.equals(next.member(), members.get(distinct - 1).member())) {
+        next = new ScoredMember(next.member(), aggregate.applyAsDouble(members.get(--distinct).score(), next.score()));
+      }
+      members.set(distinct++, next);
+    }
+    members.subList(distinct, members.size()).clear();
   }
 
   private static List<ScoredMember> intersection(List<Source> sources, DoubleBinaryOperator aggregate, long limit) {

@@ -184,7 +184,7 @@ final class SortedSetCommands {
   }
 
   private static int remove(SortedSet set, List<ScoredMember> members) {
-    for (ScoredMember member : members) set.remove(member);
+    set.removeAll(members);
     if (!members.isEmpty()) set.save();
     return members.size();
   }

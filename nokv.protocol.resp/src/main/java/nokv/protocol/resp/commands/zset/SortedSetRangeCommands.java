@@ -83,11 +83,8 @@ final class SortedSetRangeCommands {
   }
 
   /** Replaces the value of the first key with these members, which must be distinct. */
-  static void store(Call call, java.util.Collection<ScoredMember> members) {
-    SortedSet.expectChanges(call.keys, call.arg(1), members.size());
-    var target = SortedSet.create(call.keys, call.arg(1));
-    for (ScoredMember member : members) target.put(member.member(), member.score(), null);
-    if (!members.isEmpty()) target.save();
+  static void store(Call call, List<ScoredMember> members) {
+    SortedSet.store(call.keys, call.arg(1), members);
     call.reply().integer(members.size());
   }
 

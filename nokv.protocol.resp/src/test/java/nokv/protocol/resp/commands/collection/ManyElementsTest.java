@@ -6,12 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -203,6 +206,25 @@ final class ManyElementsTest {
       loader.pipeline(3, part -> "SADD s" + each(500, i -> " " + (10_000 + 500 * part + i)));
       assertEquals(0, reads.get());
       assertEquals(":499\r\n", loader.call("SADD s" + each(500, i -> " " + (11_499 + i))));
+    }
+  }
+
+  @Test
+  void aStagedUnionAndARemovalFromItsMiddleKeepScoresAndRanks() throws IOException {
+    server.raiseLevel();
+    IntUnaryOperator score = i -> i * 31 % 997 + (i % 3 == 0 ? 500 : 0);
+    call("ZADD a" + each(9000, i -> " " + i * 31 % 997 + " " + (10_000 + i)));
+    call("SADD b" + each(3000, i -> " " + (10_000 + 3 * i)));
+    var ranked = new ArrayList<>(IntStream.range(0, 9000).boxed().toList());
+    ranked.sort(Comparator.comparingInt(score::applyAsInt));
+    ranked.subList(1000, 8000).clear();
+
+    assertEquals(":9000\r\n", call("ZUNIONSTORE t 3 b a b WEIGHTS 200 1 300"));
+    assertEquals(":7000\r\n", call("ZREMRANGEBYRANK t 1000 7999"));
+
+    assertEquals("*2000\r\n" + each(2000, i -> "$5\r\n" + (10_000 + ranked.get(i)) + "\r\n"), call("ZRANGE t 0 -1"));
+    for (int i = 0; i < 9000; i += 37) {
+      assertEquals(ranked.contains(i) ? ":" + ranked.indexOf(i) + "\r\n" : "$-1\r\n", call("ZRANK t " + (10_000 + i)));
     }
   }
 }
