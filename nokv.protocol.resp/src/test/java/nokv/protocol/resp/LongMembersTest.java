@@ -13,11 +13,13 @@ import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: members and fields beyond the store's limit for keys behave like others, also at a replica and in copies. */
+@Tag("extended")
 final class LongMembersTest {
   private static final String JOB = "j".repeat(100_000);
 
@@ -74,6 +76,25 @@ final class LongMembersTest {
   void theFirstFormatLevelRefusesThem() throws IOException {
     try (var server = TestServer.atFirstLevel(); var client = server.client()) {
       assertTrue(call(client, "SADD s @").startsWith("-ERR key is longer"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ZUNIONSTORE # 1 z", "ZRANGESTORE # z 0 -1", "SUNIONSTORE # s", "SMOVE s # $",
+      "GEOSEARCHSTORE # z FROMMEMBER a BYRADIUS 1 km"})
+  void aMemberThatIsTooLongForItsNewKeyChangesNothingAtTheFirstLevel(String command) throws IOException {
+    try (var server = TestServer.atFirstLevel(); var client = server.client()) {
+      String target = "k".repeat(200);
+      String member = "m".repeat(65_400);
+      assertEquals(":2", call(client, "GEOADD z 1 1 a 1 1 " + member));
+      assertEquals(":2", call(client, "SADD s a " + member));
+      call(client, "SADD " + target + " old");
+      String before = client.call("DEBUG DIGEST");
+
+      String reply = call(client, command.replace("#", target).replace("$", member));
+
+      assertTrue(reply.startsWith("-ERR key is longer"), reply);
+      assertEquals(before, client.call("DEBUG DIGEST"));
     }
   }
 }

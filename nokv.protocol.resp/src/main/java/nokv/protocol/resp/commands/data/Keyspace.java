@@ -563,9 +563,6 @@ public final class Keyspace {
   }
 
   static void checkKeyLength(byte[] encoded) {
-    if (encoded.length > KvStore.MAX_KEY_BYTES) {
-      throw new RedisError("ERR key is longer than the maximum of " + KvStore.MAX_KEY_BYTES
-          + " bytes, which includes a field or member, and up to some dozen bytes of the server");
-    }
+    if (encoded.length > KvStore.MAX_KEY_BYTES) throw RedisError.KEY_TOO_LONG;
   }
 }

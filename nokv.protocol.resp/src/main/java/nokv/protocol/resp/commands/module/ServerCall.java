@@ -10,6 +10,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandContext;
@@ -101,6 +102,10 @@ public final class ServerCall extends Call {
         if (command().module() == null) handler.run(this);
         else MemoryOnly.runPlugin(() -> runPlugin(handler));
       } catch (CommandException e) {
+        // A handler cannot foresee this error, and an error reply would commit half of an SMOVE or a STORE.
+        if (changed && command().module() == null && e.equals(RedisError.KEY_TOO_LONG)) {
+          throw new InvalidArgumentException(e.text().substring("ERR ".length()));
+        }
         complete(); // records must not be written without their metadata record
         throw e instanceof RedisError own ? own : new RedisError(e.text());
       }
