@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.call;
 
 import java.util.List;
+import java.util.regex.Pattern;
 
 /**
  * Checks the command table of a module. It may use only a part of the notation: the rest concerns connections and whole
@@ -8,6 +9,10 @@ import java.util.List;
  */
 final class ModuleRules {
   private static final String WORD = "[a-z0-9_.-]+";
+  private static final Pattern NAME = Pattern.compile(WORD + "(\\|" + WORD + ")?");
+  private static final Pattern ARITY = Pattern.compile("-?[1-9][0-9]{0,5}");
+  private static final Pattern CATEGORY = Pattern.compile("-?@" + WORD);
+  private static final Pattern KEYS_SEPARATOR = Pattern.compile(" \\| ");
   private static final List<String> ACCESSES = List.of("NONE", "READ", "UPDATE", "SERIAL", CommandTableBuilder.VARIES);
   private static final List<String> FLAGS = List.of("write", "readonly", "denyoom", "admin", "noscript", "blocking",
       "loading", "stale", "skip_monitor", "skip_slowlog", "fast", "no_multi", "may_replicate", "prompt", "short");
@@ -17,7 +22,7 @@ final class ModuleRules {
 
   /** Checks the words of an entry before it is parsed. */
   static void checkEntry(CommandDescription entry) {
-    require(entry.name().matches(WORD + "(\\|" + WORD + ")?") && !entry.summary().isEmpty(),
+    require(NAME.matcher(entry.name()).matches() && !entry.summary().isEmpty(),
         "expected a name in lower case, the arguments, a colon and a summary");
     require(entry.lines().size() > 1, "expected a second line that begins with two spaces");
     String deprecated = entry.fact("deprecated");
@@ -25,11 +30,11 @@ final class ModuleRules {
     require(entry.fact("event") == null, "a module names its events with call.nameEvents");
     if (entry.execution().isEmpty()) return;
     String[] words = words(entry);
-    require(words.length > 1 && words[0].matches("-?[1-9][0-9]{0,5}"),
+    require(words.length > 1 && ARITY.matcher(words[0]).matches(),
         "expected version, arity, access and flags in the second line");
     require(ACCESSES.contains(words[1]), "the access is " + words[1] + ", expected one of " + ACCESSES);
     for (int i = 2; i < words.length; i++) {
-      require(FLAGS.contains(words[i]) || words[i].matches("-?@" + WORD),
+      require(FLAGS.contains(words[i]) || CATEGORY.matcher(words[i]).matches(),
           "the flag " + words[i] + " is unknown, expected @category or one of " + FLAGS);
     }
   }
@@ -45,7 +50,8 @@ final class ModuleRules {
     require(!access.equals("NONE") || command.keySpecs().isEmpty(), "a command with keys needs an access but NONE");
     require(command.elements() == null || command.startsWithKey(), "a command with elements needs a key at position 1");
     for (String category : command.categories()) {
-      require(category.matches(WORD) && !category.equals("all"), "the category \"" + category + "\" is invalid");
+      require(CATEGORY.matcher("@" + category).matches() && !category.equals("all"),
+          "the category \"" + category + "\" is invalid");
     }
     for (KeySpec keys : command.keySpecs()) {
       require(keys.index() != 0 && keys.step() > 0 && KEY_FLAGS.containsAll(keys.flags()),
@@ -56,7 +62,7 @@ final class ModuleRules {
   }
 
   private static String[] words(CommandDescription entry) {
-    return entry.execution().split(" \\| ", 2)[0].split(" ");
+    return KEYS_SEPARATOR.split(entry.execution(), 2)[0].split(" ");
   }
 
   private static void require(boolean condition, String otherwise) {
