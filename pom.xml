@@ -87,7 +87,7 @@
     <protobuf.version>4.36.2</protobuf.version>
     <slf4j.version>2.0.20</slf4j.version>
     <!-- Set by a build that wants a longer or narrower test run; see docs/internals/testing.md. -->
-    <test.excludedGroups>slow,long</test.excludedGroups>
+    <test.excludedGroups>extended,slow,long</test.excludedGroups>
     <test.groups/>
     <!-- False runs the integrations on the older versions of their frameworks too. -->
     <test.skip_older>true</test.skip_older>
@@ -374,11 +374,13 @@
         <test.skip_integrations>false</test.skip_integrations>
       </properties>
     </profile>
-    <!-- -Dtest=NAME also finds the tests of integrations. -->
+    <!-- -Dtest=NAME also finds the tests of integrations, and classes with the tag "extended". -->
     <profile>
       <id>named-tests</id>
       <activation><property><name>test</name></property></activation>
-      <properties><test.skip_integrations>false</test.skip_integrations></properties>
+      <properties>
+        <test.excludedGroups>slow,long</test.excludedGroups><test.skip_integrations>false</test.skip_integrations>
+      </properties>
     </profile>
     <!-- .ci/all tests one module at a time, which it marks with this file. Those that it needs are only built. -->
     <profile>
@@ -392,7 +394,7 @@
         <test.skip_integrations>true</test.skip_integrations>
       </properties>
     </profile>
-    <!-- Adds the tests with the tag "slow", and those of integrations and packages; .ci/run asks for it. -->
+    <!-- Adds the tags "extended" and "slow", and the tests of integrations and packages; .ci/run asks for it. -->
     <profile>
       <id>slow</id>
       <properties>

@@ -23,5 +23,6 @@ find ./*/target/*-reports ./*/*/target/*-reports -name 'TEST-*.xml' -newer "$1" 
     for (name in passed) printf "%7d  %s\n", passed[name], name | "sort -rn"
     close("sort -rn")
     if (skipped) printf "Skipped: %d, which need a program that is not installed, or do not apply.\n", skipped
-    print "Not run: slow tests, integrations, packages, frameworks and linters (.ci/run); long tests (.ci/all)."
+    print "Not run: most tests of single features (TLS, eviction, replicas, standbys, repair), slow tests, integrations,"
+    print "packages, frameworks and linters (.ci/run); long tests (.ci/all)."
   }'

@@ -16,6 +16,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a long list of regions means the same as to the HOCON library. Method: both read the same texts. */
+@Tag("extended")
 final class LongRegionListTest {
   private static final String PADDING = "# " + "-".repeat(32 << 10) + "\n";
   private static final String STORES = "stores = [{store_id = 1, listen_addr = \"h:1\"}]\n";

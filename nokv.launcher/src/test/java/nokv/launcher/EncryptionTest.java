@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Encryption at rest, as an operator uses it. */
+@Tag("extended")
 final class EncryptionTest {
   private static final String KEY = "5a".repeat(32);
   private static final String OTHER = "a5".repeat(32);
@@ -186,7 +187,6 @@ final class EncryptionTest {
   }
 
   /** Method: destroy both key records of each kind of file, with zeros and with garbage. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"CURRENT", "MANIFEST-", "SYNCED-LOG", "SYNCED-MANIFEST", "RESERVE", "wal/", "sst/", "vlog/"})
   void repairFinishesAfterAnyFileHasLostItsKey(String kind) throws IOException {

@@ -24,10 +24,12 @@ import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
 import nokv.testkit.FreePorts;
 import nokv.testkit.LongRun;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** An application opens the same file as the server. */
+@Tag("extended")
 final class FromConfigTest {
   @TempDir
   Path directory;

@@ -37,6 +37,7 @@ import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,6 +47,7 @@ import org.junit.jupiter.api.io.TempDir;
  * of one store in this process. MembersIT has three processes.
  */
 @Timeout(180)
+@Tag("extended")
 final class FrontendsInStoresTest {
   private static final String IN_STORES = "resp.in_stores = true\n";
 

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Goal: no reader mixes two histories, and none is refused after a mere restart. Method: read key 1, keep the state,
  * read key 2, go back to that state, write key 3, and continue in each way of the table in docs/guide/changes.md.
  */
+@Tag("extended")
 final class GoneBackTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
 
@@ -242,7 +243,6 @@ final class GoneBackTest {
         .withStoreId(1L).withDirectory(path(name)));
   }
 
-  @Tag("slow")
   @Test
   void aClusterOnCopiesRefusesTheVersionsThatItHasNotIssued() throws IOException {
     String file = cluster();

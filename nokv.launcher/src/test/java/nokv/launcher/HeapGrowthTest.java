@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import nokv.testkit.ManualClock;
 import nokv.testkit.Program;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnJre;
 
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.condition.EnabledOnJre;
  * each step. {@code MemoryIT} measures the effect on a server.
  */
 @EnabledOnJre(versions = 25)
+@Tag("extended")
 final class HeapGrowthTest {
   @Test
   void theRatioAppliesOnlyWhileObjectsThatSurvivedAMarkingFillTheHeap() throws Exception {

@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: the AOT cache is made next to the program, wherever that is, and nothing else is left. Method: run the script
  * with a stand-in for the program that splits {@code NOKV_OPTS} as the start script does.
  */
+@Tag("extended")
 final class MakeAotCacheTest {
   private static final String STAND_IN = """
       #!/bin/sh
@@ -87,7 +88,6 @@ final class MakeAotCacheTest {
   }
 
   /** The stand-in hangs in one step of the training. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"TieredStopAtLevel", "AOTMode=record", "AOTMode=create"})
   void theTrainingDoesNotOutliveAKilledServer(String step) throws Exception {

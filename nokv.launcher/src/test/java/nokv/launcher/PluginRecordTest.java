@@ -44,6 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: no selection of plugins destroys data, and every harmless change of the selection works. Method: write with
  * one selection, run commands with another, and compare all files. Without its record, a directory is one of 0.3.0.
  */
+@Tag("extended")
 final class PluginRecordTest {
   private static final String LARGE = "v".repeat(5000);
   private static final byte[] KEY = {'k'};
@@ -304,7 +305,6 @@ final class PluginRecordTest {
     }
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aPowerLossAtAnyOperationLeavesTheOldRecordOrTheNew(boolean recorded) {

@@ -16,6 +16,7 @@ import nokv.admin.client.CheckpointReader;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.testkit.Await;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Goal: a backup or check that is killed keeps no disk space and stops no later one. Method: take checkpoints as such a
  * process does, and do not delete them.
  */
+@Tag("extended")
 final class ReaderCheckpointsTest {
   private static final byte[] KEY = "k".getBytes();
 

@@ -16,10 +16,12 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: a refused command leaves nothing behind. Method: give each command that creates files a wrong argument. */
+@Tag("extended")
 final class RefusedCommandTest {
   @TempDir
   Path folder;

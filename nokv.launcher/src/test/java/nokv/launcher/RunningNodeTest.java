@@ -12,10 +12,12 @@ import java.util.Map;
 import nokv.api.ColumnFamily;
 import nokv.launcher.cli.TableFormatter;
 import nokv.spi.history.UnfinishedImports;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Commands that change nothing work while the node runs. */
+@Tag("extended")
 final class RunningNodeTest {
   @Test
   void filesAreReadFromACheckpointThatIsDeletedAfterwards(@TempDir Path directory) throws IOException {

@@ -36,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Goal: {@code docs/guide/security.md} is true and complete. Method: set passwords in each way of its table, in a node,
  * its standby and a cluster, and ask for each route that a process has. AccessControlTest covers other machines.
  */
+@Tag("extended")
 final class SecurityPageTest {
   private static final String PASSWORD = "пароль";
   private static final String ROOT = "root on >" + PASSWORD + " ~* +@all";
@@ -174,7 +175,6 @@ final class SecurityPageTest {
       assertEquals(closed, refuses(process, "GET", "/data", wrong), where);
   }
 
-  @Tag("slow")
   @Test
   void eachWayOfSettingPasswordsClosesWhatThePageSays() throws IOException {
     List<List<String>> rows = table("what is set");

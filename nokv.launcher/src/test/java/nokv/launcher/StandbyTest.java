@@ -48,6 +48,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: an operator's mistakes lose no data, and each one has a message that says what to do. */
+@Tag("extended")
 final class StandbyTest {
   private static final byte[] KEY = "key".getBytes(UTF_8);
 
@@ -111,7 +112,6 @@ final class StandbyTest {
 
   /** Method: its connection stays open without an answer, as after a NAT has forgotten it. Takes 10 s. */
   @Test
-  @Tag("slow")
   void aStandbyReplacesASilentConnection() throws Exception {
     try (var source = new RunningNode(node("source"));
         var link = new FaultyProxy(Integer.parseInt(source.address().replaceFirst(".*:", "")));
@@ -287,7 +287,6 @@ final class StandbyTest {
     return new HoconTopologyReader().read(file, Map.of(), PluginRegistry.installed());
   }
 
-  @Tag("slow")
   @Test
   void aClusterFollowsAnotherThroughAnyOfItsGatewaysUntilItIsPromoted() throws Exception {
     Path from = clusterFile("source");

@@ -58,6 +58,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: a directory that an operation has filled halfway does not open, and the advice of the message completes it.
  * Method: cut the power at the file operations of each one; then the directory is as before, complete, or refused.
  */
+@Tag("extended")
 final class UnfinishedMarkTest {
   private static final String TARGET = "new/db";
 

@@ -21,6 +21,7 @@ import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Security;
 import nokv.standby.StandbyOptions;
 import nokv.testkit.AwkwardText;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
 /** What the command line answers to files and arguments as people write them. */
+@Tag("extended")
 final class UserInputTest {
   private static final String CLUSTER = "stores = [{ store_id = 1, listen_addr = \"127.0.0.1:20170\" }], "
       + "regions = [{ id = 1, peers = [{ store_id = 1, peer_id = 1 }] }]\n";

@@ -14,10 +14,12 @@ import nokv.api.ReadOnlyException;
 import nokv.api.UnavailableException;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Applications can be the source and the standby, without a launcher. */
+@Tag("extended")
 final class StandbyApplicationTest {
   private static final byte[] KEY = {1};
 

@@ -57,6 +57,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * commits over several column families, lost answers, and power cuts of both sides at any file operation, with pages
  * and commits so small that a round takes many. After each step the standby is compared with a model.
  */
+@Tag("extended")
 final class StandbyModelTest {
   private static final List<ColumnFamily> FAMILIES = List.of(ColumnFamily.DEFAULT, ColumnFamily.REDIS,
       ColumnFamily.REDIS_SYSTEM, ColumnFamily.of(16, "first"), ColumnFamily.of(255, "last"));

@@ -15,6 +15,7 @@ import nokv.api.NoKV;
 import nokv.api.WriteBatch;
 import nokv.spi.MemoryBudget;
 import nokv.testkit.Await;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Timeout;
  * Method: opens stores until the budget is spent, loads one beside idle ones, and closes them.
  */
 @Timeout(60)
+@Tag("extended")
 class SharedMemoryTest {
   private static final long BUDGET = 32 << 20;
   private static final int VALUE_BYTES = 1000;

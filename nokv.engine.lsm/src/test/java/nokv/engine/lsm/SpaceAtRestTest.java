@@ -20,6 +20,7 @@ import nokv.spi.Vfs;
 import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Goal: however its values end, a store at rest has about the size of a fresh one with the same data, and then stops
  * working. Method: a single-threaded engine beside a model; time passes without writes, or with a trickle of them.
  */
+@Tag("extended")
 class SpaceAtRestTest {
   private static final int KEYS = 2000;
   private static final int INLINE = 1000;

@@ -29,12 +29,14 @@ import nokv.launcher.RunningNode;
 import nokv.spi.NodeConfig;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Changes and feeds through the admin endpoint: the routes themselves, and the store that uses them. */
 @Timeout(100)
+@Tag("extended")
 final class ChangeRoutesTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
 

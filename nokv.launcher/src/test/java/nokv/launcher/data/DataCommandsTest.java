@@ -9,13 +9,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.stream.Stream;
-import nokv.launcher.RunningNode;
 import nokv.api.ColumnFamily;
 import nokv.launcher.InProcessLauncher;
+import nokv.launcher.RunningNode;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The commands do the same on a directory and on a running node. */
+@Tag("extended")
 final class DataCommandsTest {
   @TempDir
   Path directory;

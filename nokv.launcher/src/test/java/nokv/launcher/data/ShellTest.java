@@ -22,10 +22,12 @@ import nokv.spi.text.TextInput;
 import nokv.testkit.AwkwardText;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A shell gives the same answers on an open store and on a running node. */
+@Tag("extended")
 final class ShellTest {
   private static final StoreSource SOURCE = new StoreSource(StoreSource.Kind.DIRECTORY, "/data");
 

@@ -23,12 +23,14 @@ import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
 import nokv.launcher.cli.StoreSource;
 import nokv.spi.NodeConfig;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The commands {@code watch} and {@code feed}, on a running node and on a directory. */
 @Timeout(100)
+@Tag("extended")
 final class WatchCommandTest {
   @TempDir
   Path directory;

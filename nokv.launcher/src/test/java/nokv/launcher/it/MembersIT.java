@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: three equal processes without a config file are a Redis that survives one of them. Method: real processes. */
 @Timeout(300)
+@Tag("extended")
 final class MembersIT {
   private final List<String> members = new ArrayList<>();
   private final Map<Integer, ServerProcess> stores = new ConcurrentHashMap<>();
@@ -115,7 +116,6 @@ final class MembersIT {
     assertEquals(0, stores.remove(third).terminate());
   }
 
-  @Tag("slow")
   @Test
   void eachStoreReadsTheLastWriteOfAnotherFromItsOwnReplica() throws IOException {
     start(1, 2, 3);
@@ -133,7 +133,6 @@ final class MembersIT {
         && follower.get("/metrics").lines().anyMatch(line -> line.matches("nokv_region_reads\\S* [1-9]\\d\\d+.*")));
   }
 
-  @Tag("slow")
   @Test
   void aRestoredClusterServesItsDataAlsoAtAFourthStore() throws IOException {
     String backup = directory.resolve("backup").toString();
@@ -152,7 +151,6 @@ final class MembersIT {
     InProcessLauncher.run("backup", "--to", backup + "-2", "--members", String.join(",", members));
   }
 
-  @Tag("slow")
   @Test
   void aStoreThatWaitsForTheOthersStopsInOrder() throws Exception {
     Path log = directory.resolve("log");
@@ -168,7 +166,6 @@ final class MembersIT {
     }
   }
 
-  @Tag("slow")
   @Test
   void clusterRunsOnlyTheStores() throws IOException {
     try (var cluster = ServerProcess.launch(ServerProcess.DISTRIBUTION, Map.of(), arguments("cluster", "all"))) {

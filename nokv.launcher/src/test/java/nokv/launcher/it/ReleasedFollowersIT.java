@@ -47,6 +47,7 @@ import redis.clients.jedis.resps.StreamEntry;
  * series of backups. The source was killed after a write that none of them has seen.
  */
 @SuppressWarnings("deprecation") // TypedMap is released
+@Tag("extended")
 final class ReleasedFollowersIT {
   static final List<String> RELEASES = List.of("c290f6b", "31ad00e", "17d8e2e", "bf414e6");
   /** The archives are older than the default, after which feeds end. */
@@ -110,7 +111,6 @@ final class ReleasedFollowersIT {
     }
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @FieldSource("RELEASES")
   void aSeriesOfBackupsIsRestoredAndContinued(String release) throws Exception {

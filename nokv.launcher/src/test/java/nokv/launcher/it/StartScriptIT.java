@@ -21,6 +21,7 @@ import redis.clients.jedis.Jedis;
  * Tests the distribution on the module path as a user sees it: normal operation, and the message for every mistake. Only
  * one command of each kind runs as a program of its own; the others, which differ in their effect, run in this process.
  */
+@Tag("extended")
 final class StartScriptIT {
   @TempDir
   Path directory;
@@ -85,7 +86,6 @@ final class StartScriptIT {
   }
 
   /** Nothing changes after the reader has ended, so that the command cannot notice it by writing. */
-  @Tag("slow")
   @Test
   void aWatchEndsWithTheReaderOfItsOutput() throws Exception {
     try (var server = ServerProcess.start(data())) {
@@ -101,7 +101,6 @@ final class StartScriptIT {
     }
   }
 
-  @Tag("slow")
   @Test
   void aStoppedDirectoryCanBeInspected() throws Exception {
     try (var server = ServerProcess.start(data()); Jedis client = RedisClients.connect(server)) {

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Goal: once background work rests, a store holds about the records and bytes of a fresh store with the same data, and
  * every request was answered in time. Method: a random {@link History}, then a {@link SpaceCheck}.
  */
+@Tag("extended")
 final class SpaceTest {
   @TempDir
   Path directory;
@@ -55,7 +56,6 @@ final class SpaceTest {
     check(Form.NODE, 1, "", history -> history.take(Step.EVICTION));
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @EnumSource
   void everyEndOfAValueReturnsItsSpace(Ending ending) throws IOException {
@@ -63,13 +63,11 @@ final class SpaceTest {
         history -> history.endHugeValue(ending));
   }
 
-  @Tag("slow")
   @Test
   void aFormerReplicaAndItsStandbyKeepNoGarbage() throws IOException {
     checkWithFollowers(Form.NODE, 4, 1);
   }
 
-  @Tag("slow")
   @Test
   @Timeout(900)
   void aClusterKeepsNoGarbage() throws IOException {

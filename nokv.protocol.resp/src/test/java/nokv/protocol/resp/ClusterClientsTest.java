@@ -19,12 +19,13 @@ import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.HostAndPort;
-
 import redis.clients.jedis.RedisSentinelClient;
 
 /** Clients of Redis Cluster and Redis Sentinel work with two gateways on one store as with one server. */
+@Tag("extended")
 final class ClusterClientsTest {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 

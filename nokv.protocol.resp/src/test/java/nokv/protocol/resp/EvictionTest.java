@@ -12,6 +12,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -20,6 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: the data stay at {@code maxmemory}, by deleting the keys that the policy names and no others. Method: write
  * several times the limit, and count what is left.
  */
+@Tag("extended")
 final class EvictionTest {
   private static final int LIMIT = 1_000_000;
   private static final String VALUE = "v".repeat(1000);

@@ -9,6 +9,7 @@ import java.util.List;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -18,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * release locks on it. Method: give keys a short lifetime, end it in every other way, let the time pass, and read
  * events until that of a key which expires after all of them.
  */
+@Tag("extended")
 final class ExpiredEventsTest {
   private static final String CHANNEL = "__keyevent@*__:expired";
   private final ManualTime time = new ManualTime();

@@ -24,6 +24,7 @@ import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 
@@ -32,6 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
  * field. Method: apply random commands from printed seeds to a few hashes and to maps, with a clock that only the test
  * moves, and compare the complete state after each.
  */
+@Tag("extended")
 final class FieldExpiryModelTest {
   private static final List<String> KEYS = List.of("a", "b", "c");
   private static final int COMMANDS = LongRun.choose(150, 300);

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
  * Goal: what cannot fit is refused, and what fits works. {@code SmallHeapIT} has the limits that are too large to reach
  * in the heap of the tests.
  */
+@Tag("extended")
 final class HeapLimitsTest {
   /** The memory for clients in {@link TestServer#withLittleMemory}. */
   private static final long LITTLE = Runtime.getRuntime().maxMemory() / 16;
@@ -54,7 +55,6 @@ final class HeapLimitsTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void subscriptionsAndPrefixesShareALimitAndReturnTheirMemory() throws IOException {
     String name = "x".repeat((int) (LITTLE / 7)); // each counts three times, and three quarters may be kept

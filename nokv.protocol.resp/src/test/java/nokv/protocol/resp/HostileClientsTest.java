@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * Goal: a misbehaving client neither affects other clients nor exhausts the server's memory. Method: raw sockets that
  * violate the protocol in many ways, next to a normal client.
  */
+@Tag("extended")
 final class HostileClientsTest {
   private static void isServed(RawClient client, int i) throws IOException {
     assertEquals("+OK\r\n", client.call("SET k " + i));
@@ -319,7 +320,6 @@ final class HostileClientsTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void clientsWithUnreadLargeRepliesAreClosedWhenMemoryRunsOut() throws Exception {
     var deaf = new ArrayList<RawClient>();

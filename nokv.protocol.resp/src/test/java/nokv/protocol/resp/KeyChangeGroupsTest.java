@@ -29,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Consumer groups of the changes of keys. */
+@Tag("extended")
 final class KeyChangeGroupsTest {
   private static final String STREAM = "__keychanges@0__:k*";
   private static final String NOTHING = "*-1\r\n";
@@ -208,7 +209,6 @@ final class KeyChangeGroupsTest {
    * Goal: a group gets every change, also those made while it or the server was away. Method: writes of random keys and
    * of much else, so that old versions would be dropped; consumers that acknowledge only some entries; restarts.
    */
-  @Tag("slow")
   @Test
   void aGroupMissesNothingAcrossRestarts(@TempDir Path folder) throws IOException {
     long seed = 3;

@@ -34,6 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** XREAD on the changes of keys, on a store of one frontend and on a shared store. */
+@Tag("extended")
 final class KeyChangesTest {
   /** An entry of a stream. */
   record Entry(String id, Map<String, String> fields) {
@@ -303,7 +304,6 @@ final class KeyChangesTest {
   }
 
   /** Each load is cut somewhere, and a small change would still fit behind a large one that does not. */
-  @Tag("slow")
   @ParameterizedTest
   @Seeds({1, 2, 3})
   void aBacklogOfSmallAndLargeChangesArrivesWithoutGaps(long seed) throws IOException {
@@ -407,7 +407,6 @@ final class KeyChangesTest {
    * Goal: a client that continues with its last ID gets each change exactly once. Method: several clients write random
    * keys, each its own. Meanwhile another reads with random options, and now and then loses its connection, or a reply.
    */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void nothingIsMissedWhileOthersWrite(boolean shared) throws Exception {

@@ -33,6 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @ParameterizedClass
 @ValueSource(booleans = {false, true})
+@Tag("extended")
 final class LargeGroupClaimTest {
   private static final int PENDING = 4200;
   private static final Pattern ID = Pattern.compile("\\d+-\\d+");
@@ -128,7 +129,6 @@ final class LargeGroupClaimTest {
     assertEquals(List.of("77-0"), ids(client.reply()));
   }
 
-  @Tag("slow")
   @Test
   void blockedReadersGetNewEntriesAndThoseThatBecomeIdle() throws IOException {
     fill("t");

@@ -25,12 +25,14 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Goal: Lettuce works unchanged; it speaks RESP3 and pipelines all requests. Method: typical operations of
  * applications, over a real socket.
  */
+@Tag("extended")
 final class LettuceTest {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 

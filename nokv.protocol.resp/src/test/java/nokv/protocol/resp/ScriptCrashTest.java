@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
  * Goal: no script ends, fills or blocks the server. Method: a script for each defect that Redis has fixed in its Lua,
  * and for each way around a guard. Most failures end the process of the test.
  */
+@Tag("extended")
 final class ScriptCrashTest {
   private static TestServer served;
 

@@ -8,9 +8,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Properties of the cjson and cmsgpack libraries. Fixed cases are in scripts.txt. */
+@Tag("extended")
 final class ScriptLibrariesTest {
   private static final long SEED = 42;
   /** As cjson writes them. */

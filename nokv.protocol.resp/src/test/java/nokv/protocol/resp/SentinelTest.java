@@ -28,6 +28,7 @@ import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
@@ -36,6 +37,7 @@ import org.junit.jupiter.api.parallel.Isolated;
  * which two pretend to run in the stores of a cluster whose leaders are together.
  */
 @Isolated("a switch stops waiting for a gateway that gets no processor")
+@Tag("extended")
 final class SentinelTest {
   private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
   private final List<TestServer> servers = new ArrayList<>();

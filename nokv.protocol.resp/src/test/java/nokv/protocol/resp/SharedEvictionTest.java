@@ -20,6 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Three gateways of a cluster keep one {@code maxmemory} for all data, like a single server. */
+@Tag("extended")
 final class SharedEvictionTest {
   private static final int LIMIT = 1_000_000;
   private static final String VALUE = "v".repeat(1000);
@@ -75,7 +76,6 @@ final class SharedEvictionTest {
   }
 
   /** The gateway that evicts knows the accesses of only one client; the others read keys of their own. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"allkeys-lru", "allkeys-lfu"})
   void keysInUseAtAnyGatewayStayAndOthersGo(String policy) throws IOException {
@@ -103,7 +103,6 @@ final class SharedEvictionTest {
       Await.until("all gateways count the evicted keys", () -> client.info("evicted_keys") == evicted);
   }
 
-  @Tag("slow")
   @Test
   void withoutAPolicyEveryGatewayRefusesDataUntilOneDeletesSome() throws IOException {
     limit("noeviction");

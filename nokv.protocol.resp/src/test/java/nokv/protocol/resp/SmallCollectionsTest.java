@@ -11,11 +11,13 @@ import nokv.api.KvStore;
 import nokv.spi.txn.Stages;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: a small collection costs the disk as little as a string. Method: count what a node does with its files. */
+@Tag("extended")
 final class SmallCollectionsTest {
   private static final int KEYS = 2000;
 

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Certificates and keys as OpenSSL writes them are read, checked and renewed. The certificates are self-signed. */
+@Tag("extended")
 final class TlsFilesTest {
   private static final Path SAMPLES = Path.of("src/test/resources/nokv/protocol/resp/tls");
 
@@ -173,7 +174,6 @@ final class TlsFilesTest {
     assertEquals(1, files.renewals());
   }
 
-  @Tag("slow")
   @Test
   void aRunningServerTakesAnotherCertificateAndAuthority() throws Exception {
     String servers = sample("rsa.pem") + sample("ec.pem");

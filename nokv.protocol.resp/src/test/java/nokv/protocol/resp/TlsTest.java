@@ -21,6 +21,7 @@ import nokv.testkit.Certificates;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -31,6 +32,7 @@ import redis.clients.jedis.SslOptions;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** With a certificate, the server accepts only encrypted connections. */
+@Tag("extended")
 final class TlsTest {
   private static final char[] PASSWORD = Certificates.PASSWORD.toCharArray();
   @TempDir

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
  * processes against a server. The test of a missing tool is skipped, unless the environment variable
  * {@code NOKV_CLIENTS} is {@code required}.
  */
+@Tag("extended")
 final class ToolsTest {
   private static void installed(boolean is, String what) {
     if (!is && "required".equals(System.getenv("NOKV_CLIENTS"))) fail(what + " is not installed");
@@ -89,7 +90,6 @@ final class ToolsTest {
   }
 
   /** Runs every test of redis-benchmark, with and without pipelining. */
-  @Tag("slow")
   @Test
   void redisBenchmarkRunsEveryOneOfItsTests() throws Exception {
     String requests = LongRun.choose("400", "2000");

@@ -12,11 +12,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Client-side caching: clients with cached keys are notified of changes. */
+@Tag("extended")
 final class TrackingTest {
   private static final String OK = "+OK\r\n";
 

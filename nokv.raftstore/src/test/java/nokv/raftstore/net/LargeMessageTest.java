@@ -28,6 +28,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * over a link of 2 MB/s, on which 6 MB take longer than a silent connection survives.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class LargeMessageTest extends LinkedStores<EchoEndpoint> {
   private static final Duration LONG = Duration.ofSeconds(60);
   private static final int LARGE = 6 << 20;
@@ -50,7 +51,6 @@ class LargeMessageTest extends LinkedStores<EchoEndpoint> {
   }
 
   /** The answer is as large as the request. */
-  @Tag("slow")
   @Test
   void smallRequestsOvertakeLargeOnesAndLargeAnswers() throws Exception {
     var large = client.callAlone(1, EchoEndpoint.get("x".repeat(LARGE)), LONG).toCompletableFuture();
@@ -73,7 +73,6 @@ class LargeMessageTest extends LinkedStores<EchoEndpoint> {
   }
 
   /** The leader repeats the append with every heartbeat, as long as the follower has not acknowledged it. */
-  @Tag("slow")
   @Test
   void heartbeatsOvertakeALargeAppendThatIsSentOnceAndInOrder() throws Exception {
     peer.send(1, append(7, 100, LARGE));
@@ -136,7 +135,6 @@ class LargeMessageTest extends LinkedStores<EchoEndpoint> {
 
   /** Method: small messages still arrive, and a waiting request keeps the connection from being idle. Takes 30 s. */
   @Test
-  @Tag("slow")
   void aConnectionForLargeMessagesThatFallsSilentIsReplaced() throws Exception {
     wire.silenceNewest();
     assertInstanceOf(OutcomeUnknownException.class,

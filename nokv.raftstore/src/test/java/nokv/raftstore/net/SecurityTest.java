@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Goal: only clients with a valid certificate or token are served. All others get an error that names the wrong
  * setting, in one line.
  */
+@Tag("extended")
 class SecurityTest {
   @TempDir
   static Path directory;
@@ -140,7 +141,6 @@ class SecurityTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void aRunningStoreTakesACertificateOfAnotherAuthority(@TempDir Path live) throws Exception {
     var files = new Security(Files.copy(ours.cert("node"), live.resolve("cert")),

@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * versions of commits.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class BackupSimulationTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final LsmEngineProvider LSM = new LsmEngineProvider();

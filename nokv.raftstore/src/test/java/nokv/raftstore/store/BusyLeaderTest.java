@@ -11,6 +11,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.WriteBatch;
 import nokv.raftstore.raft.Message;
 import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * of a simulated cluster writes without a pause, and either follower or the leader fails.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class BusyLeaderTest {
   private static final byte[] KEY = {'k'};
   private static final int WRITES = 100;

@@ -11,6 +11,7 @@ import java.util.Map;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.store.region.RegionState;
 import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * simulated cluster whose processes get no processor for random times and whose log writes take long.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class BusyMachineTest {
   private static SimulatedCluster cluster(long seed) {
     return new SimulatedCluster(seed, 3, Map.of(), "h");

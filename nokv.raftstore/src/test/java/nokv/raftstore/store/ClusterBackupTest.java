@@ -37,6 +37,7 @@ import nokv.spi.Options;
 import nokv.spi.StorageEngine;
 import nokv.vfs.MemVfs;
 import nokv.vlog.VlogProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -46,6 +47,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * write every key of two regions in each transaction while it is backed up; the backup is restored into an engine.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class ClusterBackupTest {
   private static final int KEYS = 8;
   private static final ColumnFamily OWN = ColumnFamily.of(200, "own");

@@ -20,6 +20,7 @@ import nokv.spi.Environment;
 import nokv.spi.health.ClusterHealth;
 import nokv.spi.health.StoreHealth;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * simulated cluster of three regions, watched from each store and from a gateway.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class ClusterHealthTest {
   private static final long GATEWAY = 70;
 

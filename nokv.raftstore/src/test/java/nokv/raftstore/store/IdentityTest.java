@@ -21,6 +21,7 @@ import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
 import nokv.spi.Topology;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * lose acknowledged data and must not need an operator.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class IdentityTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1),

@@ -18,6 +18,7 @@ import nokv.raftstore.admin.StorePrimary;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * simulated cluster whose file names a different leader for each region.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class LeadersTogetherTest {
   private static final Map<String, String> TOGETHER = Map.of("leaders", "together");
   private static final String[] BOUNDS = {"c", "f", "i", "r", "u"};

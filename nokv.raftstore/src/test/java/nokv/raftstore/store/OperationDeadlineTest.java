@@ -28,6 +28,7 @@ import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.spi.txn.RequestDeadline;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -40,6 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * and its waits for others. Method: start one call of each kind, while a fault keeps some or all of them from working.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class OperationDeadlineTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final Duration DEADLINE = Duration.ofSeconds(10);

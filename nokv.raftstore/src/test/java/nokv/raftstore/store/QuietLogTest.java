@@ -9,9 +9,11 @@ import java.util.Map;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Request;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: a quiet store keeps little log. Method: a region without writes pins all that its neighbour logs. */
+@Tag("extended")
 class QuietLogTest {
   /** Two segments, as by default. */
   private static final long KEEP = 128 << 10;

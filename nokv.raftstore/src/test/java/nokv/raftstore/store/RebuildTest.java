@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: a new replica gets its data once, and gets them whatever happens meanwhile. Method: a fourth store joins a
  * simulated region; the network counts the entries, and lets faults happen between two chunks.
  */
+@Tag("extended")
 class RebuildTest {
   private static final int ENTRIES = 100;
   private static final int VALUE_BYTES = 25_000;
@@ -233,7 +234,6 @@ class RebuildTest {
     awaitCopy();
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void theReceiverSurvivesAPowerLossAtEveryFileOperation(boolean stagesVersions) {

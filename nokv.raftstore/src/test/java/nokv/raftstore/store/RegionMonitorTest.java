@@ -9,9 +9,11 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import nokv.spi.EventLog;
 import nokv.spi.LabelledMetrics;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: an operator learns of every change of a leader and of every lost majority, once. */
+@Tag("extended")
 class RegionMonitorTest {
   private final ScriptedCluster cluster = new ScriptedCluster(3, 3, "h");
 

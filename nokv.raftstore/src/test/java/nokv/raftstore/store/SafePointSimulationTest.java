@@ -28,6 +28,7 @@ import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.Stages;
 import nokv.testkit.Simulation;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * a complete cluster with its clients, in one thread from one seed.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class SafePointSimulationTest {
   private static final long CLIENT = 99;
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;

@@ -52,6 +52,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * stores with many regions, in which every fault meets sleeping peers.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class SleepingRegionsTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final Duration SOON = Duration.ofSeconds(3);
@@ -257,7 +258,6 @@ final class SleepingRegionsTest {
     assertTrue(mostAwake <= 4 * ElectionQueue.MAX_TURNS, mostAwake + " peers of a store were awake at once");
   }
 
-  @Tag("slow")
   @Test
   void theLossAndTheReturnOfAStoreWakeItsRegionsInTurns() {
     loseStoreAndGetItBack(MANY);
@@ -277,7 +277,6 @@ final class SleepingRegionsTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void idleRegionsDoNotHoldTheLogAboveItsLimitBesideABusyOne() {
     start(FEW, null, SMALL_LOG);
@@ -309,7 +308,6 @@ final class SleepingRegionsTest {
   }
 
   /** Method: a slow log makes each snapshot last, and the network counts the heartbeats meanwhile. */
-  @Tag("slow")
   @Test
   void afterALongOutageLeadersSleepUntilTheirSnapshotsAreSentAndDoNotHandOverToThatStore() {
     start(200, null, SMALL_LOG);
@@ -350,7 +348,6 @@ final class SleepingRegionsTest {
     assertTrue(moved < regions / 20, moved + " leaders have moved");
   }
 
-  @Tag("slow")
   @Test
   void theRegionsOfALargeStoreWaitWhileItStartsButNoRequestDoes() {
     start(MANY, null);

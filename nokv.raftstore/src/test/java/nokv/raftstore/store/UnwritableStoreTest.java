@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * whose disks fill up or hang, one after the other.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class UnwritableStoreTest {
   private static final Duration SOON = Duration.ofSeconds(5);
   private static final int SECONDS = 4;
@@ -225,7 +226,6 @@ class UnwritableStoreTest {
     cluster.healAndAwaitEqualReplicas();
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {0, 200})
   void aDiskThatFillsUpUnderASnapshotDelaysItOnly(int afterMillis) {

@@ -29,6 +29,7 @@ import nokv.testkit.Certificates;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -38,6 +39,7 @@ import software.amazon.awssdk.utils.internal.SystemSettingUtilsTestBackdoor;
 
 /** Goal: a bucket is reached over TLS, and through the proxy that the variables name. All servers are on 127.0.0.1. */
 @Isolated
+@Tag("extended")
 final class HttpsTest {
   private static Certificates certificates;
 

@@ -34,11 +34,13 @@ import nokv.testkit.FaultyProxy;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: the storage keeps its contract over a server that throttles and fails. {@code BucketIT} has a real server. */
+@Tag("extended")
 final class S3StorageTest {
   private final Environment.Owned threads = Environment.system(1, 1 << 20, new MetricRegistry());
   private final FakeS3 server = new FakeS3();

@@ -34,6 +34,7 @@ import nokv.testkit.LongRun;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
 import nokv.vlog.VlogProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -43,6 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * nothing that was never written. Method: one store, each kind of damage in turn, its content compared with its
  * history.
  */
+@Tag("extended")
 class StoreRepairTest {
   private static final int WRITES = 400;
   private static final int FLUSHED = 340;

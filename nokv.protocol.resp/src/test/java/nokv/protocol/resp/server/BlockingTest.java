@@ -13,10 +13,12 @@ import nokv.protocol.resp.TestServer;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Blocking commands, on a store of one frontend and on a shared store. */
+@Tag("extended")
 final class BlockingTest {
   private static final String GOT_X = "*2\r\n$1\r\nk\r\n$1\r\nx\r\n";
 

@@ -22,9 +22,11 @@ import nokv.protocol.resp.replication.primary.TestReplica;
 import nokv.protocol.resp.server.garbage.GarbageCollector;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: elements without a key are deleted, all others stay. At format level 1, small values have some. */
+@Tag("extended")
 final class GarbageCollectorTest {
   /** Completes a whole pass. The server's own steps share the position, so the current pass is completed first. */
   private static void completePass(TestServer served) {

@@ -47,6 +47,7 @@ import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -56,6 +57,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: the connections of a gateway share commits, and still get their own results. Method: a store that holds the
  * transactions that write a key beginning with {@code s}, until the test releases them.
  */
+@Tag("extended")
 final class GatewayBatchTest {
   private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
   private final CountDownLatch held = new CountDownLatch(1);

@@ -21,6 +21,7 @@ import nokv.spi.txn.Stages;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * {@link DelayedStore}.
  */
 @Timeout(60)
+@Tag("extended")
 final class GatewayLoopTest {
   private static final int CLIENTS = 12;
   private static final int ROUNDS = 25;

@@ -23,6 +23,7 @@ import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -32,6 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * collections exceed a transaction, and another client's commands are executed between two batches of the copy, which
  * waits for their replies. They run in scripts that declare no key, and so do not wait for the copy.
  */
+@Tag("extended")
 final class LargeCopyTest {
   private static final int SIZE = 4200;
 

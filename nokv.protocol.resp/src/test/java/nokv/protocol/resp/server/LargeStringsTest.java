@@ -19,11 +19,13 @@ import nokv.protocol.resp.commands.record.StringBody;
 import nokv.protocol.resp.server.RespFrontend;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a string with a body behaves like any other, also at a replica, and leaves nothing behind. */
+@Tag("extended")
 final class LargeStringsTest {
   private static final String TEXT = "t".repeat(200_000);
 

@@ -46,6 +46,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * place, because a gateway of an earlier release is registered. Servers begin at format level 1, where each element is
  * one record.
  */
+@Tag("extended")
 final class LargeWritesTest {
   private static final int SIZE = 2400;
   private static final String LIST = fill("'rpush', 'l', i % 50");
@@ -134,7 +135,6 @@ final class LargeWritesTest {
     meanwhile = action;
   }
 
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void repliesDataAndReplicasAreThoseOfOneCommit(boolean shared) {

@@ -14,6 +14,7 @@ import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Goal: a write skips the blocked clients that it cannot serve, and no others. */
 @ParameterizedClass
 @ValueSource(booleans = {false, true})
+@Tag("extended")
 final class ManyBlockedClientsTest {
   private static final int WORKERS = 100;
 

@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * a store in which the test decides which reads miss the memory, and when their data come.
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("extended")
 final class StepAsideTest {
   private static final String ITEM = "x".repeat(70);
 
@@ -295,7 +296,6 @@ final class StepAsideTest {
   }
 
   /** At 100 %, no fetch ever helps, as with a cache that is too small for one block. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {5, 40, 100})
   void commandsTakeEffectOnceAndInOrderHoweverOftenTheyMiss(int percent) throws Exception {

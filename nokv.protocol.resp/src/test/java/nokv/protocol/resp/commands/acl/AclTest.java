@@ -24,10 +24,12 @@ import nokv.spi.UnfinishedMark;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Users have the rights that their rules grant, for commands from any source, after a restart and at every gateway. */
+@Tag("extended")
 final class AclTest {
   private static final String OK = "+OK\r\n";
   private static final String NO_KEY = "-NOPERM this user has no permissions to access one of the keys used as "

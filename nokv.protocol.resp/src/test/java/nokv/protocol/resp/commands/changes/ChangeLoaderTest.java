@@ -38,6 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: a backlog of any length arrives whole and in order, with few scans. Method: random transactions, and a loader
  * with very little memory.
  */
+@Tag("extended")
 final class ChangeLoaderTest {
   private static final byte[] STREAM = "__keychanges@3__:k*".getBytes(US_ASCII);
   private static final int LOAD_BYTES = 4_000;
@@ -121,7 +122,6 @@ final class ChangeLoaderTest {
   }
 
   /** The index has room for nothing, for less than the large transactions, for a part, and for everything. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {1, 500, 5_000, 1 << 20})
   void aBacklogArrivesWholeAndInOrder(int indexBytes) {

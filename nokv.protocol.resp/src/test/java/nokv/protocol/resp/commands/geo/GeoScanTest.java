@@ -11,8 +11,10 @@ import java.util.stream.Stream;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.geo.GeoHash.Place;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("extended")
 final class GeoScanTest {
   private record Member(String name, double score, double meters) {}
 

@@ -6,9 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.io.IOException;
 import java.util.Random;
 import nokv.protocol.resp.TestServer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("extended")
 final class DenseHyperLogLogTest {
   /** Method: begins with pieces of zeros, and adds enough elements to reach the registers that span two pieces. */
   @ParameterizedTest

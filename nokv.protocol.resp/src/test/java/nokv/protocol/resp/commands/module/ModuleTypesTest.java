@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: the server handles the values of a module like its own, with and without the module. */
+@Tag("extended")
 final class ModuleTypesTest extends ModuleServers {
   private static String entries(int count) {
     var entries = new StringBuilder();
@@ -235,7 +236,6 @@ final class ModuleTypesTest extends ModuleServers {
   }
 
   /** The values exceed one part of a file and one command of the stream. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aReplicaOfANodeOrAClusterGetsLargeValuesByFileAndByStream(boolean cluster) throws IOException {

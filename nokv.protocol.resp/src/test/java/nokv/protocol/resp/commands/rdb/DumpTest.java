@@ -15,11 +15,13 @@ import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("extended")
 final class DumpTest {
   private static final String[] VALUES = {"SET key some-text", "RPUSH key a 12 -3 70000 long-long-long-item",
       "SADD key 1 2 x", "ZADD key 1.5 a -3 b inf c", "HSET key f v g 17",

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: what DUMP gives, RESTORE takes. Method: make transactions so small that ordinary values exceed them. */
+@Tag("extended")
 final class LargeRestoreTest {
   private static final int ELEMENTS = 600;
   private static final String PADDING = "x".repeat(4_000);
@@ -44,7 +45,6 @@ final class LargeRestoreTest {
     return client.reply();
   }
 
-  @Tag("slow")
   @Test
   void aNodeRestoresValuesOfEveryTypeThatExceedATransaction() throws IOException {
     try (var node = TestServer.on(smallStore());

@@ -32,6 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Replicas of one gateway, while others write to the store, too. */
+@Tag("extended")
 final class ClusterReplicationTest {
   private static final int ROUNDS = 25;
 
@@ -270,7 +271,6 @@ final class ClusterReplicationTest {
   }
 
   /** The store deletes the keys one by one: short ones with a single write, long ones with several. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(ints = {1, 400})
   void afterFlushdbTheReplicaDeletesOneDatabaseAtOnceAndKeepsTheOthers(int nameBytes) throws IOException {

@@ -20,10 +20,12 @@ import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("extended")
 final class ReplicationTest {
   /**
    * Lower-case letters in braces stand for one of a few keys; {@code {V}} for a value, {@code {N}} for a small number,

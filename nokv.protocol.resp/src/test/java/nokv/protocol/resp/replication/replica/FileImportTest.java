@@ -31,6 +31,7 @@ import nokv.protocol.resp.replication.replica.KeySelection.Existing;
 import nokv.protocol.resp.wire.Glob;
 import nokv.spi.Command;
 import nokv.spi.Options;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,6 +39,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("extended")
 final class FileImportTest {
   private static final String STRING = "\0\u0001%s\u00011";
   private static final byte[] REPLICA_STATE = {7};

@@ -22,9 +22,11 @@ import nokv.protocol.resp.server.InterceptedStore;
 import nokv.spi.Options;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The gateways of a cluster follow a Redis as one server: one of them applies the stream. */
+@Tag("extended")
 final class GatewayFollowerTest {
   private static final byte[] SNAPSHOT = "REDIS0010\u0000\u0003new\u00011\u00ff\0\0\0\0\0\0\0\0"
       .getBytes(StandardCharsets.ISO_8859_1);

@@ -32,6 +32,7 @@ import nokv.spi.Environment;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Goal: what a Redis has executed is applied, however far it exceeds a transaction, and no key is ever half changed.
  */
+@Tag("extended")
 final class LargeCommandsTest {
   private static final byte[] EMPTY_SNAPSHOT = "REDIS0010\u00ff\0\0\0\0\0\0\0\0".getBytes(StandardCharsets.ISO_8859_1);
   private static final int ELEMENTS = 600;

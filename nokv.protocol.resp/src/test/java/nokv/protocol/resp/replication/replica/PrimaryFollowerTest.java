@@ -41,6 +41,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class PrimaryFollowerTest {
   private static final long DEADLINE_NANOS = Duration.ofSeconds(30).toNanos();
 
@@ -311,7 +312,6 @@ final class PrimaryFollowerTest {
   }
 
   /** The first is Redis 2.6, which has no acknowledgements either; the others are 2.8 up to its last releases. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"REPLCONF,PSYNC", "REPLCONF capa,REPLCONF version", "REPLCONF version"})
   void aPrimaryOfAnyVersionIsFollowed(String unknown) throws Exception {
@@ -341,7 +341,6 @@ final class PrimaryFollowerTest {
   }
 
   /** The last two are known, but not with these arguments. */
-  @Tag("slow")
   @ParameterizedTest
   @ValueSource(strings = {"NEWCOMMAND x", "VADD v VALUES 1 1 e", "SELECT 16,SET k v", "RESTORE k 0 other-format",
       "SET k v NEWOPTION"})

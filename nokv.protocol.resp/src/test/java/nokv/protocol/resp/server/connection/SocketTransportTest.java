@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
  * Goal: the server starts wherever Java runs, and its event loops are fair. Method: handlers that fail as io_uring does
  * with a small ulimit -l, and sockets that are never idle.
  */
+@Tag("extended")
 final class SocketTransportTest {
   @Test
   void aRingThatCannotBeMadeMeansNioWhicheverLoopItIsFor() {

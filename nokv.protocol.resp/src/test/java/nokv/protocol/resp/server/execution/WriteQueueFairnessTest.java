@@ -19,6 +19,7 @@ import nokv.protocol.resp.server.execution.WriteQueue.Batch;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Environment;
 import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * The oldest job must always end within a bound, so every job does. As in the executor, a batch may hand jobs back
  * unexecuted, and a long request of a node commits as the writer.
  */
+@Tag("extended")
 final class WriteQueueFairnessTest {
   private static final int MAX_STAGE_TICKS = 10;
   private static final int TICKS = 3000;

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.Test;
  * Goal: INFO and DBSIZE cost little, however often clients send them, and DBSIZE is exact where tests rely on it.
  * Method: a store that counts its scans, each of which takes a second of a clock that stands still otherwise.
  */
+@Tag("extended")
 final class KeyCountCacheTest {
   private static final long SECOND = 1_000_000_000;
   private static final int LARGE = KeyCountCache.EXACT_KEYS + 1;
@@ -216,7 +217,6 @@ final class KeyCountCacheTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void aLargeDatabaseIsExactAgainAfterAFlush() throws IOException {
     try (var it = new CountedStore(false)) {
@@ -251,7 +251,6 @@ final class KeyCountCacheTest {
     }
   }
 
-  @Tag("slow")
   @Test
   void dbsizeIsZeroRightAfterALargeStoreWasFlushed() throws IOException {
     try (var it = new CountedStore(false)) {
