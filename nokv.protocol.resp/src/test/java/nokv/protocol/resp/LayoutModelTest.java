@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * let values grow and shrink across all limits, with items of mixed lengths. The server begins at format level 1, and
  * is raised on the way. At the end all keys are deleted, which must leave no record.
  */
+@Tag("extended")
 final class LayoutModelTest {
   /** Each @ becomes a key's number, # an index, % a count, $ an item, ! a score; a group in brackets is repeated. */
   private static final List<String> LISTS = List.of("RPUSH l@[ $]", "LPUSH l@[ $]", "RPUSH l@ $", "LPUSH l@ $",
@@ -85,7 +86,6 @@ final class LayoutModelTest {
     });
   }
 
-  @Tag("slow")
   @Test
   void repliesAndReplicasAreThoseOfRedis() throws Throwable {
     withRedis(model -> LongRun.forSeeds(LongRun.choose(2, 200), seed -> {
@@ -97,7 +97,6 @@ final class LayoutModelTest {
    * Method: with tiny memtables and commits, one value of each type is taken through all layouts and back, between
    * random commands. The node is killed within each of these steps, and must have all of it or nothing.
    */
-  @Tag("slow")
   @Test
   void aNodeWithTinyLimitsMatchesRedisThroughKillsAtEveryChangeOfLayout() throws Throwable {
     withRedis(model -> LongRun.forSeeds(LongRun.choose(1, 50), seed -> {

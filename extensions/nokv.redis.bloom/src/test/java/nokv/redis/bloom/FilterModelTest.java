@@ -16,12 +16,14 @@ import java.util.Random;
 import java.util.stream.IntStream;
 import nokv.redis.CommandException;
 import nokv.redis.RedisValue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Filters on a map of records, compared with the items that they were given. */
+@Tag("extended")
 final class FilterModelTest {
   private final Map<ByteBuffer, byte[]> records = new HashMap<>();
   private final List<String> calls = new ArrayList<>();

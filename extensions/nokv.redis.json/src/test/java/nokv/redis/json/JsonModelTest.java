@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Goal: a document in parts behaves like a tree in memory, also after restarts and at a replica. Method: apply random
  * changes at random paths to both, with values on either side of every size at which the storage changes.
  */
+@Tag("extended")
 final class JsonModelTest extends Servers {
   /** A value: an object has names and children, an array only children, any other a Long, a Boolean or a String. */
   private static final class Node {

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.function.Executable;
  * Goal: a change of n matches costs in proportion to n. Method: change all items of documents that are as short as
  * possible, because the limit on the work of a command grows with their bytes.
  */
+@Tag("extended")
 final class ManyMatchesTest extends Servers {
   private RawClient client;
   private int count;
@@ -76,7 +77,6 @@ final class ManyMatchesTest extends Servers {
         changes(members, "{}", "JSON.DEL", "$.*"));
   }
 
-  @Tag("slow")
   @Test
   void everyCommandChangesTensOfThousandsOfMatches() throws IOException {
     changeAll(20_000);
