@@ -38,8 +38,11 @@ public final class HyperLogLogCommands {
     boolean changed = old == null;
     for (int i = 2; i < call.count(); i++) changed |= log.add(call.arg(i));
     if (changed) put(call, 1, log);
-    // A partial change divides the string into pieces. Otherwise the next PFADD would write all of it once more.
-    if (changed && log.dense) call.setStringRange(1, 0, HyperLogLog.header(true, log.count));
+    if (changed && log.dense) {
+      // A partial change divides the string into pieces. Otherwise the next PFADD would write all of it once more.
+      call.nameEvents("");
+      call.setStringRange(1, 0, HyperLogLog.header(true, log.count));
+    }
     call.reply().integer(changed ? 1 : 0);
   }
 

@@ -4,9 +4,13 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import nokv.protocol.resp.TestServer;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -44,6 +48,24 @@ final class DenseHyperLogLogTest {
         assertEquals("$12304\r\n" + new String(model.encode(0), ISO_8859_1) + "\r\n", client.call("GET p"));
       }
       assertEquals(":1\r\n", client.call("PERSIST p"));
+    }
+  }
+
+  @Test
+  void thePfaddThatMakesItDenseHasOneEventAndKeepsTheExpiry() throws IOException {
+    String many = IntStream.range(0, 3000).mapToObj(i -> " " + i).collect(Collectors.joining());
+    try (var server = TestServer.inMemory(); var client = server.client(); var subscriber = server.client()) {
+      client.call("CONFIG SET notify-keyspace-events KAn");
+      subscriber.call("SUBSCRIBE __keyspace@0__:p");
+
+      for (String command : List.of("PFADD p" + many, "DEL p", "PFADD p a", "EXPIRE p 1000", "PFADD p" + many)) {
+        assertEquals(":1\r\n", client.call(command));
+      }
+
+      assertEquals(":1\r\n", client.call("PERSIST p"));
+      for (String event : List.of("new", "pfadd", "del", "new", "pfadd", "expire", "pfadd", "persist")) {
+        assertEquals(event, subscriber.reply().lines().toList().getLast());
+      }
     }
   }
 }
