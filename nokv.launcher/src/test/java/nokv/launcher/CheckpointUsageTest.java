@@ -1,6 +1,7 @@
 package nokv.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -41,6 +42,14 @@ final class CheckpointUsageTest {
       assertEquals("1020 [a=10, b=10]", sizes(node));
       node.ask("/checkpoint/delete?name=a", "{}");
       assertEquals("1010 [b=1010]", sizes(node));
+    }
+  }
+
+  @Test
+  void aMissingOrInvalidNameIsTheCallersMistake() throws Exception {
+    try (var node = new RunningNode(directory)) {
+      assertEquals("404 there is no checkpoint a\n", node.ask("/checkpoint/delete?name=a", "{}"));
+      assertTrue(node.ask("/checkpoint?name=.a", "{}").contains("begin with a letter or digit"));
     }
   }
 

@@ -88,8 +88,9 @@ public final class AdminService implements Service {
     endpoint.addRoute("GET", "/checkpoints", Access.OPERATOR, _ -> AdminResponse.json(200, CheckpointUsage.of(node)));
     endpoint.addRoute("POST", "/checkpoint/delete", Access.OPERATOR, request -> {
       String name = request.parameters().getOrDefault("name", "");
-      checkpoints.delete(name);
-      return AdminResponse.json(200, Map.of("deleted", name));
+      return checkpoints.delete(name)
+          ? AdminResponse.json(200, Map.of("deleted", name))
+          : AdminResponse.text(404, "there is no checkpoint " + name + "\n");
     });
   }
 

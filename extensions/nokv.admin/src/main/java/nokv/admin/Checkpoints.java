@@ -53,16 +53,19 @@ public final class Checkpoints {
     return node.vfs().list(parent).stream().filter(NAME.asMatchPredicate()).toList();
   }
 
-  /** Deletes a checkpoint of the node. */
-  static void delete(Node node, String name) {
-    VfsFiles.deleteTree(node.vfs(), directory(node.config().directory(), name));
+  /** Deletes a checkpoint of the node. Returns false if there is none of this name. */
+  static boolean delete(Node node, String name) {
+    String directory = directory(node.config().directory(), name);
+    if (!node.vfs().exists(directory)) return false;
+    VfsFiles.deleteTree(node.vfs(), directory);
+    return true;
   }
 
   /** Returns the directory of a checkpoint, or fails if the name is invalid. */
   public static String directory(String workdir, String name) {
     if (!NAME.matcher(name).matches()) {
       throw new InvalidArgumentException("invalid checkpoint name \"" + name
-          + "\"; use up to 100 letters, digits, dots, dashes and underscores");
+          + "\"; use up to 100 letters, digits, dots, dashes and underscores, and begin with a letter or digit");
     }
     return workdir + "/checkpoints/" + name;
   }

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import nokv.admin.text.JsonFields;
 import nokv.admin.text.KeySpace;
 import nokv.admin.text.KeyValueText;
@@ -210,10 +211,22 @@ final class DataRoutes implements AutoCloseable {
     }
     try {
       long readVersion = KeyValueText.parseVersion(body.optionalText("read_version"));
-      return AdminResponse.json(200, Map.of("version", String.valueOf(write(body, readVersion))));
+      var result = new LinkedHashMap<String, Object>();
+      result.put("version", String.valueOf(write(body, readVersion)));
+      List<String> ignored = unknownFields(body);
+      if (!ignored.isEmpty()) result.put("ignored", ignored);
+      return AdminResponse.json(200, result);
     } catch (ConflictException e) {
       return AdminResponse.text(409, e.getMessage() + "\n");
     }
+  }
+
+  /** Earlier releases accept them, so they are reported instead of refused. */
+  private static List<String> unknownFields(JsonFields body) {
+    Stream<String> ofOperations = body.objects("operations").stream()
+        .flatMap(each -> each.namesExcept("family", "map", "put", "value", "ttl", "expires", "delete"));
+    return Stream.concat(body.namesExcept("family", "map", "read_version", "operations"), ofOperations).distinct()
+        .toList();
   }
 
   private static KeySpace space(Reader reader, JsonFields named) {
@@ -231,6 +244,9 @@ final class DataRoutes implements AutoCloseable {
         ColumnFamily family = space.family();
         KeyValueText.requireWritableByRequest(family);
         boolean put = operation.has("put");
+        if (put && operation.fields().get("delete") instanceof String deleted && !deleted.isEmpty()) {
+          throw new InvalidArgumentException("an operation has both \"put\" and \"delete\"; make two operations of it");
+        }
         byte[] key = space.parseKey(operation.text(put ? "put" : "delete"));
         if (readVersion != 0) requireUnchanged(transaction, space, key, readVersion);
         if (put) {

@@ -63,11 +63,10 @@ final class ReaderCheckpoints implements AutoCloseable {
     return directory;
   }
 
-  /** Deletes a checkpoint. That of a reader may be gone already. */
-  synchronized void delete(String name) {
+  /** Deletes a checkpoint. Returns false if it is missing, except for that of a reader, which may be gone already. */
+  synchronized boolean delete(String name) {
     madeNanos.remove(name);
-    if (isForReader(name) && !vfs.exists(parent + "/" + name)) return;
-    Checkpoints.delete(node, name);
+    return Checkpoints.delete(node, name) || isForReader(name);
   }
 
   private synchronized void deleteUnlocked() {

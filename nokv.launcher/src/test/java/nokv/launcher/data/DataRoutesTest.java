@@ -7,8 +7,9 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import nokv.launcher.RunningNode;
+import java.util.List;
 import nokv.api.WriteBatch;
+import nokv.launcher.RunningNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -97,5 +98,17 @@ final class DataRoutesTest {
     assertTrue(node.ask("/data", "{\"family\": 1, \"operations\": [{\"delete\": \"a\"}]}")
         .startsWith("400 family 1 (redis) can only be read here"));
     assertTrue(node.ask("/data?at=x").startsWith("400 \"x\" is no version"));
+  }
+
+  @Test
+  void noPartOfAWriteIsIgnoredInSilence() throws Exception {
+    String both = node.ask("/data", "{\"operations\": [{\"put\": \"a\", \"value\": \"1\", \"delete\": \"b\"}]}");
+    assertTrue(both.startsWith("400 an operation has both"), both);
+    assertEquals(0, get("/data/count").getInt("count"));
+
+    String misspelt = node.ask("/data",
+        "{\"readVersion\": 1, \"operations\": [{\"put\": \"a\", \"value\": \"1\", \"tll\": \"1s\"}]}");
+    assertEquals(List.of("readVersion", "tll"),
+        ConfigFactory.parseString(misspelt.substring(4)).getStringList("ignored"));
   }
 }
