@@ -77,7 +77,7 @@ final class MetricsService implements Service {
       throw new ConfigException(source + ": metrics.csv_dir " + directory + " cannot be created: " + e.getMessage());
     }
     var reporter = CsvReporter.forRegistry(registry).filter(NamedReporter.SINGLE).convertRatesTo(TimeUnit.SECONDS)
-        .convertDurationsTo(TimeUnit.MICROSECONDS).build(directory.toFile());
+        .convertDurationsTo(TimeUnit.MICROSECONDS).withCsvFileProvider(new CsvFiles()).build(directory.toFile());
     start(reporter, options.duration("csv_interval"));
   }
 

@@ -70,8 +70,9 @@ interface NamedReporter {
         if (!setting.getKey().equals("build")) call(where, builder, setting.getKey().toString(), setting.getValue());
       }
       // This reporter does not create its directory. The argument of another one may be a file.
-      if (builder instanceof CsvReporter.Builder && settings.get("build") instanceof Object directory) {
+      if (builder instanceof CsvReporter.Builder csv && settings.get("build") instanceof Object directory) {
         Files.createDirectories(Path.of(directory.toString()));
+        csv.withCsvFileProvider(new CsvFiles());
       }
       return (ScheduledReporter) call(where, builder, "build", settings.get("build"));
     } catch (ReflectiveOperationException | IllegalArgumentException | ClassCastException | IOException e) {

@@ -64,4 +64,16 @@ final class MetricsServiceTest extends ServiceContract {
       assertTrue(refusal.getMessage().startsWith("options: metrics.reporters names "), refusal.getMessage());
     }
   }
+
+  @Test
+  void csvFilesContinueAfterTheirDirectoryWasMovedAway(@TempDir Path parent) throws IOException {
+    try (KvStore _ = reportingTo(Map.of("class", "com.codahale.metrics.CsvReporter", "build", parent + "/named"))
+        .set("metrics.csv_dir", parent + "/option").set("metrics.csv_interval", "20ms").open()) {
+      for (String name : List.of("named", "option")) {
+        Files.move(parent.resolve(name), parent.resolve(name + ".old"));
+
+        Await.until("the file is there again", () -> Files.exists(parent.resolve(name + "/jvm.threads.csv")));
+      }
+    }
+  }
 }
