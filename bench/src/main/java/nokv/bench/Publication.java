@@ -68,7 +68,7 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
   }
 
   Summary summary() throws IOException {
-    var answers = new Table(List.of("question", "result", "throughput in all rows of its table"));
+    var answers = new Table(List.of("question", "result", "relative throughput, worst to best workload"));
     var drawing = new Chart();
     var namesByMachine = new LinkedHashMap<String, List<String>>();
     for (Headline headline : headlines) {

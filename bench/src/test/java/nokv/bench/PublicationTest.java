@@ -72,7 +72,7 @@ final class PublicationTest {
         before
         <!--bench:summary-->
 
-        | question | result | throughput in all rows of its table |
+        | question | result | relative throughput, worst to best workload |
         |---|---|---|
         | Fast? | Writes < 1 KB. NoKV: **3**; peer: **2** |  |
         | Fast? | Writes < 1 KB. NoKV: **1**; peer: **2** |  |
