@@ -24,6 +24,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
@@ -33,6 +34,7 @@ import redis.clients.jedis.exceptions.JedisException;
 
 /** With a certificate, the server accepts only encrypted connections. */
 @Tag("extended")
+@Isolated("Jedis waits 2 s for a reply, and other classes can occupy all carriers of virtual threads")
 final class TlsTest {
   private static final char[] PASSWORD = Certificates.PASSWORD.toCharArray();
   @TempDir
