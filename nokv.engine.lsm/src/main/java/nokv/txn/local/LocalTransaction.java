@@ -1,7 +1,6 @@
 package nokv.txn.local;
 
 import java.time.Duration;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -17,7 +16,6 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.EngineBatch;
-import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
@@ -211,14 +209,11 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
 
   private CommitBatch toCommit(long givenVersion) {
     var commit = new CommitBatch(store.sequencer, writes.size(), point, readWriteSet.reads(), givenVersion);
-    for (Map.Entry<FamilyKey, WriteSet.Write> entry : writes.all().entrySet()) {
-      FamilyKey key = entry.getKey();
-      byte[] value = entry.getValue().value();
+    writes.forEach((key, write) -> {
+      byte[] value = write.value();
       if (value == null) commit.delete(key.family(), key.key(), EngineBatch.OF_BATCH, point.timestamp);
-      else
-        commit.put(key.family(), key.key(), EngineBatch.OF_BATCH, point.timestamp, entry.getValue().expiryMillis(),
-            value);
-    }
+      else commit.put(key.family(), key.key(), EngineBatch.OF_BATCH, point.timestamp, write.expiryMillis(), value);
+    });
     return commit;
   }
 

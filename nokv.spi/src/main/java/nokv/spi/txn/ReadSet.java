@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Read set of a serializable transaction: keys, and the parts of ranges that its cursors passed, including absent keys.
- * Not thread-safe.
+ * The asynchronous reads of a transaction may add to it at the same time; otherwise not thread-safe.
  */
 public final class ReadSet {
   private static final int OVERHEAD_BYTES = 64;
@@ -69,14 +69,13 @@ public final class ReadSet {
    * @param family ID of the column family
    * @param key the user key; copied
    */
-  public void addKey(int family, byte[] key) {
+  public synchronized void addKey(int family, byte[] key) {
     if (isExcluded(family, key, key)) return;
     if (keys.add(new FamilyKey(family, key.clone()))) byteSize += key.length + OVERHEAD_BYTES;
   }
 
   /** Adds the range of a cursor. The cursor reports its position to the returned object; null = it is excluded. */
-  @Nullable
-  Passed addRange(int family, KeyRange range, Direction direction) {
+  synchronized @Nullable Passed addRange(int family, KeyRange range, Direction direction) {
     if (isExcluded(family, range.start(), range.end())) return null;
     var passed = new Passed(family, range, direction);
     ranges.add(passed);

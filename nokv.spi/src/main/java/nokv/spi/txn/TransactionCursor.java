@@ -2,9 +2,7 @@ package nokv.spi.txn;
 
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
-import java.util.Collections;
-import java.util.Iterator;
-import java.util.Map;
+import java.util.Objects;
 import nokv.api.ClosedException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -21,21 +19,20 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
   private final long startTimestamp;
   private final Cursor stored;
   private final WriteSet writes;
-  private final WriteSet.SharedView view;
+  private final SortedWrites.View view;
   private final int family;
   private final KeyRange range;
   private final Direction direction;
   private final @Nullable ReadSet reads;
   private ReadSet.@Nullable Passed passed;
 
-  private Iterator<Map.Entry<FamilyKey, WriteSet.Write>> writeIterator;
   /** Next stored key and next write; null = no more. */
   private byte @Nullable [] nextStored;
-  private Map.@Nullable Entry<FamilyKey, WriteSet.Write> nextWrite;
+  private byte @Nullable [] nextWrite;
   private boolean advanceStored = true;
   private boolean advanceWrites = true;
   private boolean atStored;
-  private Map.@Nullable Entry<FamilyKey, WriteSet.Write> currentWrite;
+  private WriteSet.@Nullable Write currentWrite;
   private boolean closed;
 
   /**
@@ -61,7 +58,6 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
     this.range = range;
     this.direction = direction;
     this.reads = reads;
-    this.writeIterator = view.view().entrySet().iterator();
     if (reads != null) passed = reads.addRange(family, range, direction);
   }
 
@@ -73,7 +69,7 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
     while (true) {
       // Advance only the source whose entry was consumed, or both if their keys were equal.
       if (advanceStored) nextStored = stored.next() ? stored.key() : null;
-      if (advanceWrites) nextWrite = writeIterator.hasNext() ? writeIterator.next() : null;
+      if (advanceWrites) nextWrite = view.next();
       advanceStored = false;
       advanceWrites = false;
       if (nextStored == null && nextWrite == null) {
@@ -90,15 +86,15 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
   /** Selects the next of both entries. Returns false if it is a deleted or expired write. */
   private boolean selectNext() {
     byte[] storedKey = nextStored;
-    var ownWrite = nextWrite;
-    int order = storedKey == null ? 1 : ownWrite == null ? -1 : compare(storedKey, ownWrite.getKey().key());
+    byte[] ownWrite = nextWrite;
+    int order = storedKey == null ? 1 : ownWrite == null ? -1 : compare(storedKey, ownWrite);
     advanceStored = order <= 0;
     advanceWrites = order >= 0;
     atStored = order < 0;
     if (ownWrite == null || order < 0) return true;
-    WriteSet.Write write = ownWrite.getValue();
+    WriteSet.Write write = view.write();
     if (write.value() == null || Timestamp.expired(write.expiryMillis(), startTimestamp)) return false;
-    currentWrite = ownWrite;
+    currentWrite = write;
     return true;
   }
 
@@ -114,18 +110,12 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
     boolean beforeStart = direction == Direction.FORWARD
         ? Arrays.compareUnsigned(key, range.start()) < 0
         : isAtOrAbove(key, range.end());
-    boolean inside = range.contains(key);
-    if (beforeStart) writeIterator = view.view().entrySet().iterator();
-    else if (inside) writeIterator = view.view().tailMap(new FamilyKey(family, key), true).entrySet().iterator();
-    else writeIterator = Collections.emptyIterator();
-    if (reads != null)
-      passed = beforeStart
-          ? reads.addRange(family, range, direction)
-          : inside
-              ? reads.addRange(family, rangeFrom(key), direction)
-              : null;
+    KeyRange rest = beforeStart ? range : range.contains(key) ? rangeFrom(key) : null;
+    if (rest != null) view.restart(rest);
+    if (reads != null) passed = rest == null ? null : reads.addRange(family, rest, direction);
+    nextWrite = null;
     advanceStored = true;
-    advanceWrites = true;
+    advanceWrites = rest != null;
     atStored = false;
     currentWrite = null;
   }
@@ -148,13 +138,13 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
 
   @Override
   public byte[] key() {
-    return isAtStoredEntry() ? stored.key() : currentWrite().getKey().key().clone();
+    return isAtStoredEntry() ? stored.key() : Objects.requireNonNull(nextWrite).clone();
   }
 
   @Override
   public byte[] value() {
     if (isAtStoredEntry()) return stored.value();
-    byte[] value = currentWrite().getValue().value();
+    byte[] value = currentWrite().value();
     return value == null ? new byte[0] : value.clone();
   }
 
@@ -171,7 +161,7 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
 
   @Override
   public long expiryMillis() {
-    return isAtStoredEntry() ? stored.expiryMillis() : currentWrite().getValue().expiryMillis();
+    return isAtStoredEntry() ? stored.expiryMillis() : currentWrite().expiryMillis();
   }
 
   private boolean isAtStoredEntry() {
@@ -181,10 +171,8 @@ public final class TransactionCursor implements Cursor, KeyGroups.Narrowable {
     return atStored;
   }
 
-  private Map.Entry<FamilyKey, WriteSet.Write> currentWrite() {
-    var entry = currentWrite;
-    if (entry == null) throw new IllegalStateException("the cursor is at no entry: the last next() was not true");
-    return entry;
+  private WriteSet.Write currentWrite() {
+    return Objects.requireNonNull(currentWrite);
   }
 
   private void checkOpen() {

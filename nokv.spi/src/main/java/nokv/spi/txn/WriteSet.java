@@ -1,7 +1,10 @@
 package nokv.spi.txn;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
 import nokv.api.Entry;
@@ -10,15 +13,18 @@ import nokv.api.Timestamp;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Write set of a transaction, ordered by key. A cursor over it sees the writes at the time when it was opened: while a
- * cursor is open, the next write copies the map. Not thread-safe.
+ * Write set of a transaction, ordered by key. A cursor over it sees the writes at the time when it was opened. Only one
+ * thread at a time may change it. The asynchronous reads of its transaction may use it meanwhile.
  */
 public final class WriteSet {
   /** Estimated size of an entry without key and value. */
   static final int OVERHEAD_BYTES = 64;
 
-  private TreeMap<FamilyKey, Write> writes = new TreeMap<>();
-  private int openViews;
+  /** In the order of their IDs; mostly one. */
+  private final List<SortedWrites> families = new ArrayList<>();
+  /** The result of {@link #all}, which shows later writes too; null = it was not called. */
+  private @Nullable NavigableMap<FamilyKey, Write> map;
+  private int size;
   private long byteSize;
 
   /** Creates an empty write set. */
@@ -58,7 +64,7 @@ public final class WriteSet {
    * @return true if the set is empty
    */
   public boolean isEmpty() {
-    return writes.isEmpty();
+    return size == 0;
   }
 
   /**
@@ -67,7 +73,7 @@ public final class WriteSet {
    * @return the number of keys
    */
   public int size() {
-    return writes.size();
+    return size;
   }
 
   /**
@@ -92,7 +98,7 @@ public final class WriteSet {
    * @return bytes
    */
   public long byteSizeWith(FamilyKey key, Write write) {
-    Write replaced = writes.get(key);
+    Write replaced = get(key.family(), key.key());
     return byteSize + write.bytes() + (replaced == null ? key.key().length : -replaced.bytes());
   }
 
@@ -103,11 +109,12 @@ public final class WriteSet {
    * @param write the write
    * @throws nokv.api.InvalidArgumentException if the column family is reserved, see {@link Limits#checkFamily}
    */
-  public void set(FamilyKey key, Write write) {
+  public synchronized void set(FamilyKey key, Write write) {
     // A feed adds its position to the application's transaction.
     if (key.family() != ColumnFamily.FEED.id()) Limits.checkFamily(key.family());
-    detachViews();
-    Write replaced = writes.put(key, write);
+    Write replaced = of(key.family()).put(key.key(), write);
+    if (map != null) map.put(key, write);
+    if (replaced == null) size++;
     byteSize += write.bytes() + (replaced == null ? key.key().length : -replaced.bytes());
   }
 
@@ -117,15 +124,18 @@ public final class WriteSet {
    *
    * @param key the key
    */
-  public void remove(FamilyKey key) {
-    detachViews();
-    if (writes.remove(key) instanceof Write removed) byteSize -= removed.bytes() + key.key().length;
+  public synchronized void remove(FamilyKey key) {
+    if (!(of(key.family()).remove(key.key()) instanceof Write removed)) return;
+    if (map != null) map.remove(key);
+    size--;
+    byteSize -= removed.bytes() + key.key().length;
   }
 
-  private void detachViews() {
-    if (openViews == 0) return;
-    writes = new TreeMap<>(writes);
-    openViews = 0;
+  private SortedWrites of(int family) {
+    int at = 0;
+    while (at < families.size() && families.get(at).family < family) at++;
+    if (at == families.size() || families.get(at).family != family) families.add(at, new SortedWrites(family));
+    return families.get(at);
   }
 
   /**
@@ -135,46 +145,46 @@ public final class WriteSet {
    * @param key the user key
    * @return the write; null if the transaction has not written the key
    */
-  public @Nullable Write get(int family, byte[] key) {
-    return writes.isEmpty() ? null : writes.get(new FamilyKey(family, key));
+  public synchronized @Nullable Write get(int family, byte[] key) {
+    return size == 0 ? null : of(family).get(key);
   }
 
   /**
-   * Returns all writes.
+   * Returns all writes. The first call builds the map, which {@link #forEach} avoids.
    *
    * @return the writes by key; do not change the map
    */
-  public NavigableMap<FamilyKey, Write> all() {
-    return writes;
-  }
-
-  /** Opens a view of a range as it is now. Pass it to {@link #closeView} when done. */
-  SharedView openView(int family, KeyRange range, Direction direction) {
-    openViews++;
-    byte[] end = range.end();
-    FamilyKey to = end == null ? new FamilyKey(family + 1, new byte[0]) : new FamilyKey(family, end);
-    NavigableMap<FamilyKey, Write> view = writes.subMap(new FamilyKey(family, range.start()), true, to, false);
-    return new SharedView(writes, direction == Direction.FORWARD ? view : view.descendingMap());
-  }
-
-  /** Closes a view. Without open views, writes change the map in place. */
-  @SuppressWarnings("ReferenceEquality")
-  void closeView(SharedView shared) {
-    if (shared.source == writes) openViews--;
+  public synchronized NavigableMap<FamilyKey, Write> all() {
+    if (map != null) return map;
+    var built = new TreeMap<FamilyKey, Write>();
+    forEach(built::put);
+    map = built;
+    return built;
   }
 
   /**
-   * View of a range.
+   * Passes all writes to an action, in the order of their keys. Preview: this method may change in any release.
    *
-   * @param source the map that contains the range
-   * @param view the range, in scan order
+   * @param action must change neither this set nor the arrays
    */
-  record SharedView(TreeMap<FamilyKey, Write> source, NavigableMap<FamilyKey, Write> view) {}
+  public synchronized void forEach(BiConsumer<FamilyKey, Write> action) {
+    for (SortedWrites each : families) each.forEach(action);
+  }
+
+  /** Opens a view of a range as it is now. Pass it to {@link #closeView} when done. */
+  synchronized SortedWrites.View openView(int family, KeyRange range, Direction direction) {
+    return of(family).new View(range, direction);
+  }
+
+  synchronized void closeView(SortedWrites.View view) {
+    view.close();
+  }
 
   /** Removes all writes. */
-  public void clear() {
-    writes = new TreeMap<>();
-    openViews = 0;
+  public synchronized void clear() {
+    families.clear();
+    map = null;
+    size = 0;
     byteSize = 0;
   }
 }

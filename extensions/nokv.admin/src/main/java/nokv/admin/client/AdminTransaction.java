@@ -90,7 +90,7 @@ final class AdminTransaction extends AdminReader implements Transaction {
     try {
       if (writes.isEmpty()) return at;
       var operations = new ArrayList<Object>();
-      writes.all().forEach((key, write) -> operations.add(AdminStore.operation(key, write)));
+      writes.forEach((key, write) -> operations.add(AdminStore.operation(key, write)));
       return AdminStore.post(client, at, operations);
     } finally {
       rollback();

@@ -211,7 +211,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   private CompletionStage<Long> commitWrites(long givenVersion) {
     if (writes.isEmpty()) return CompletableFuture.completedFuture(start);
     var mutations = new ArrayList<Mutation>(writes.size());
-    writes.all().forEach((key, write) -> mutations.add(mutation(key, write)));
+    writes.forEach((key, write) -> mutations.add(mutation(key, write)));
     ReadValidation reads = ReadValidation.of(footprint.reads(), writes, start);
     return store.largeCommits.run(store.operationParts.begin(), mutations,
         admitted -> new Committer(admitted, mutations, start, reads, givenVersion).commit())

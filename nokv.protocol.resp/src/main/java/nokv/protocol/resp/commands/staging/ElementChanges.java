@@ -2,7 +2,6 @@ package nokv.protocol.resp.commands.staging;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
 import nokv.api.ColumnFamily;
@@ -16,6 +15,7 @@ import nokv.protocol.resp.commands.record.CollectionVersion;
 import nokv.protocol.resp.commands.record.LiveRecords;
 import nokv.protocol.resp.commands.record.Metadata;
 import nokv.protocol.resp.commands.record.RedisKey;
+import nokv.spi.txn.TransactionCursor;
 import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
 
@@ -28,10 +28,11 @@ final class ElementChanges {
   private static final int MIN_STAGED_WRITES = 256;
   /** Staging copies the whole collection, so it has to be small enough in relation to the change. */
   private static final int MAX_RECORDS_PER_WRITE = 8;
+  private static final int FAMILY = ColumnFamily.REDIS.id();
 
   final CollectionVersion collection;
   /** The writes that are not staged yet. */
-  PackedWrites writes = new PackedWrites();
+  final WriteSet writes = new WriteSet();
   private final Transaction transaction;
   private final Function<Entry, LiveRecords> liveRecords;
   /** Null = nothing is staged. */
@@ -62,7 +63,7 @@ final class ElementChanges {
 
   @Nullable
   Entry get(byte[] key) {
-    if (writes.get(key) instanceof WriteSet.Write own) return own.read(key, transaction.startTimestamp());
+    if (writes.get(FAMILY, key) instanceof WriteSet.Write own) return own.read(key, transaction.startTimestamp());
     if (staging == null) return isCreated() ? null : transaction.getEntry(ColumnFamily.REDIS, key);
     Entry staged = staging.records().getEntry(ColumnFamily.REDIS, storedKey(key));
     return staged == null ? null : new Entry(key.clone(), staged.value(), 0, staged.expiryMillis());
@@ -73,8 +74,11 @@ final class ElementChanges {
   }
 
   Cursor scan(KeyRange range, Direction direction) {
-    return new OverlayCursor(staging == null ? transaction : staging.ranges(), storedVersion, writes, range, direction,
-        transaction.startTimestamp());
+    Cursor stored = staging == null
+        ? transaction.scan(ColumnFamily.REDIS, range, direction)
+        : new StagedCursor(staging.ranges(), storedVersion, range, direction);
+    return new TransactionCursor(stored, writes, () -> {}, transaction.startTimestamp(), FAMILY, range, direction,
+        null);
   }
 
   /** Returns the metadata record; null = the key does not refer to these elements. */
@@ -93,7 +97,8 @@ final class ElementChanges {
 
   /** Makes the writes part of the commit. */
   void writeInPlace() {
-    writes.forEach((key, write) -> {
+    writes.forEach((each, write) -> {
+      byte[] key = each.key();
       if (write.value() instanceof byte[] value) transaction.put(ColumnFamily.REDIS, key, value, write.expiryMillis());
       else transaction.delete(ColumnFamily.REDIS, key);
     });
@@ -111,23 +116,20 @@ final class ElementChanges {
     boolean first = staging == null;
     storedVersion = target.version(isCreated());
     if (live != null && readsSnapshot()) for (KeyRange range : live.ranges()) copyUnchanged(range, target);
-    writes.forEach((key, write) -> {
+    writes.forEach((each, write) -> {
+      byte[] key = each.key();
       byte[] value = complete && live != null && live.rangeOf(key) == null ? null : write.value();
       if (value != null || !first) target.write(storedKey(key), value, write.expiryMillis());
     });
     staging = target;
-    writes = new PackedWrites();
+    writes.clear();
   }
 
   private void copyUnchanged(KeyRange range, Staging target) {
-    try (Cursor cursor = transaction.scan(ColumnFamily.REDIS, range, Direction.FORWARD);
-        PackedWrites.View changes = writes.view(Direction.FORWARD)) {
-      changes.seek(range.start());
-      byte[] changed = changes.next();
+    try (Cursor cursor = transaction.scan(ColumnFamily.REDIS, range, Direction.FORWARD)) {
       while (cursor.next()) {
         byte[] key = cursor.key();
-        while (changed != null && Arrays.compareUnsigned(changed, key) < 0) changed = changes.next();
-        if (!Arrays.equals(changed, key)) target.write(storedKey(key), cursor.value(), cursor.expiryMillis());
+        if (writes.get(FAMILY, key) == null) target.write(storedKey(key), cursor.value(), cursor.expiryMillis());
       }
     }
   }

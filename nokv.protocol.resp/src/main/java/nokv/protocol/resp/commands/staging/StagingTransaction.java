@@ -67,6 +67,8 @@ public final class StagingTransaction extends ForwardingTransaction {
   private static final long STEP_BYTES = 2 << 20;
   /** Room in the commit for {@link StagingRecords}. */
   private static final long RESERVED_BYTES = 512;
+  /** What a {@link WriteSet} counts for a write besides its key and value. */
+  private static final long OVERHEAD_BYTES = 64;
   private static final Comparator<ElementChanges> BY_SIZE = Comparator.comparingLong(each -> each.writes.byteSize());
 
   /**
@@ -225,13 +227,13 @@ public final class StagingTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
-    if (keepsApart(family, key, value.length)) keep(key, new WriteSet.Write(value, expiryMillis));
+    if (keepsApart(family, key, value.length)) keep(key.clone(), new WriteSet.Write(value.clone(), expiryMillis));
     else inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public void delete(ColumnFamily family, byte[] key) {
-    if (keepsApart(family, key, 0)) keep(key, WriteSet.Write.DELETE);
+    if (keepsApart(family, key, 0)) keep(key.clone(), WriteSet.Write.DELETE);
     else inner.delete(family, key);
   }
 
@@ -248,9 +250,11 @@ public final class StagingTransaction extends ForwardingTransaction {
   private void keepElementsApart() {
     state = State.LARGE;
     WriteSet written = footprint.writes();
-    for (FamilyKey each : List.copyOf(written.all().keySet())) {
+    var keys = new ArrayList<FamilyKey>();
+    written.forEach((key, _) -> keys.add(key));
+    for (FamilyKey each : keys) {
       if (!isElement(each.family(), each.key())) continue;
-      keep(each.key(), Objects.requireNonNull(written.all().get(each)));
+      keep(each.key(), Objects.requireNonNull(written.get(each.family(), each.key())));
       written.remove(each);
     }
   }
@@ -261,9 +265,9 @@ public final class StagingTransaction extends ForwardingTransaction {
       lastWritten = collections.computeIfAbsent(CollectionVersion.of(key),
           collection -> new ElementChanges(collection, inner, owner.liveRecords));
     }
-    PackedWrites writes = lastWritten.writes;
+    WriteSet writes = lastWritten.writes;
     elementBytes -= writes.byteSize();
-    writes.set(key, write.value(), write.expiryMillis());
+    writes.set(new FamilyKey(ColumnFamily.REDIS.id(), key), write);
     elementBytes += writes.byteSize();
     checkSize(elementBytes);
     if (writesAhead && elementBytes >= STEP_BYTES) stageLargest();
@@ -283,7 +287,7 @@ public final class StagingTransaction extends ForwardingTransaction {
 
   /** Throws if so many changed elements, whose keys have at least this length, exceed the limit. */
   public void expectWrites(long records, int keyBytes) {
-    checkSize(records * (PackedWrites.OVERHEAD_BYTES + keyBytes));
+    checkSize(records * (OVERHEAD_BYTES + keyBytes));
   }
 
   private void checkSize(long bytes) {

@@ -16,18 +16,20 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.record.CollectionVersion;
 import nokv.protocol.resp.commands.record.RedisKey;
 import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
+import nokv.spi.txn.TransactionCursor;
 import nokv.spi.txn.WriteSet;
 import org.junit.jupiter.api.Test;
 
 /** Method: a transaction is the model. It gets the same writes, also while cursors are open. */
-final class PackedWritesTest {
+final class StagedCursorTest {
   private static final long STAGED = 1L << 62 | 255;
   private static final KeyRange ELEMENTS = new CollectionVersion(new ByteString(RedisKey.metadata(new byte[1], 0)), 7)
       .range(1);
 
   private final Random random = new Random(1);
-  private final PackedWrites writes = new PackedWrites();
+  private final WriteSet writes = new WriteSet();
 
   private byte[] bytes() {
     return Integer.toString(random.nextInt(1500)).getBytes(StandardCharsets.UTF_8);
@@ -56,14 +58,15 @@ final class PackedWritesTest {
           var range = new KeyRange(ends[0], ends[1]);
           Direction direction = random.nextBoolean() ? Direction.FORWARD : Direction.REVERSE;
           try (Cursor wanted = model.scan(REDIS, range, direction);
-              var actual = new OverlayCursor(store, round % 2 == 0 ? 7 : STAGED, writes, range, direction,
-                  model.startTimestamp())) {
+              var actual = new TransactionCursor(new StagedCursor(store, round % 2 == 0 ? 7 : STAGED, range, direction),
+                  writes, () -> {}, model.startTimestamp(), REDIS.id(), range, direction, null)) {
             compare(model, wanted, actual);
           }
           assertEquals(expected.size(), writes.size());
           assertEquals(expected.byteSize(), writes.byteSize());
         }
-        expected.all().forEach((key, write) -> assertArrayEquals(write.value(), writes.get(key.key()).value()));
+        expected.all()
+            .forEach((key, write) -> assertArrayEquals(write.value(), writes.get(key.family(), key.key()).value()));
       }
     }
   }
@@ -91,6 +94,6 @@ final class PackedWritesTest {
     long expiryMillis = new long[] {0, 0, 1, 9_999_999_999_999L}[random.nextInt(4)];
     if (value == null) model.delete(REDIS, key);
     else model.put(REDIS, key, value, expiryMillis);
-    writes.set(key, value, expiryMillis);
+    writes.set(new FamilyKey(REDIS.id(), key), new WriteSet.Write(value, expiryMillis));
   }
 }
