@@ -47,6 +47,8 @@ public abstract class AbstractCursor implements EngineCursor {
   /** Number of moves so far. */
   private long steps;
   final boolean hasRangeTombstones;
+  /** No range delete covers an entry of the range whose version is above this one. */
+  final long rangeTombstoneBound;
   /** Versions up to this one may be left out. */
   final long after;
   /** Sorts before every version of the first key of the range. */
@@ -81,13 +83,14 @@ public abstract class AbstractCursor implements EngineCursor {
     rangeStart = beforeKey(range.start());
     rangeEnd = end != null ? beforeKey(end) : nextFamily;
     rangeEndWord = rangeEnd == null ? 0 : InternalKey.firstWord(rangeEnd);
+    var span = new Span(new KeyBound(family, range.start()), KeyBound.endOf(family, end));
     hasRangeTombstones = pin.superVersion.hasRangeTombstones();
+    rangeTombstoneBound = hasRangeTombstones ? pin.superVersion.rangeTombstoneBound(span) : NO_VERSION;
     maxVersions = hasRangeTombstones ? new ArrayList<>() : List.of();
     hasActive = pin.superVersion.active.entries() > 0;
     boolean needsOldKeys = hasRangeTombstones && after != NO_VERSION && pin.superVersion.hasRangeTombstonesAfter(after);
     this.after = needsOldKeys ? NO_VERSION : after;
-    iterator = merge(pin.superVersion, new Span(new KeyBound(family, range.start()), KeyBound.endOf(family, end)),
-        cached);
+    iterator = merge(pin.superVersion, span, cached);
   }
 
   private InternalIterator merge(SuperVersion superVersion, Span span, boolean cached) {

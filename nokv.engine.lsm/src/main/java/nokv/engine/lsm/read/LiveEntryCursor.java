@@ -104,7 +104,7 @@ abstract class LiveEntryCursor extends AbstractCursor {
       if (Timestamp.expired(expiryMillis, readTimestamp)) {
         deadVersion = Math.max(ofVersion, Timestamp.of(expiryMillis, 0));
       } else {
-        if (!hasRangeTombstones) return true;
+        if (ofVersion > rangeTombstoneBound) return true;
         delete = pin.superVersion.newestRangeTombstone(family, rememberedKey(), readTimestamp, pin.sequence());
         if (delete == null || !RangeTombstoneIndex.isNewer(delete, ofVersion, ofSequence)) return true;
         deadVersion = delete.version();

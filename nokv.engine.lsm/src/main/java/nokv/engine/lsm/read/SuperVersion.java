@@ -5,6 +5,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Consumer;
 import nokv.engine.lsm.level.Levels;
+import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +83,13 @@ public final class SuperVersion {
 
   boolean hasRangeTombstones() {
     return olderHaveRangeTombstones || !active.rangeTombstones().isEmpty();
+  }
+
+  /** Returns a version that no range delete in a span exceeds; negative if there is none. */
+  long rangeTombstoneBound(Span span) {
+    long bound = active.rangeTombstones().versionBound(span, -1);
+    for (FlushableMemtable buffer : sealed) bound = buffer.rangeTombstones().versionBound(span, bound);
+    return levels.rangeTombstones().versionBound(span, bound);
   }
 
   /** True if a range delete has a version above this one. */

@@ -195,6 +195,19 @@ public final class RangeTombstoneIndex {
     return root != null && root.newest.version() > version;
   }
 
+  /** Returns a version that no tombstone in a span exceeds, and at least a given one. Costs as much as one key. */
+  public long versionBound(Span span, long atLeast) {
+    return versionBound(root, span, atLeast);
+  }
+
+  private static long versionBound(@Nullable Node node, Span span, long found) {
+    if (node == null || node.newest.version() <= found || node.maxEnd.compareTo(span.start()) <= 0) return found;
+    if (node.start.compareTo(span.end()) >= 0) return versionBound(node.before, span, found);
+    if (node.start.compareTo(span.start()) > 0) return node.newest.version();
+    long here = node.end.compareTo(span.start()) > 0 ? Math.max(found, node.tombstone.version()) : found;
+    return versionBound(node.before, span, versionBound(node.after, span, here));
+  }
+
   /** Returns the newest tombstone that covers the key and is at or below both the version and the sequence, or null. */
   public @Nullable RangeTombstone newestCovering(int family, byte[] key, long version, long sequence) {
     return newestCovering(root, family, key, version, sequence, null);

@@ -12,6 +12,8 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.SplittableRandom;
+import nokv.engine.lsm.manifest.KeyBound;
+import nokv.engine.lsm.manifest.Span;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -85,6 +87,11 @@ final class RangeTombstoneIndexTest {
           tombstones.forEachCovering(family, key, all::add);
           assertEquals(new HashSet<>(covering), new HashSet<>(all), where);
           assertEquals(covering.size(), all.size(), where);
+          var around = new Span(new KeyBound(family, new byte[] {(byte) random.nextInt(key[0] + 1)}),
+              new KeyBound(family, new byte[] {(byte) (key[0] + 1 + random.nextInt(3))}));
+          long bound = tombstones.versionBound(around, -1);
+          assertTrue(covering.stream().allMatch(t -> t.version() <= bound), where);
+          assertEquals(list.stream().map(RangeTombstoneIndex::span).anyMatch(around::overlaps), bound >= 0, where);
         }
       }
       assertEquals(new HashSet<>(list), new HashSet<>(added.all()));
