@@ -196,8 +196,7 @@ public final class ListCommands {
     long left = count == 0 || count == Long.MIN_VALUE ? Long.MAX_VALUE : Math.abs(count);
     LongStream.Builder found = LongStream.builder();
     try (ListCursor items = list.items(count < 0 ? Direction.REVERSE : Direction.FORWARD)) {
-      while (left > 0 && items.next()) {
-        if (!items.isEqual(value)) continue;
+      while (left > 0 && items.find(value)) {
         found.add(items.index());
         left--;
       }
@@ -264,9 +263,11 @@ public final class ListCommands {
     long skip = rank == Long.MIN_VALUE ? 0 : Math.abs(rank) - 1; // Redis negates the lowest rank in vain
     long wanted = count < 0 ? 1 : count == 0 ? Long.MAX_VALUE : count;
     if (list != null) {
-      try (var iterator = list.items(rank > 0 ? Direction.FORWARD : Direction.REVERSE)) {
-        for (long seen = 0; (longest == 0 || seen < longest) && found.size() < wanted && iterator.next(); seen++) {
-          if (!iterator.isEqual(call.arg(2))) continue;
+      long searched = longest == 0 ? list.size : Math.min(longest, list.size);
+      try (var iterator = rank > 0
+          ? new ListCursor(list, 0, searched, Direction.FORWARD)
+          : new ListCursor(list, list.size - searched, searched, Direction.REVERSE)) {
+        while (found.size() < wanted && iterator.find(call.arg(2))) {
           if (skip-- <= 0) found.add(iterator.index());
         }
       }

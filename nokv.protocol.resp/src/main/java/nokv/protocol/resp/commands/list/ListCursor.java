@@ -48,10 +48,14 @@ public final class ListCursor implements ElementIterator {
     if (leftInPart == 0) enterPart();
     if (packed == null && !runs().next()) throw list.missing(LIST_ITEM);
     current += step;
-    index += step;
-    leftInPart--;
-    left--;
+    pass(1);
     return true;
+  }
+
+  private void pass(long items) {
+    index += step * items;
+    leftInPart -= items;
+    left -= items;
   }
 
   private void enterPart() {
@@ -112,9 +116,18 @@ public final class ListCursor implements ElementIterator {
     return index - step;
   }
 
-  /** Returns true if the current item has this value. */
-  boolean isEqual(byte[] item) {
-    return packed != null ? packed.isEqual(current, item) : Arrays.equals(runs().value(), item);
+  /** Moves to the next item with a value. Returns false if there is none. */
+  boolean find(byte[] item) {
+    while (left > 0) {
+      boolean enters = leftInPart == 0;
+      if (enters) enterPart();
+      if (enters && packed != null && !packed.contains(item)) {
+        pass(Math.min(left, leftInPart));
+      } else if (next() && (packed != null ? packed.isEqual(current, item) : Arrays.equals(runs().value(), item))) {
+        return true;
+      }
+    }
+    return false;
   }
 
   @Override

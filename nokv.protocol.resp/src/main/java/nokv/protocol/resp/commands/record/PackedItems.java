@@ -87,6 +87,19 @@ public final class PackedItems {
     return Arrays.equals(array, start(index), end(index), item, 0, item.length);
   }
 
+  /** Returns true if an item has this value. Much faster than {@link #isEqual} for each. */
+  public boolean contains(byte[] item) {
+    int bytes = byteSize(item);
+    // Items such as IDs tend to differ at their end. An empty one ends with its length.
+    byte last = item.length == 0 ? 0 : item[item.length - 1];
+    for (int at = from, end; at < to; at = end) {
+      end = after(at);
+      if (end - at != bytes || array[end - 1] != last) continue;
+      if (Arrays.equals(array, end - item.length, end, item, 0, item.length)) return true;
+    }
+    return false;
+  }
+
   private int offset(int index) {
     if (index == 0) return from;
     if (index == size) return to;
