@@ -7,10 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
+import nokv.api.KvStore;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.Tag;
@@ -95,6 +98,25 @@ final class LongMembersTest {
 
       assertTrue(reply.startsWith("-ERR key is longer"), reply);
       assertEquals(before, client.call("DEBUG DIGEST"));
+    }
+  }
+
+  /** A member may fit into its record by name, and not into that by score. */
+  @ParameterizedTest
+  @ValueSource(strings = {"ZADD k 1 a 2 $", "GEOADD k 1 1 a 2 2 $", "SADD k a $", "HSET k a 1 $ 2"})
+  void aCommandWithAMemberNearTheLimitOfTheFirstLevelIsWholeOrAbsent(String command) throws IOException {
+    try (var server = TestServer.atFirstLevel(); var client = server.client()) {
+      var replies = new TreeSet<Character>();
+      for (int length = KvStore.MAX_KEY_BYTES - 30; length < KvStore.MAX_KEY_BYTES; length += 3) {
+        client.call("DEL k");
+        assertEquals(":2", call(client, command.replace("a", "b").replace("$", "c")));
+
+        String reply = call(client, command.replace("$", "m".repeat(length)));
+
+        replies.add(reply.charAt(0));
+        assertEquals(reply.equals(":2") ? ":0" : ":1", call(client, command.replace("$", "c")), length + reply);
+      }
+      assertEquals(Set.of(':', '-'), replies);
     }
   }
 }

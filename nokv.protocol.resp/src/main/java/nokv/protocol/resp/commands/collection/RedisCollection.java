@@ -45,7 +45,7 @@ public abstract class RedisCollection {
   private static final int MAX_SINGLE_DELETES = 256;
   /** Fewer elements at the end of a list or stream are deleted by the command that trims them. */
   protected static final int MIN_ABANDONED = 1024;
-  /** A transaction copies its write set for each iterator that is open during a write, so fewer are read beforehand. */
+  /** A transaction copies part of its writes for each iterator that is open during one, so fewer are read first. */
   private static final int MAX_DETACHED_ELEMENTS = 16 << 10;
   /** Beyond these, a copy is written ahead. */
   private static final int MAX_COPIED_ELEMENTS = 4096;
@@ -471,8 +471,12 @@ public abstract class RedisCollection {
 
   /** Throws a {@code RedisError} if the key with this element exceeds the store's limit. */
   public final void checkLength(byte kind, byte[] element) {
-    // Escaping at most doubles the key.
-    if (2L * key.length + element.length > KvStore.MAX_KEY_BYTES / 2) elementKey(kind, element);
+    if (mayBeTooLong(element.length)) elementKey(kind, element);
+  }
+
+  /** Returns false if every element of so many bytes passes {@link #checkLength}. */
+  public final boolean mayBeTooLong(int elementBytes) {
+    return 2L * key.length + elementBytes > KvStore.MAX_KEY_BYTES / 2; // escaping at most doubles the key
   }
 
   /** Returns true if so many elements at the ends should be left to the garbage collector, not deleted. */

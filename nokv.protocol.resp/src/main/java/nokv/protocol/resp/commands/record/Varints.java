@@ -9,7 +9,8 @@ import java.nio.ByteOrder;
 public final class Varints {
   public static final int MAX_BYTES = 10;
   private static final long HIGH_BITS = 0x8080808080808080L;
-  private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.nativeOrder());
+  private static final long LOW_BITS = 0x0101010101010101L;
+  private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
   private Varints() {}
 
@@ -46,7 +47,15 @@ public final class Varints {
   public static int skip(byte[] bytes, int offset, int numbers) {
     int at = offset;
     int left = numbers;
-    for (; left >= Long.BYTES; at += Long.BYTES) left -= Long.bitCount(~(long) WORD.get(bytes, at) & HIGH_BITS);
+    for (; left > 0 && at + Long.BYTES <= bytes.length; at += Long.BYTES) {
+      long lastBytes = ~(long) WORD.get(bytes, at) & HIGH_BITS;
+      if (Long.bitCount(lastBytes) >= left) {
+        // Each byte gets the count of the numbers that end up to it, and overflows into its high bit at `left`.
+        long reached = ((lastBytes >>> 7) + 0x80 - left) * LOW_BITS & HIGH_BITS;
+        return at + 1 + Long.numberOfTrailingZeros(reached) / Byte.SIZE;
+      }
+      left -= Long.bitCount(lastBytes);
+    }
     for (; left > 0; at++) if (bytes[at] >= 0) left--;
     return at;
   }

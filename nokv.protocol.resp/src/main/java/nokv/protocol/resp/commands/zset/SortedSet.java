@@ -42,7 +42,12 @@ public final class SortedSet {
       : Double.compare(a.score(), b.score());
   private static final byte[] NOTHING = {};
 
+  /** A record by score to add or to remove. */
+  private record ScoreChange(long orderedScore, byte[] member, boolean adds) {}
+
   private final RankedCollection elements;
+  /** What {@link #putDeferred} has left to do. */
+  private final List<ScoreChange> unsaved = new ArrayList<>();
 
   public SortedSet(RankedCollection elements) {
     this.elements = elements;
@@ -71,11 +76,10 @@ public final class SortedSet {
   /** Replaces the value of a key by distinct members. If one is too long for this key, nothing changes. */
   static void store(Keyspace keys, byte[] key, List<ScoredMember> members) {
     expectChanges(keys, key, members.size());
-    members.stream().map(ScoredMember::member).max(Comparator.comparingInt(member -> member.length)).ifPresent(
-        longest -> new MemberCollection(keys, key, Type.ZSET).checkLength(ElementKind.ZSET_SCORE,
-            scoreKey(0, longest)));
+    var empty = new SortedSet(new MemberCollection(keys, key, Type.ZSET));
+    for (ScoredMember each : members) empty.checkLength(each.member());
     SortedSet target = create(keys, key);
-    target.addAll(members);
+    members.stream().sorted(BY_MEMBER).forEachOrdered(each -> target.putDeferred(each.member(), each.score(), null));
     if (!members.isEmpty()) target.save();
   }
 
@@ -111,6 +115,16 @@ public final class SortedSet {
   }
 
   public void save() {
+    // The sort is stable, so the changes of one record keep their order.
+    unsaved.sort((a, b) -> a.orderedScore == b.orderedScore
+        ? Arrays.compareUnsigned(a.member, b.member)
+        : Long.compareUnsigned(a.orderedScore, b.orderedScore));
+    for (ScoreChange each : unsaved) {
+      byte[] element = orderedKey(each.orderedScore, each.member);
+      if (each.adds) elements.add(ElementKind.ZSET_SCORE, element, NOTHING);
+      else elements.remove(ElementKind.ZSET_SCORE, element);
+    }
+    unsaved.clear();
     elements.save();
   }
 
@@ -137,19 +151,24 @@ public final class SortedSet {
     elements.add(ElementKind.ZSET_SCORE, byScore, NOTHING);
   }
 
-  /** Adds distinct new members. Writes each kind of record in its order, which saves a search for each. */
-  private void addAll(List<ScoredMember> members) {
-    int added = 0;
-    for (; added < members.size() && elements.isInline(); added++) {
-      put(members.get(added).member(), members.get(added).score(), null);
+  /**
+   * Like {@link #put}, but {@link #save} writes the records by score, in their order, which saves a search for each.
+   * Until then, only {@link #scoreOf(byte[])} sees the change. The member must have passed {@link #checkLength}.
+   */
+  void putDeferred(byte[] member, double score, @Nullable Double old) {
+    if (elements.isInline() || elements.isEmpty()) {
+      put(member, score, old);
+      return;
     }
-    var rest = new ArrayList<>(members.subList(added, members.size()));
-    rest.sort(BY_MEMBER);
-    for (ScoredMember each : rest) {
-      elements.put(ElementKind.ZSET_MEMBER, each.member(), bytes(toOrderedBits(each.score())));
-    }
-    rest.sort(BY_SCORE);
-    for (ScoredMember each : rest) elements.add(ElementKind.ZSET_SCORE, scoreKey(each.score(), each.member()), NOTHING);
+    elements.put(ElementKind.ZSET_MEMBER, member, bytes(toOrderedBits(score)));
+    if (old != null) unsaved.add(new ScoreChange(toOrderedBits(old), member, false));
+    unsaved.add(new ScoreChange(toOrderedBits(score), member, true));
+  }
+
+  /** Throws a {@link RedisError} if a member is too long for this key. An error reply undoes no write. */
+  void checkLength(byte[] member) {
+    if (elements.mayBeTooLong(SCORE_BYTES + member.length))
+      elements.checkLength(ElementKind.ZSET_SCORE, scoreKey(0, member));
   }
 
   /** Removes members of this set, which are best in the order of their ranks. */
@@ -174,7 +193,11 @@ public final class SortedSet {
   }
 
   private static byte[] scoreKey(double score, byte[] member) {
-    return ByteBuffer.allocate(SCORE_BYTES + member.length).putLong(toOrderedBits(score)).put(member).array();
+    return orderedKey(toOrderedBits(score), member);
+  }
+
+  private static byte[] orderedKey(long orderedScore, byte[] member) {
+    return ByteBuffer.allocate(SCORE_BYTES + member.length).putLong(orderedScore).put(member).array();
   }
 
   /** Returns the members with ranks {@code start} to {@code stop}; negative ranks count from the end. */

@@ -101,6 +101,7 @@ final class SortedSetCommands {
       scores[i] = RedisNumbers.parseDouble(call.arg(options.first + 2 * i), RedisError.NOT_FLOAT);
     }
     var set = SortedSet.findOrCreate(call.keys, call.arg(1));
+    for (int i = options.first + 1; i < call.count() && !options.xx; i += 2) set.checkLength(call.arg(i));
     set.prefetch(call.args(), options.first + 1, 2);
     long added = 0;
     long changed = 0;
@@ -113,7 +114,7 @@ final class SortedSetCommands {
       if (old == null) added++;
       else if (old.doubleValue() != last.doubleValue()) changed++;
       else continue;
-      set.put(member, last, old);
+      set.putDeferred(member, last, old);
     }
     if (options.incr) call.nameEvents("zincr");
     if (added + changed > 0) set.save();
