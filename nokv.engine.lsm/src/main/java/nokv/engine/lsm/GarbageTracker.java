@@ -284,6 +284,7 @@ final class GarbageTracker {
   }
 
   private long sealedValueBytes(SuperVersion superVersion, long watermark) {
+    if (referencedValueBytes() == 0) return 0;
     List<FlushableMemtable> sealed = superVersion.sealed;
     long bytes = 0;
     for (int i = 0; i < sealed.size(); i++) {
