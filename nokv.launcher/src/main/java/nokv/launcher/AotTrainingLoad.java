@@ -25,6 +25,8 @@ record AotTrainingLoad(int port, int rounds) {
   /** The short run that prepares the data has no switch, so that store 1 remains the primary. */
   private static final int ROUNDS_PER_SWITCH = 100;
   private static final int LARGE_BYTES = 100 << 10;
+  /** Collections of this size have an index with several levels. */
+  private static final int MANY_ELEMENTS = 2000;
   /** One command a line, in which # stands for the number of the round. What no round has used starts slowly. */
   private static final List<String> COMMANDS = """
       PING
@@ -52,6 +54,11 @@ record AotTrainingLoad(int port, int rounds) {
       ZRANGE sorted 0 9 WITHSCORES
       ZRANGEBYSCORE sorted 0 9 LIMIT 0 5
       ZREM sorted member:#
+      LREM many:list -1 #
+      LPUSH many:list #
+      ZINCRBY many:sorted # #
+      ZREVRANK many:sorted #
+      SRANDMEMBER many:set
       XADD stream MAXLEN ~ 100 * field value
       XRANGE stream - + COUNT 5
       XREADGROUP GROUP group consumer COUNT 5 STREAMS stream >
@@ -121,6 +128,7 @@ record AotTrainingLoad(int port, int rounds) {
     try (var redis = connect()) {
       // The second run finds the data of the first.
       redis.call(List.of(List.of("DEL", "stream"), List.of("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")));
+      redis.call(largeCollections());
       for (int round = 0; round < rounds; round++) {
         String number = Integer.toString(round);
         var requests = new ArrayList<List<String>>();
@@ -136,6 +144,19 @@ record AotTrainingLoad(int port, int rounds) {
         for (List<String> request : requests) redis.call(List.of(request));
       }
     }
+  }
+
+  private static List<List<String>> largeCollections() {
+    var list = new ArrayList<>(List.of("RPUSH", "many:list"));
+    var set = new ArrayList<>(List.of("SADD", "many:set"));
+    var sorted = new ArrayList<>(List.of("ZADD", "many:sorted"));
+    for (int i = 0; i < MANY_ELEMENTS; i++) {
+      String number = Integer.toString(i);
+      list.addAll(List.of(number, number.repeat(8)));
+      set.add(number);
+      sorted.addAll(List.of(number, number));
+    }
+    return List.of(List.of("DEL", "many:list", "many:set", "many:sorted"), list, set, sorted);
   }
 
   private void sendConcurrently(String command) throws IOException, InterruptedException {
