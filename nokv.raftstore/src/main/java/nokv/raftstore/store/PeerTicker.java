@@ -215,9 +215,18 @@ final class PeerTicker {
 
   /** Returns true if this peer and the voters on present stores are a majority. */
   boolean hasMajority() {
+    return hasMajority(true);
+  }
+
+  /** Like {@link #hasMajority()}, but this peer counts only if its own store can write. */
+  boolean hasWritingMajority() {
+    return hasMajority(liveness.isPresent(peer.self().getStoreId()));
+  }
+
+  private boolean hasMajority(boolean withSelf) {
     int surplus = 0;
     for (Peer member : peer.region().getPeersList()) {
-      if (!member.getLearner()) surplus += member.getPeerId() == peer.peerId || isAvailable(member) ? 1 : -1;
+      if (!member.getLearner()) surplus += (member.getPeerId() == peer.peerId ? withSelf : isAvailable(member)) ? 1 : -1;
     }
     return surplus > 0;
   }

@@ -98,8 +98,7 @@ final class StalledLeaders {
   }
 
   private boolean awaitsCommit(RegionPeer peer) {
-    return peer.leads() && peer.node.committed() < peer.node.lastIndex() && liveness.isPresent(peers.storeId)
-        && peer.ticker.hasMajority();
+    return peer.leads() && peer.node.committed() < peer.node.lastIndex() && peer.ticker.hasWritingMajority();
   }
 
   private boolean awaitsSnapshot(RegionPeer peer) {

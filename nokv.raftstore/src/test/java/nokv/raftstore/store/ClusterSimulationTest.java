@@ -32,11 +32,11 @@ class ClusterSimulationTest {
   }
 
   /**
-   * Regression seeds: a log that was about to be replaced by a snapshot; and the first peer of a region on a store that
-   * had only merged data.
+   * Regression seeds: a log that was about to be replaced by a snapshot; the first peer of a region on a store that
+   * had only merged data; and a leader with a full disk whose entries were lost.
    */
   @ParameterizedTest
-  @ValueSource(longs = {10_900, 14_111})
+  @ValueSource(longs = {10_900, 14_111, 1_024_478_215})
   void guaranteesHoldForRegressionSeeds(long seed) {
     run(seed, 1);
   }

@@ -50,6 +50,14 @@ final class StalledLeadersTest {
     script.get(write(10));
   }
 
+  /** The entry by which it would find a successor is lost too. */
+  @Test
+  void aLeaderWhoseEntriesAreLostIsReplacedEvenIfItsDiskHangs() {
+    script.store(1).hangLog(true);
+    aLeaderWhoseEntriesAreLostIsReplaced();
+    script.store(1).hangLog(false);
+  }
+
   /** The campaign of the follower that lags must not bring the former leader back. */
   @ParameterizedTest
   @ValueSource(longs = {2, 3})
