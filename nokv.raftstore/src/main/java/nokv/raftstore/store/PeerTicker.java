@@ -226,7 +226,8 @@ final class PeerTicker {
   private boolean hasMajority(boolean withSelf) {
     int surplus = 0;
     for (Peer member : peer.region().getPeersList()) {
-      if (!member.getLearner()) surplus += (member.getPeerId() == peer.peerId ? withSelf : isAvailable(member)) ? 1 : -1;
+      if (!member.getLearner())
+        surplus += (member.getPeerId() == peer.peerId ? withSelf : isAvailable(member)) ? 1 : -1;
     }
     return surplus > 0;
   }

@@ -10,6 +10,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.cache.ElementReader;
+import nokv.protocol.resp.commands.cache.SearchedLeaves;
 import nokv.protocol.resp.commands.staging.StagingTransaction;
 import nokv.spi.Clock;
 import nokv.spi.ForwardingTransaction;
@@ -26,6 +27,7 @@ public final class StoreView {
 
   public final KvStore store;
   public final Clock clock;
+  public final SearchedLeaves searchedLeaves = new SearchedLeaves();
   public Reader reader;
   public @Nullable Transaction transaction;
   /** Collects writes that reads do not see. */
@@ -50,6 +52,7 @@ public final class StoreView {
     transaction = changes;
     batch = writes;
     currentMillis = 0;
+    searchedLeaves.clear();
   }
 
   /**
@@ -59,6 +62,7 @@ public final class StoreView {
    */
   public void write(ColumnFamily family, byte[] key, byte @Nullable [] value, long expiryMillis) {
     writeCount++;
+    searchedLeaves.onWrite(key);
     if (reader instanceof ElementReader elements) {
       elements.write(family, key, value, expiryMillis);
     } else if (transaction == null) {

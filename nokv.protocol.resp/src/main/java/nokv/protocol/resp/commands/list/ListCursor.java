@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import nokv.api.Direction;
+import nokv.protocol.resp.commands.cache.SearchedLeaves;
 import nokv.protocol.resp.commands.collection.CountTree;
 import nokv.protocol.resp.commands.collection.CountTree.Place;
 import nokv.protocol.resp.commands.collection.TreeNode.Span;
@@ -33,6 +34,8 @@ public final class ListCursor implements ElementIterator {
   private @Nullable ElementIterator runs;
   /** The spans ahead whose leaves were announced to the store. */
   private final ArrayDeque<Span> announced = new ArrayDeque<>();
+  /** Null unless this is a search in a transaction. */
+  private @Nullable SearchedLeaves searched;
 
   ListCursor(RedisList list, long from, long count, Direction direction) {
     this.list = list;
@@ -82,7 +85,7 @@ public final class ListCursor implements ElementIterator {
     leftInPart = span.count() - passed;
     long offset = step > 0 ? passed : leftInPart - 1;
     if (!ListMiddle.isRun(span)) {
-      enter(middle.read(span), offset);
+      enter(read(middle, span), offset);
       return;
     }
     packed = null;
@@ -94,6 +97,17 @@ public final class ListCursor implements ElementIterator {
         : ListMiddle.positions(last ? position + 1 - left : middle.low, position + 1), direction);
   }
 
+  private @Nullable PackedItems known(Span leaf) {
+    return searched == null ? null : searched.get(ListMiddle.leafNumber(leaf));
+  }
+
+  private PackedItems read(ListMiddle middle, Span leaf) {
+    if (known(leaf) instanceof PackedItems items) return items;
+    PackedItems items = middle.read(leaf);
+    if (searched != null) searched.put(ListMiddle.leafNumber(leaf), items);
+    return items;
+  }
+
   /** Lets the leaves of so many items come from a disk or a leader together. */
   private void announce(List<Span> spans, long items) {
     var leaves = new ArrayList<byte[]>();
@@ -101,7 +115,7 @@ public final class ListCursor implements ElementIterator {
       Span span = spans.get(announced.size());
       announced.add(span);
       covered += span.count();
-      if (!ListMiddle.isRun(span))
+      if (!ListMiddle.isRun(span) && known(span) == null)
         leaves.add(list.elementKey(LIST_LEAF, CountTree.element(ListMiddle.leafNumber(span))));
     }
     if (leaves.size() > 1) list.keys.prefetch(leaves);
@@ -118,6 +132,10 @@ public final class ListCursor implements ElementIterator {
 
   /** Moves to the next item with a value. Returns false if there is none. */
   boolean find(byte[] item) {
+    if (searched == null && list.middle != null && list.keys.view.isTransaction()) {
+      searched = list.keys.view.searchedLeaves;
+      searched.select(list.elementKey(LIST_LEAF, new byte[0]));
+    }
     while (left > 0) {
       boolean enters = leftInPart == 0;
       if (enters) enterPart();
