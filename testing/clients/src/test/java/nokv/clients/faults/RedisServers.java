@@ -80,6 +80,12 @@ final class RedisServers extends Servers {
     return new ProcessBuilder(System.getenv(PROGRAM_VARIABLE), Files.writeString(file, config).toString());
   }
 
+  /** Redis treats all hosts alike, and the proxy would cut off a client with another address as if it were a server. */
+  @Override
+  int portFrom(String host, int port) {
+    return port;
+  }
+
   @Override
   List<Integer> sentinelPorts() {
     return sentinelPorts;
