@@ -5,6 +5,7 @@ import java.lang.reflect.Proxy;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import nokv.api.Cursor;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -27,17 +28,22 @@ public final class RandomMisses {
   }
 
   public static KvStore wrap(KvStore store, long seed) {
-    return (KvStore) wrap(KvStore.class, store, new Random(seed));
+    return wrap(store, seed, 5);
   }
 
-  private static Object wrap(Class<?> type, Object inner, Random random) {
+  static KvStore wrap(KvStore store, long seed, int oneIn) {
+    var random = new Random(seed);
+    return (KvStore) wrap(KvStore.class, store, () -> random.nextInt(oneIn) == 0);
+  }
+
+  private static Object wrap(Class<?> type, Object inner, BooleanSupplier misses) {
     return Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> {
-      if (MemoryOnly.isActive() && READS.contains(method.getName()) && random.nextInt(5) == 0) {
+      if (MemoryOnly.isActive() && READS.contains(method.getName()) && misses.getAsBoolean()) {
         throw RerunException.miss(CompletableFuture.completedFuture(true));
       }
       try {
         Object result = method.invoke(inner, arguments);
-        return READERS.contains(method.getReturnType()) ? wrap(method.getReturnType(), result, random) : result;
+        return READERS.contains(method.getReturnType()) ? wrap(method.getReturnType(), result, misses) : result;
       } catch (InvocationTargetException e) {
         throw e.getCause();
       }

@@ -154,6 +154,7 @@ public final class RedisNumbers {
    * @throws RedisError if the text is invalid or NaN
    */
   public static double parseRoundedDouble(byte[] text, RedisError otherwise) {
+    if (isLong(text)) return (double) parseLong(text, 0, text.length); // as most scores are; it rounds the same way
     // Double.parseDouble would ignore spaces and control characters around the number
     if (text.length == 0 || text[0] <= ' ') throw otherwise;
     String written = new String(text, StandardCharsets.ISO_8859_1);

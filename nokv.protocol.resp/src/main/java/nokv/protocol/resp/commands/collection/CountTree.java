@@ -5,7 +5,7 @@ import static nokv.protocol.resp.commands.record.ElementKind.TREE_NODE;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -75,7 +75,7 @@ public final class CountTree {
   private record Group(long node, List<Change> changes) {}
 
   private final RedisCollection owner;
-  private final Map<Long, TreeNode> nodes = new HashMap<>();
+  private final Map<Long, TreeNode> nodes = new LinkedHashMap<>();
   private final TreeNode root;
   /** The numbers of nodes begin at 1, and are not used again. */
   private long lastNumber;
@@ -152,6 +152,8 @@ public final class CountTree {
     addTo(root, changes, level, counted);
     while (!level.isEmpty()) {
       if (level.size() >= MIN_PREFETCHED) {
+        // A transaction finds its own writes fastest in the order of their keys.
+        level.sort((a, b) -> Long.compare(a.node, b.node));
         owner.keys.prefetch(level.stream().map(group -> owner.elementKey(TREE_NODE, element(group.node))).toList());
       }
       var below = new ArrayList<Group>();

@@ -96,7 +96,10 @@ public final class TreeNode {
 
   /** @param prefix numbers to write before the node */
   byte[] encode(long... prefix) {
-    if (spans == null && prefix.length == 0) return record.clone();
+    if (spans == null && prefix.length == 0) {
+      ownsRecord = false;
+      return record;
+    }
     int most = (prefix.length + 3) * Varints.MAX_BYTES;
     if (spans == null) most += record.length - countsOffset;
     else for (Span span : spans) most += 3 * Varints.MAX_BYTES + span.start.length;

@@ -12,6 +12,7 @@ import nokv.protocol.resp.commands.collection.MemberCollection;
 import nokv.protocol.resp.commands.collection.RankedCollection;
 import nokv.protocol.resp.commands.collection.RedisCollection;
 import nokv.protocol.resp.commands.data.Keyspace;
+import nokv.protocol.resp.commands.data.PendingScores;
 import nokv.protocol.resp.commands.record.ElementIterator;
 import nokv.protocol.resp.commands.record.ElementKind;
 import nokv.protocol.resp.commands.record.Metadata.Type;
@@ -41,13 +42,12 @@ public final class SortedSet {
       ? BY_MEMBER.compare(a, b)
       : Double.compare(a.score(), b.score());
   private static final byte[] NOTHING = {};
-
-  /** A record by score to add or to remove. */
-  private record ScoreChange(long orderedScore, byte[] member, boolean adds) {}
+  /** Saving a smaller set may rewrite or pack it, which needs all its records. */
+  private static final int MIN_MEMBERS_FOR_PENDING = 4096;
 
   private final RankedCollection elements;
   /** What {@link #putDeferred} has left to do. */
-  private final List<ScoreChange> unsaved = new ArrayList<>();
+  private final List<PendingScores.Change> unsaved = new ArrayList<>();
 
   public SortedSet(RankedCollection elements) {
     this.elements = elements;
@@ -116,16 +116,30 @@ public final class SortedSet {
 
   public void save() {
     // The sort is stable, so the changes of one record keep their order.
-    unsaved.sort((a, b) -> a.orderedScore == b.orderedScore
-        ? Arrays.compareUnsigned(a.member, b.member)
-        : Long.compareUnsigned(a.orderedScore, b.orderedScore));
-    for (ScoreChange each : unsaved) {
-      byte[] element = orderedKey(each.orderedScore, each.member);
-      if (each.adds) elements.add(ElementKind.ZSET_SCORE, element, NOTHING);
+    unsaved.sort((a, b) -> a.orderedScore() == b.orderedScore()
+        ? Arrays.compareUnsigned(a.member(), b.member())
+        : Long.compareUnsigned(a.orderedScore(), b.orderedScore()));
+    for (PendingScores.Change each : unsaved) {
+      byte[] element = orderedKey(each.orderedScore(), each.member());
+      if (each.adds()) elements.add(ElementKind.ZSET_SCORE, element, NOTHING);
       else elements.remove(ElementKind.ZSET_SCORE, element);
     }
     unsaved.clear();
     elements.save();
+  }
+
+  /** Like {@link #save}, for a command that shares its records by score with its neighbours in a pipeline. */
+  void saveWith(PendingScores pending, byte[][] args) {
+    if (size() >= MIN_MEMBERS_FOR_PENDING && pending.offer(args, unsaved)) {
+      elements.keys.limit.count(unsaved.size());
+      unsaved.clear();
+      elements.save();
+      return;
+    }
+    if (!pending.isEmpty()) elements.keys.limit.lift();
+    unsaved.addAll(0, pending.changes());
+    save();
+    pending.clear();
   }
 
   /** See {@link RedisCollection#prefetch}. */
@@ -161,8 +175,8 @@ public final class SortedSet {
       return;
     }
     elements.put(ElementKind.ZSET_MEMBER, member, bytes(toOrderedBits(score)));
-    if (old != null) unsaved.add(new ScoreChange(toOrderedBits(old), member, false));
-    unsaved.add(new ScoreChange(toOrderedBits(score), member, true));
+    if (old != null) unsaved.add(new PendingScores.Change(toOrderedBits(old), member, false));
+    unsaved.add(new PendingScores.Change(toOrderedBits(score), member, true));
   }
 
   /** Throws a {@link RedisError} if a member is too long for this key. An error reply undoes no write. */

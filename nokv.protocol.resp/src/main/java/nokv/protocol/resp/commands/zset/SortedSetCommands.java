@@ -6,6 +6,7 @@ import java.util.List;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.collection.MemberCollection;
+import nokv.protocol.resp.commands.data.PendingScores;
 import nokv.protocol.resp.commands.record.ElementKind;
 import nokv.protocol.resp.commands.record.Metadata.Type;
 import nokv.protocol.resp.commands.type.ElementScan;
@@ -116,8 +117,10 @@ final class SortedSetCommands {
       else continue;
       set.putDeferred(member, last, old);
     }
-    if (options.incr) call.nameEvents("zincr");
-    if (added + changed > 0) set.save();
+    if (added + changed == 0) call.nameEvents("");
+    else if (options.incr) call.nameEvents("zincr");
+    PendingScores pending = call.view.pendingScores;
+    if (added + changed > 0 || !pending.isEmpty()) set.saveWith(pending, call.args());
     if (!options.incr) call.reply().integer(options.ch ? added + changed : added);
     else reply(call, last);
   }
