@@ -6,7 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -75,10 +78,37 @@ final class LongMembersTest {
     }
   }
 
+  /** With 300 short members before and after them, counts and offsets use the rank tree. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 300})
+  void rangesByMemberAreExactAmongMembersWithOnePrefix(int others) throws IOException {
+    var similar = new ArrayList<String>();
+    for (int length : new int[] {4087, 4088, 4092, 5000, 65_515, 66_000}) {
+      for (String last : List.of("a", "b", "z")) similar.add("m".repeat(length) + last);
+    }
+    var model = new TreeSet<>(similar);
+    for (int i = 0; i < others; i++) model.addAll(List.of("a" + i, "z" + i));
+    try (var server = TestServer.inMemory(); var client = server.client()) {
+      call(client, "ZADD z 0 " + String.join(" 0 ", model));
+      Collections.shuffle(similar, new Random(1));
+      for (String member : similar) {
+        int below = model.headSet(member).size();
+        assertEquals(":" + below, call(client, "ZLEXCOUNT z - (" + member));
+        assertEquals(member, call(client, "ZRANGEBYLEX z - + LIMIT " + below + " 1"));
+        assertEquals(member, call(client, "ZREVRANGEBYLEX z + - LIMIT " + (model.size() - 1 - below) + " 1"));
+        assertEquals(model.tailSet(member, false).stream().limit(2).collect(Collectors.joining(" ")),
+            call(client, "ZRANGEBYLEX z (" + member + " + LIMIT 0 2"));
+        assertEquals(":1", call(client, "ZREMRANGEBYLEX z [" + member + " [" + member));
+        model.remove(member);
+      }
+      assertEquals(String.join(" ", model), call(client, "ZRANGE z 0 -1"));
+    }
+  }
+
   @Test
   void theFirstFormatLevelRefusesThem() throws IOException {
     try (var server = TestServer.atFirstLevel(); var client = server.client()) {
-      assertTrue(call(client, "SADD s @").startsWith("-ERR key is longer"));
+      assertTrue(call(client, "SADD s @").matches("-ERR key is longer.*format raise"));
     }
   }
 

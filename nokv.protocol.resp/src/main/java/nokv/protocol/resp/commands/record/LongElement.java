@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record LongElement(byte[] element, byte[] value) {
   /** Long elements that agree in so many bytes are in the order of their digests. */
-  private static final int PREFIX_BYTES = 4096;
+  public static final int PREFIX_BYTES = 4096;
   public static final int STORED_BYTES = PREFIX_BYTES + 32;
 
   /** Returns true if the records of a kind may have this form. */

@@ -253,22 +253,22 @@ public final class SortedSet {
   public List<ScoredMember> range(SortedSetRange range, boolean reverse, long offset, long limit) {
     var found = new ArrayList<ScoredMember>();
     if (range.isEmpty() || offset < 0 || limit == 0) return found;
+    boolean byScore = range.kind() == ElementKind.ZSET_SCORE;
     // An offset takes three searches.
     if (elements.isWorthSearching(offset / 2) && inScoreOrder(range) instanceof KeyRange ranked) {
       long first = rank(ranked.start());
       long end = rank(ranked.end());
       long left = end - first - offset;
       long count = limit < 0 ? left : Math.min(left, limit);
-      return left <= 0 ? found : readByRank(reverse ? end - offset - count : first + offset, count, reverse);
+      if (left <= 0) return found;
+      List<ScoredMember> page = readByRank(reverse ? end - offset - count : first + offset, count, reverse);
+      if (byScore || page.stream().allMatch(each -> LexicalScan.isExact(each.member()))) return page;
     }
+    if (!byScore) return new LexicalScan(reverse, offset, limit).read(elements, range.elements());
     try (var iterator = elements.iterator(range.kind(), range.elements(),
         reverse ? Direction.REVERSE : Direction.FORWARD)) {
       for (long seen = 0; (limit < 0 || found.size() < limit) && iterator.next(); seen++) {
-        if (seen >= offset) {
-          found.add(range.kind() == ElementKind.ZSET_SCORE
-              ? memberAt(iterator)
-              : new ScoredMember(iterator.element(), score(iterator.value())));
-        }
+        if (seen >= offset) found.add(memberAt(iterator));
       }
     }
     return found;
@@ -294,34 +294,25 @@ public final class SortedSet {
   public long count(SortedSetRange range) {
     if (range.isEmpty()) return 0;
     if (range.kind() == ElementKind.ZSET_SCORE) return elements.count(range.elements());
-    return elements.hasRankIndex() ? countMembers(range) : countByIteration(range);
-  }
-
-  private long countMembers(SortedSetRange range) {
     if (range.elements().equals(KeyRange.ALL)) return size();
-    return inScoreOrder(range) instanceof KeyRange ranked ? elements.count(ranked) : countByIteration(range);
+    return elements.hasRankIndex() && inScoreOrder(range) instanceof KeyRange ranked
+        ? elements.count(ranked)
+        : LexicalScan.count(elements, range.elements());
   }
 
   /**
    * Returns a range in the order by score, which has ranks. A range by member is only defined if all members have the
-   * same score, and both orders are then the same; otherwise returns null.
+   * same score, and both orders are then the same; otherwise, and for very long bounds, returns null.
    */
   private @Nullable KeyRange inScoreOrder(SortedSetRange range) {
     KeyRange given = range.elements();
     if (range.kind() == ElementKind.ZSET_SCORE) return given;
+    if (!LexicalScan.isExact(given.start()) || !LexicalScan.isExact(given.end())) return null;
     double lowest = range(SortedSetRange.ALL, false, 0, 1).getFirst().score();
     double highest = range(SortedSetRange.ALL, true, 0, 1).getFirst().score();
     if (lowest != highest) return null;
     byte[] end = given.end();
     return new KeyRange(scoreKey(lowest, given.start()), end == null ? null : scoreKey(lowest, end));
-  }
-
-  private long countByIteration(SortedSetRange range) {
-    long count = 0;
-    try (var iterator = elements.iterator(range.kind(), range.elements(), Direction.FORWARD)) {
-      while (iterator.next()) count++;
-    }
-    return count;
   }
 
   private long rank(byte @Nullable [] place) {
