@@ -1,5 +1,6 @@
 package nokv.protocol.resp;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -71,6 +72,15 @@ final class SmallCollectionsTest {
       server.writtenBytes.set(0);
       load(server, LongRun.choose(KEYS, 100_000), key -> "ZADD scores:" + key + members(key, 10, true));
       return server.writtenBytes.get();
+    }
+  }
+
+  /** The digest is that of Redis 8.8. */
+  @Test
+  void theDigestOfRoundScoresIsThatOfRedis() throws IOException {
+    try (var served = TestServer.inMemory(); var user = served.client()) {
+      user.call("ZADD q 1e16 a 1700000000000 b 100 c 0 d -inf e 1.5 f 1234567890123456789 g");
+      assertEquals("*1\r\n+ca0e94e856b399bd78a1cf8ec5ffb32df31b7e4a\r\n", user.call("DEBUG DIGEST-VALUE q"));
     }
   }
 }

@@ -175,9 +175,14 @@ public final class RedisNumbers {
    * many zeros would be needed.
    */
   public static String formatDouble(double value) {
+    boolean whole = value != 0 && value == (long) value && Math.abs(value) <= MAX_WHOLE;
+    return whole ? Long.toString((long) value) : formatShortest(value);
+  }
+
+  /** Like {@link #formatDouble(double)}, but a whole number may have an exponent too, as in Redis's digests. */
+  public static String formatShortest(double value) {
     if (Double.isInfinite(value)) return value > 0 ? "inf" : "-inf";
     if (value == 0) return 1 / value < 0 ? "-0" : "0";
-    if (value == (long) value && Math.abs(value) <= MAX_WHOLE) return Long.toString((long) value);
     var shortest = new BigDecimal(Double.toString(value)).stripTrailingZeros();
     int zeros = -shortest.scale();
     int exponent = Math.abs(shortest.precision() + zeros - 1);

@@ -69,7 +69,8 @@ public final class SortedSetType extends RedisType {
   public void digest(StoredValue value, DatasetDigest digest) {
     digest.mix(3);
     value.collection().forEach(ElementKind.ZSET_MEMBER,
-        each -> digest.xor(new DatasetDigest().mix(each.element()).mix(text(each.value()))));
+        each -> digest.xor(
+            new DatasetDigest().mix(each.element()).mix(RedisNumbers.formatShortest(SortedSet.score(each.value())))));
   }
 
   @Override
