@@ -323,6 +323,30 @@ final class CostTest {
   }
 
   @Test
+  void evictionReadsALargeCollectionAgainOnlyAfterAChange() throws IOException {
+    try (var other = TestServer.inMemory(); var user = other.client()) {
+      for (String command : inParts("ZADD z", "# e#")) user.call(command);
+      var keys = new Keyspace(new ForwardingKvStore(other.store()) {
+        @Override
+        public Cursor scan(ColumnFamily family, KeyRange range, Direction direction) {
+          return counted(inner.scan(family, range, direction), Cursor.class);
+        }
+      }, Clock.SYSTEM);
+      var scan = new KeyScan(keys);
+      KeyScan.ScannedKey first = scan.next(false).getFirst();
+      records.set(0);
+      for (int pass = 0; pass < 2; pass++) {
+        KeyScan.ScannedKey again = scan.next(false).getFirst();
+        assertEquals(first.bytes(), again.bytes());
+        assertEquals(first.elementRanges(), again.elementRanges());
+      }
+      assertTrue(records.get() < 200, records + " records");
+      user.call("ZADD z 1 another");
+      assertEquals(new KeyScan(keys).next(false).getFirst().bytes(), scan.next(false).getFirst().bytes());
+    }
+  }
+
+  @Test
   void volatileEvictionPassesOnlyKeysThatExpireAndSeesThemWhole() throws IOException {
     call(7, "SADD k4242 a b c", 10);
     call(7, "EXPIRE k4242 9999", 10);
