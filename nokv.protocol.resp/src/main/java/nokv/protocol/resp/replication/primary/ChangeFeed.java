@@ -2,6 +2,7 @@ package nokv.protocol.resp.replication.primary;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Iterator;
 import java.util.List;
@@ -82,9 +83,9 @@ final class ChangeFeed {
   private static final int MANY_DELETED = 1000;
   /** Maximum size of the remaining keys that are sent again after a FLUSHALL. */
   private static final long MAX_REMAINING_BYTES = 1 << 20;
-  /** Number of skipped elements after which the feed seeks to the end of their collection. */
+  /** Number of skipped elements of one key after which the feed seeks past them, which costs a page of changes. */
   private static final int MAX_SKIPPED = 1000;
-  static final KeyRange NO_KEYS = new KeyRange(new byte[0], new byte[0]);
+  private static final KeyRange NO_KEYS = new KeyRange(new byte[0], new byte[0]);
 
   private final ReplicationServer server;
   private final Supplier<Keyspace> keyspaces;
@@ -318,6 +319,7 @@ final class ChangeFeed {
     long bytes = 0;
     long keyBytes = 0;
     int skipped = 0;
+    byte[] garbageEnd = {};
     int deleted = 0;
     ChangedRecord key = null;
     Iterator<WriteBatch.Write> changes = changes(unsent);
@@ -337,6 +339,7 @@ final class ChangeFeed {
           key = null;
           bytes = 0;
           deleted = 0;
+          garbageEnd = new byte[0];
           continue;
         }
         if (sendFlush(-1, to, keys)) {
@@ -355,7 +358,18 @@ final class ChangeFeed {
         keyBytes = 0;
       } else if (key == null || !change.isElementOf(key)) {
         // of a collection that was deleted or replaced, and may have had any number of elements
-        if (++skipped % MAX_SKIPPED == 0) changes = changes(change.afterSiblings());
+        if (Arrays.compareUnsigned(change.encoded(), garbageEnd) >= 0) {
+          garbageEnd = change.endOfGarbage(key);
+          skipped = 0;
+        }
+        if (++skipped < MAX_SKIPPED) continue;
+        if (key != null && change.hasKeyOf(key) && key.createdSince(from) instanceof CollectionVersion created) {
+          // Reading a new collection whole costs less than a page of garbage for each kind of its records.
+          while (!group.getLast().isKey()) bytes -= group.removeLast().bytes();
+          bytes += addElements(created, to, group);
+          garbageEnd = change.endOfGarbage(null);
+        }
+        changes = changes(KeyRange.from(garbageEnd));
         continue;
       }
       group.add(change);

@@ -4,7 +4,6 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
-import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.data.WrittenRecords;
@@ -45,9 +44,7 @@ record ChangedRecord(byte[] encoded, int terminator, byte @Nullable [] value, lo
 
   /** Returns true if this is an element of the collection that a metadata record refers to. */
   boolean isElementOf(ChangedRecord key) {
-    return key.value != null && Metadata.hasElements(key.value) && key.terminator == terminator
-        && Arrays.equals(encoded, 0, terminator + RedisKey.DATABASE_END, key.encoded, 0,
-            terminator + RedisKey.DATABASE_END)
+    return key.value != null && Metadata.hasElements(key.value) && hasKeyOf(key)
         && ByteBuffer.wrap(encoded).getLong(key.encoded.length) == ByteBuffer.wrap(key.value)
             .getLong(Metadata.ELEMENT_VERSION_OFFSET);
   }
@@ -56,14 +53,37 @@ record ChangedRecord(byte[] encoded, int terminator, byte @Nullable [] value, lo
   @Nullable
   CollectionVersion stagedSince(Reader before) {
     CollectionVersion now = isKey() ? CollectionVersion.describedBy(encoded, value) : null;
-    if (now == null || !now.isStaged()) return null;
+    return now != null && now.isStaged() ? createdSince(before) : null;
+  }
+
+  /** Like {@link #stagedSince}, for any elements. */
+  @Nullable
+  CollectionVersion createdSince(Reader before) {
+    CollectionVersion now = CollectionVersion.describedBy(encoded, value);
+    if (now == null) return null;
     return now.equals(CollectionVersion.describedBy(encoded, before.get(ColumnFamily.REDIS, encoded))) ? null : now;
   }
 
-  /** Returns the range after all elements of the same kind and collection. */
-  KeyRange afterSiblings() {
-    KeyRange siblings = KeyRange.prefix(Arrays.copyOf(encoded, terminator + RedisKey.DATABASE_END + 1 + Long.BYTES));
-    return siblings.end() instanceof byte[] end ? KeyRange.from(end) : ChangeFeed.NO_KEYS;
+  /**
+   * Returns the next position that may have an element of a collection or another key, if this record is neither. A key
+   * that is replaced again and again leaves any number of element versions before it.
+   *
+   * @param key the last metadata record; null = none
+   */
+  byte[] endOfGarbage(@Nullable ChangedRecord key) {
+    CollectionVersion live = key != null && hasKeyOf(key)
+        ? CollectionVersion.describedBy(key.encoded, key.value)
+        : null;
+    if (live == null) return RedisKey.positionAfter(encoded, terminator);
+    int kind = RedisKey.kind(encoded, terminator);
+    byte[] start = live.range(kind).start();
+    return Arrays.compareUnsigned(encoded, start) < 0 ? start : live.range(kind + 1).start();
+  }
+
+  /** Returns true if both records belong to one key of one database. */
+  boolean hasKeyOf(ChangedRecord other) {
+    int end = terminator + RedisKey.DATABASE_END;
+    return other.terminator == terminator && Arrays.equals(encoded, 0, end, other.encoded, 0, end);
   }
 
   /** Returns true if the commands depend on the record before the change. */

@@ -12,6 +12,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -19,9 +20,11 @@ import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.spi.ForwardingKvStore;
+import nokv.spi.ForwardingReader;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
@@ -75,6 +78,68 @@ final class ClusterReplicationTest {
       Await.until("the warning", () -> source.frontend().stats().toString().contains("replicas lack"));
       failing.set(false);
       Await.until("its end", () -> !source.frontend().stats().toString().contains("replicas lack"));
+    }
+  }
+
+  /** Method: the feed gets no snapshot until the key has left 20 collections behind. */
+  @ParameterizedTest
+  @ValueSource(strings = {"ZADD copy 1 last", "DEL copy"})
+  void theFeedSkipsAllReplacedCollectionsOfAKeyAtOnce(String last) throws IOException {
+    var failing = new AtomicBoolean();
+    var seeks = new AtomicInteger();
+    try (var source = gateway.startAnother(store -> new ForwardingKvStore(store) {
+      @Override
+      public CompletionStage<Snapshot> snapshotAsync() {
+        return failing.get()
+            ? CompletableFuture.failedStage(new UnavailableException("slow"))
+            : super.snapshotAsync().thenApply(snapshot -> new CountedSnapshot(snapshot, seeks));
+      }
+    });
+        var follower = TestServer.inMemory();
+        var replica = follower.client();
+        var client = source.client();
+        var writer = other.client()) {
+      writer.pipeline(1100, i -> "ZADD z " + i + " m" + i);
+      replica.call("REPLICAOF 127.0.0.1 " + client.socket().getPort());
+      Await.until("the replica follows", () -> replica.call("INFO replication").contains("master_link_status:up"));
+      failing.set(true);
+      for (int i = 0; i < 20; i++) writer.call("ZUNIONSTORE copy 1 z WEIGHTS " + i);
+      writer.call(last);
+      writer.call("SET later 1");
+      failing.set(false);
+      Await.result("the replica has the data", () -> replica.call("DEBUG DIGEST"), writer.call("DEBUG DIGEST")::equals);
+      assertTrue(seeks.get() > 0 && seeks.get() < 10, seeks + " seeks");
+    }
+  }
+
+  /** Counts the listings of changes that begin within the keys. */
+  private static final class CountedSnapshot extends ForwardingReader<Snapshot> implements Snapshot {
+    private final AtomicInteger seeks;
+
+    CountedSnapshot(Snapshot snapshot, AtomicInteger seeks) {
+      super(snapshot);
+      this.seeks = seeks;
+    }
+
+    @Override
+    public Iterable<WriteBatch.Write> changesSince(Snapshot earlier, ColumnFamily family, KeyRange range) {
+      if (family.equals(ColumnFamily.REDIS) && range.start().length > 0) seeks.incrementAndGet();
+      return inner.changesSince(((CountedSnapshot) earlier).inner, family, range);
+    }
+
+    @Override
+    public CompletionStage<Void> awaitWriteAsync(ColumnFamily family, KeyRange range) {
+      return inner.awaitWriteAsync(family, range);
+    }
+
+    @Override
+    public long timestamp() {
+      return inner.timestamp();
+    }
+
+    @Override
+    public void close() {
+      inner.close();
     }
   }
 
