@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
+import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.log.RegionLog;
 import nokv.raftstore.net.EntryPreloader;
 import nokv.raftstore.proto.Peer;
@@ -82,6 +83,7 @@ final class RegionPeer {
   final Membership membership;
   final RegionMerge regionMerge;
   private Region region;
+  private final ApplyLag applyLag = new ApplyLag();
   private long appliedIndex;
   /** The last entry that the applier has received, or may have applied before a crash. */
   private long submittedIndex;
@@ -272,8 +274,19 @@ final class RegionPeer {
     if (closed || !ticker.onMessage(message)) return;
     lastMessageTick = loop.ticks();
     knownPeers.putIfAbsent(from.getPeerId(), from);
+    if (message instanceof Message.TimeoutNow && declinesToBePrimary()) return;
     node.step(message);
+    applyLag.update(appliedIndex, node.committed(), lastMessageTick);
     if (message instanceof Message.AppendResponse) appends.onResponse();
+  }
+
+  /**
+   * The leader sees only that the log is complete, but a new primary serves nothing until it has applied that log. A
+   * switch of the primary then tries another store. Other transfers do not, so they are not declined.
+   */
+  private boolean declinesToBePrimary() {
+    return options.together() && RegionState.range(region).contains(PlacementKey.bytes())
+        && applyLag.ticks(loop.ticks()) > options.electionTicks();
   }
 
   /** Called before a heartbeat response is received, with the lease that it grants. */
@@ -494,6 +507,7 @@ final class RegionPeer {
   @SuppressWarnings("ReferenceEquality") // states share the region until it changes
   private void updateState(RegionState state) {
     appliedIndex = state.appliedIndex();
+    applyLag.update(appliedIndex, node.committed(), loop.ticks());
     if (region == state.region()) return;
     region = state.region();
     rememberPeers(region);

@@ -41,6 +41,11 @@ final class HangingLog {
     return forward(StorageEngine.class, engine, "log", ignored -> watched);
   }
 
+  /** Like {@link #over}, but holds the applying of batches instead of the log. */
+  StorageEngine overApplying(StorageEngine engine) {
+    return forward(StorageEngine.class, engine, "apply", applied -> hold((CompletionStage<?>) applied));
+  }
+
   /** Only the checks of a test may read the log on the store loop. */
   private static Object requireOffLoop(Object record) {
     boolean onLoop = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.IntConsumer;
 import nokv.api.ColumnFamily;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: with {@code raft.leaders = together}, one store leads all regions, also after failures and switches. Method: a
@@ -131,6 +133,20 @@ final class LeadersTogetherTest {
     for (var each : cluster.stores) each.slowLog(Duration.ofMillis(each == primary ? ownMillis : otherMillis));
     writeFor(cluster, 10);
     assertEquals(handsOver, awaitPrimary(cluster, Duration.ZERO) != primary);
+    cluster.stop();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void aSwitchPassesOverAStoreThatHasNotAppliedItsLog(int lagging) {
+    var cluster = start(1, TOGETHER);
+    SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
+    List<SimulatedStore> others = cluster.stores.stream().filter(each -> each.id != primary.id).toList();
+    others.get(lagging).applying.hang(true);
+    writeFor(cluster, 2);
+    cluster.world.await(primaryAt(cluster, primary).handOver());
+    assertSame(others.get(1 - lagging), awaitPrimary(cluster, Duration.ofMillis(100)));
+    others.get(lagging).applying.hang(false);
     cluster.stop();
   }
 

@@ -87,6 +87,7 @@ final class SimulatedStore {
   private boolean faulty;
   private boolean full;
   private HangingLog hangingLog = new HangingLog();
+  final HangingLog applying = new HangingLog();
 
   SimulatedStore(long id, Simulation world, SimulatedNetwork network, Topology topology,
       Map<String, String> raftOptions, RegionAccess.LeadershipListener listener, Oracle oracle,
@@ -137,7 +138,8 @@ final class SimulatedStore {
     Network own = network.of(id, other -> known.address(other) != null);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions));
     StorageEngine wrapped = hangingLog
-        .over(stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null));
+        .over(applying.overApplying(
+            stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null)));
     store = Store.open(environment, environment.io(), environment.timer(), options, config(), wrapped,
         RaftLogs.open(() -> wrapped, Store.cacheBytes(options, environment.memory())), known, own);
     regions = store.regionAccess();
