@@ -34,7 +34,8 @@ final class PipelinedScoresTest {
 
   private List<String> pipeline(int round) {
     var commands = new ArrayList<String>();
-    for (int i = random.nextInt(4, 16); i > 0; i--) commands.add(zadd(i % 3 == 0 ? "GT" : "CH", random.nextInt(1, 600)));
+    for (int i = random.nextInt(4, 16); i > 0; i--)
+      commands.add(zadd(i % 3 == 0 ? "GT" : "CH", random.nextInt(1, 600)));
     String other = OTHERS.get(round % OTHERS.size());
     commands.addAll(random.nextInt(1, commands.size()), List.of(other, other));
     commands.addAll(List.of(other, "ZCARD z", "ZRANGE z 3000 3002", "ZREVRANK z m1"));
@@ -58,7 +59,8 @@ final class PipelinedScoresTest {
         for (String command : commands) expected.add(single.call(command));
         assertEquals(expected, client.pipeline(commands.size(), commands::get), "round " + round);
       }
-      for (String last : List.of("ZRANGE z 0 -1 WITHSCORES", "DEL z")) assertEquals(single.call(last), client.call(last));
+      for (String last : List.of("ZRANGE z 0 -1 WITHSCORES", "DEL z"))
+        assertEquals(single.call(last), client.call(last));
       for (String event = ""; !event.endsWith("del\r\n");) {
         event = events.reply();
         assertEquals(modelEvents.reply(), event);

@@ -51,7 +51,8 @@ final class PipelineSlice {
     if (index + 1 >= to || pipeline.outputOverflowed) return false;
     Request request = pipeline.requests.get(index);
     Request next = pipeline.requests.get(index + 1);
-    if (!(request.command() instanceof RedisCommand first && next.command() instanceof RedisCommand second)) return false;
+    if (!(request.command() instanceof RedisCommand first && next.command() instanceof RedisCommand second))
+      return false;
     return first.name().equals(second.name()) && next.prepared() == null && request.db() == next.db()
         && request.args().length > 1 && next.args().length > 1 && Arrays.equals(request.args()[1], next.args()[1]);
   }
