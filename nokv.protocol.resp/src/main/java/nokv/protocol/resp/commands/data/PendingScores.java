@@ -29,6 +29,7 @@ public final class PendingScores {
   }
 
   /** Takes over the changes of a command. Returns false if it has to write them, and all that are pending. */
+  @SuppressWarnings("ReferenceEquality") // the array identifies the request
   public boolean offer(byte[][] args, List<Change> more) {
     if (args != allowed) return false;
     for (Change each : more) bytes += (long) RECORD_BYTES + args[1].length + each.member.length;
