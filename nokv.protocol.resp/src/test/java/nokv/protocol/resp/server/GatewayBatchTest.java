@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
@@ -92,6 +93,12 @@ final class GatewayBatchTest {
     return client;
   }
 
+  /** Waits until the store holds a command. If none comes, tells whether the gateway has received or refused it. */
+  private void awaitHeld() throws IOException, InterruptedException {
+    if (held.await(1, TimeUnit.MINUTES)) return;
+    throw new AssertionError("no command has reached the store: " + call("CLIENT LIST") + call("INFO errorstats"));
+  }
+
   private String call(String command) throws IOException {
     try (RawClient client = gateway.client()) {
       return client.call(command);
@@ -101,7 +108,7 @@ final class GatewayBatchTest {
   @Test
   void commandsThatWaitForAKeyShareTheNextCommit() throws Exception {
     send("INCR s");
-    held.await();
+    awaitHeld();
     for (int i = 0; i < 20; i++) send("INCR s");
     released.countDown();
     var replies = new HashSet<String>();
@@ -120,7 +127,7 @@ final class GatewayBatchTest {
       if (method.equals("put")) written.computeIfAbsent(target, _ -> new HashSet<>()).add(ByteBuffer.wrap(key));
     }));
     send("EVAL \"redis.call('zadd', KEYS[1], 0, 'first')\" 1 s");
-    held.await();
+    awaitHeld();
     var load = new StringJoiner("\r\n");
     for (int from = 0; from < 30_000; from += 500) {
       load.add(
@@ -163,7 +170,7 @@ final class GatewayBatchTest {
     gateway.close();
     gateway = TestServer.gatewayOn(new Cluster());
     send("EVAL \"redis.call('incr', KEYS[1])\" 1 s");
-    held.await();
+    awaitHeld();
     send("FLUSHALL");
     var writes = List.of(send("MSET a 1 b 1"), send("MSET c 1 d 1"));
     RawClient refused = send("MSET e 1 f 1 g 1");
@@ -177,7 +184,7 @@ final class GatewayBatchTest {
   @Test
   void aCommitThatHangsStallsOnlyItsKeys() throws Exception {
     send("INCR s");
-    held.await();
+    awaitHeld();
     send("MSETNX s 1 a 1");
     assertEquals(":1\r\n", call("INCR other-region"));
     assertEquals(":1\r\n", call("INCR s2-in-the-same-region"));
@@ -194,7 +201,7 @@ final class GatewayBatchTest {
     try (var server = TestServer.gatewayOn(slow); var waiting = server.client(); var other = server.client()) {
       try {
         waiting.send(script + "s\r\n");
-        held.await();
+        awaitHeld();
         assertEquals(":1\r\n", other.call(script + "other-region"));
       } finally {
         released.countDown();
@@ -234,7 +241,7 @@ final class GatewayBatchTest {
     try (var server = TestServer.gatewayOn(slow); var waiting = server.client(); var other = server.client()) {
       try {
         waiting.send(script + "s\r\n");
-        held.await();
+        awaitHeld();
         assertEquals(":1\r\n", other.call(script + "other"));
       } finally {
         if (answered) leader.complete(true);
@@ -248,7 +255,7 @@ final class GatewayBatchTest {
   @Test
   void aCommandOnSeveralKeysIsNotOvertaken() throws Exception {
     send("INCR s");
-    held.await();
+    awaitHeld();
     RawClient both = send("MSET s 10 a 10");
     RawClient later = send("INCR a");
     released.countDown();
@@ -259,7 +266,7 @@ final class GatewayBatchTest {
   @Test
   void theFailureOfOneCommandDoesNotFailTheOthersOfItsBatch() throws Exception {
     send("INCR s");
-    held.await();
+    awaitHeld();
     RawClient before = send("INCR s");
     RawClient failing = send("RENAME s s!");
     RawClient after = send("INCR s");
@@ -273,7 +280,7 @@ final class GatewayBatchTest {
   @Test
   void aBlockingCommandDoesNotInheritTheWaitOfAnOlderOneInItsBatch() throws Exception {
     send("INCR s");
-    held.await();
+    awaitHeld();
     send("DEL s");
     Thread.sleep(400);
     long start = System.nanoTime();
@@ -291,7 +298,7 @@ final class GatewayBatchTest {
       waiting.send("BLPOP s 0\r\n");
       Await.until("the client is blocked", () -> frontend.blocked().count() == 1);
       writer.send("RPUSH s item\r\n");
-      held.await();
+      awaitHeld();
       for (int i = 0; i < 100; i++) frontend.blocked().retryAll();
       assertEquals(1, frontend.waitingWrites());
       released.countDown();
@@ -321,7 +328,7 @@ final class GatewayBatchTest {
   @Test
   void aFlushWaitsForTheCommitsUnderWay() throws Exception {
     send("INCR s");
-    held.await();
+    awaitHeld();
     RawClient flush = send("FLUSHALL");
     RawClient later = send("INCR a");
     released.countDown();
