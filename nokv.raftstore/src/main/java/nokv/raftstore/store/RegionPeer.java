@@ -282,7 +282,7 @@ final class RegionPeer {
 
   /**
    * The leader sees only that the log is complete, but a new primary serves nothing until it has applied that log. A
-   * switch of the primary then tries another store. Other transfers do not, so they are not declined.
+   * planned failover then tries another store. Transfers of other regions do not, so they are never declined.
    */
   private boolean declinesToBePrimary() {
     return options.together() && RegionState.range(region).contains(PlacementKey.bytes())
