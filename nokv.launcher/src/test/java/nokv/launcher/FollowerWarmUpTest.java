@@ -7,6 +7,7 @@ import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("extended")
 final class FollowerWarmUpTest {
   private final ManualClock clock = new ManualClock();
   private final Environment environment = clock.environment();

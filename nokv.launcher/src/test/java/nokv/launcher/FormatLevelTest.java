@@ -25,10 +25,12 @@ import nokv.spi.standby.StandbyRecord;
 import nokv.spi.version.FormatLevel;
 import nokv.spi.version.FormatUpgrade;
 import nokv.testkit.Await;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: the level rises only for a new store or by command, and every copy of a store has it. */
+@Tag("extended")
 final class FormatLevelTest {
   private static final byte[] KEY = {1};
 

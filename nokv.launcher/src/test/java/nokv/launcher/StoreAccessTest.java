@@ -10,10 +10,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A command uses the store that its options name, and says which one that was. */
+@Tag("extended")
 final class StoreAccessTest {
   /** Nothing listens on it. */
   private static final String NOWHERE = "-Dmetrics.listen_addr=127.0.0.1:1";

@@ -34,12 +34,14 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
 import nokv.spi.assembly.UnusedOptions;
 import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: a setting takes effect, or the user hears of it. Method: set options of each kind of plugin without it. */
+@Tag("extended")
 final class UnusedOptionsTest {
   private static final String KEY = "5a".repeat(32);
   private static final String CLUSTER = """

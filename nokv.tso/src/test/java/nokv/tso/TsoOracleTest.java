@@ -40,6 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests real servers and clients on the loopback interface, with registers in memory. */
+@Tag("extended")
 final class TsoOracleTest {
   private static final GrpcCredentials OPEN = new GrpcCredentials(Security.NONE);
   private static final int REOPENINGS = 200;

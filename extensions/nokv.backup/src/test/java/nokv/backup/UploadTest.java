@@ -24,11 +24,13 @@ import nokv.spi.VfsException;
 import nokv.spi.VfsFiles;
 import nokv.testkit.StoredFiles;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a backup in a storage exists only when it is complete, whatever fails and whichever other writer there is. */
+@Tag("extended")
 final class UploadTest {
   private static final String TARGET = "flaky:///bucket/full";
   private static final NodeConfig PLAIN = TestMachine.config("plain");

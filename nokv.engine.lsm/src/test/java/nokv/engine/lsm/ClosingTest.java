@@ -26,6 +26,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * slowly, small memtables, values in the value log, and cursors that are open or forgotten.
  */
 @Timeout(60)
+@Tag("extended")
 class ClosingTest {
   private static final int KEYS = 300;
 

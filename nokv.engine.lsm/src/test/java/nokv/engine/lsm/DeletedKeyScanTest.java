@@ -17,6 +17,7 @@ import nokv.engine.lsm.read.AbstractCursor;
 import nokv.spi.EngineBatch;
 import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * windows and session tables. The test counts the steps of each scan, not its time, and compares the results.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class DeletedKeyScanTest {
   private static final int LIVE = 20;
   private static final int ROUNDS = 6_000;

@@ -23,10 +23,12 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Operator commands on a stopped node, with real files. */
+@Tag("extended")
 final class EngineCommandsTest {
   @TempDir
   Path directory;

@@ -22,6 +22,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
 import nokv.testkit.LongRun;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * smallest such replicator. It logs "add i" as a record, applies it together with its log position in the LOCAL family,
  * and after a crash at any operation applies the records after that position again.
  */
+@Tag("extended")
 class EngineLogTest {
   private static final int TYPE = EngineLog.FIRST_REPLICATOR_TYPE;
   private static final int COMMANDS = 60;

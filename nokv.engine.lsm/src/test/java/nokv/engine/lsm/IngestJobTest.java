@@ -21,6 +21,7 @@ import nokv.spi.Kind;
 import nokv.spi.StorageEngine;
 import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
  * Goal: ingested versions are all present as if they had been written, or none is, despite concurrent writes; erased
  * ones are gone. Method: comparison with a store that received the same versions as writes.
  */
+@Tag("extended")
 class IngestJobTest {
   private static final int[] FAMILIES = {0, 1, 20};
   private static final KeyRange BEFORE = new KeyRange(new byte[0], "m".getBytes());

@@ -17,11 +17,13 @@ import nokv.spi.EngineCursor;
 import nokv.spi.txn.KeyGroups;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: the items of a group are found and counted without reading the others, and none is ever missed. */
+@Tag("extended")
 final class KeyGroupsTest {
   private static final int FAMILY = KeyGroups.FAMILY;
   private static final long NOW = Timestamp.of(1000, 0);

@@ -9,6 +9,7 @@ import java.util.List;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.testkit.Program;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
  * depends on the number of classes, and most of all on those that the JVM makes at run time: for lambdas, switches over
  * types and variable handles.
  */
+@Tag("extended")
 final class OpeningCostTest {
   private static final int MAX_CLASSES = 1800;
   private static final int MAX_GENERATED_CLASSES = 150;

@@ -30,6 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A disk that writes tables more slowly than clients send data. */
+@Tag("extended")
 class SlowFlushTest {
   private static final long NANOS_PER_BYTE = 300;
   private static final int FLUSHES = 8;

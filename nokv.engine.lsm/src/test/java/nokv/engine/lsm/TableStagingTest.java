@@ -21,6 +21,7 @@ import nokv.spi.Kind;
 import nokv.spi.StagedVersions;
 import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Goal: staged versions replace their ranges together with the records, or nothing changes. Method: compare the live
  * entries with a map, under random writes, a full disk, and a power loss at every file operation.
  */
+@Tag("extended")
 class TableStagingTest {
   private static final KeyRange RANGE = KeyRange.prefix("m".getBytes());
   private static final Map<Integer, KeyRange> RANGES = new TreeMap<>(Map.of(0, RANGE, 20, RANGE));

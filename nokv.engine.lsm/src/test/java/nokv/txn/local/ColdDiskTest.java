@@ -32,6 +32,7 @@ import nokv.spi.txn.Stages;
 import nokv.testkit.ColdVfs;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,6 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: nothing waits for another caller's disk read. Method: real threads, and reads that the test holds. */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("extended")
 final class ColdDiskTest {
   private static final int KEYS = 20;
 

@@ -43,11 +43,13 @@ import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.Stages;
 import nokv.testkit.LongRun;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The promises of change streams and feeds one by one. {@link FeedModelTest} tests that nothing is missing. */
+@Tag("extended")
 final class FeedTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
 

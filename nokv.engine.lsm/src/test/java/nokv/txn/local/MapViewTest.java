@@ -46,6 +46,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: the view of a named map keeps the contract of {@link ConcurrentNavigableMap}. */
+@Tag("extended")
 final class MapViewTest {
   private final KvStore store = NoKV.options().vfs("mem").open();
   private int maps;

@@ -47,11 +47,13 @@ import nokv.api.Tuple;
 import nokv.api.UnavailableException;
 import nokv.maps.MapCatalog;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: a map has only what was written to it, with its codecs, whatever other maps and clients do. */
+@Tag("extended")
 final class NamedMapTest {
   private static final long HOUR = Duration.ofHours(1).toMillis();
 

@@ -20,10 +20,12 @@ import nokv.api.NoKV;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.WriteBatch;
 import nokv.testkit.LongRun;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A full backup and its incremental ones have the state at every version in between. */
+@Tag("extended")
 final class RestoreAtVersionTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final int BACKUPS = 3;

@@ -12,9 +12,11 @@ import nokv.api.WriteBatch;
 import nokv.launcher.RunningNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("extended")
 final class DataRoutesTest {
   @TempDir
   Path directory;

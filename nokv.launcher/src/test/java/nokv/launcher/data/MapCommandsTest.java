@@ -25,10 +25,12 @@ import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
 import nokv.spi.NodeConfig;
 import nokv.testkit.Await;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: an operator sees a program's maps by name and in their types, and writes only what the program can read. */
+@Tag("extended")
 final class MapCommandsTest {
   private record User(String name, int age) {}
 

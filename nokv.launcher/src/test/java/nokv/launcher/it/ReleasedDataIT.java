@@ -47,6 +47,7 @@ import redis.clients.jedis.resps.StreamEntry;
  *
  * <p>To record the archives of another release, see {@code docs/internals/testing.md}.
  */
+@Tag("extended")
 final class ReleasedDataIT {
   static final Path ARCHIVES = Path.of(System.getProperty("nokv.root", ".."))
       .resolve("nokv.launcher/src/test/resources/released");

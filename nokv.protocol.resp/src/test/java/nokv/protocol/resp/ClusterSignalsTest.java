@@ -40,6 +40,7 @@ import org.junit.jupiter.api.Test;
  * Goal: what Redis clients and monitors read follows the measured health. Method: three gateways on one store, which
  * pretend to be the stores of a cluster whose health the test sets. The first is the primary.
  */
+@Tag("extended")
 final class ClusterSignalsTest {
   private final KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
   private final List<TestServer> servers = new ArrayList<>();

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * <p>To record again, run a Redis and the test with {@code -Dtest.argLine=-Dnokv.redis=PORT}, and look at the diff. A
  * line {@code # differs} keeps the events below it.
  */
+@Tag("extended")
 final class KeyspaceEventsTest {
   private static final Path FILE = Path.of("src/test/resources/nokv/protocol/resp/events/commands.txt");
 

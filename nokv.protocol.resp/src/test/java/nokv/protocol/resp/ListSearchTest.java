@@ -8,9 +8,11 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: a search sees all earlier changes of its transaction. Method: the same commands, one by one, are the model. */
+@Tag("extended")
 final class ListSearchTest {
   private static final int VALUES = 150;
 

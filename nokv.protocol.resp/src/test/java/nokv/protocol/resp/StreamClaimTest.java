@@ -12,10 +12,12 @@ import java.util.Random;
 import java.util.regex.Pattern;
 import nokv.api.NoKV;
 import nokv.testkit.Await;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Pending entries that change their consumer, and entries that are sent twice. */
+@Tag("extended")
 final class StreamClaimTest {
   private static final Pattern ID = Pattern.compile("\\d+-\\d+");
 

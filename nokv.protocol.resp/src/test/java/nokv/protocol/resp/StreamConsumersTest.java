@@ -16,10 +16,12 @@ import nokv.protocol.resp.commands.record.ElementKind;
 import nokv.protocol.resp.commands.record.RedisKey;
 import nokv.protocol.resp.server.InterceptedStore;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("extended")
 final class StreamConsumersTest {
   /** Monitoring removes consumers by the field {@code inactive}, which Redis has since 7.2. */
   @Test

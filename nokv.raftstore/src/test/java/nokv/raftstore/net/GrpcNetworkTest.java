@@ -35,12 +35,14 @@ import nokv.spi.Environment;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Goal: requests and messages arrive, and errors are reported correctly and promptly, regardless of connection
  * failures. Uses real sockets and a proxy that can interrupt them.
  */
+@Tag("extended")
 class GrpcNetworkTest extends LinkedStores<EchoEndpoint> {
   private static final Duration LONG = Duration.ofSeconds(30);
 

@@ -20,12 +20,14 @@ import nokv.raftstore.raft.LogEntry;
 import nokv.raftstore.raft.Message;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Goal: a store takes in no large message for which it has no memory, and goes on with all others. Method: real sockets
  * and a store with room for 1 MiB.
  */
+@Tag("extended")
 class ReceiveMemoryTest extends LinkedStores<ReceiveMemoryTest.SlowStore> {
   private static final Duration LONG = Duration.ofSeconds(60);
   private static final int LIMIT = 1 << 20;

@@ -46,6 +46,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Goal: a stream of changes has all of them, whatever the regions of its range are like. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class ClusterFeedTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
 

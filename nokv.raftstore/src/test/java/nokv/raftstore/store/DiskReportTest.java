@@ -15,11 +15,13 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: what a store measures of its disk reaches placement and the operator. Method: a simulated cluster. */
+@Tag("extended")
 final class DiskReportTest {
   private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(200), Duration.ofSeconds(1),

@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * repeatedly, while stores lose power and leadership moves.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class ExpirySimulationTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final Duration TIME_TO_LIVE = Duration.ofSeconds(10);

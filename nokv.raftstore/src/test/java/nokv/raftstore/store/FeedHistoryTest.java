@@ -22,12 +22,14 @@ import nokv.raftstore.txn.client.ClusterChangeSource;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.Stages;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Goal: a feed of a cluster ends when it holds too many bytes, and not before. Method: a simulated cluster. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class FeedHistoryTest {
   private static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
   private static final int VALUE_BYTES = 100_000;

@@ -49,6 +49,7 @@ import org.junit.jupiter.params.ParameterizedTest;
  * committed is read from the engines of the stores.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 final class FeedSimulationTest {
   private static final long WRITER = 99;
   private static final long READER = 98;

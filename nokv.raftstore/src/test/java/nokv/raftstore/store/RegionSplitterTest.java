@@ -37,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * merged again. Method: a simulated cluster with real engines, whose config file has bounds at b and d.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("extended")
 class RegionSplitterTest {
   private static final long MAX_BYTES = 96 << 10;
   private static final PlacementOptions PLACEMENT = new PlacementOptions(Duration.ofMillis(500), Duration.ofSeconds(1),

@@ -11,6 +11,7 @@ import nokv.raftstore.raft.RaftNode;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,6 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: a leader that commits nothing is replaced, unless its group is only slow. Method: simulated clusters in which
  * heartbeats pass, while entries are lost or take long.
  */
+@Tag("extended")
 final class StalledLeadersTest {
   private final ScriptedCluster script = new ScriptedCluster(1, 3);
   private final long firstTerm = script.peer(1, 1).node.term();

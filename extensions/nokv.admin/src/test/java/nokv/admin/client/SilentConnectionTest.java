@@ -22,11 +22,13 @@ import nokv.service.Service;
 import nokv.testkit.FaultyProxy;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Goal: a client gives up a silent connection, but not a slow request. Method: a proxy, and quick heartbeats. */
 @Timeout(60)
+@Tag("extended")
 final class SilentConnectionTest {
   private static final int HEARTBEAT_MILLIS = 200;
   private static final int SLOW_MILLIS = 7 * HEARTBEAT_MILLIS;

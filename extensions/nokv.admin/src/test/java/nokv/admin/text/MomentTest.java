@@ -12,11 +12,13 @@ import java.util.Locale;
 import java.util.SplittableRandom;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Timestamp;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: a time means what its writer meant, or is refused with one short line. */
+@Tag("extended")
 final class MomentTest {
   private static final ZoneId BERLIN = ZoneId.of("Europe/Berlin");
   private static final List<String> FORMS = List.of("yyyy-MM-dd'T'HH:mm:ssXXX", "yyyy-MM-dd'T'HH:mm:ssZ",

@@ -13,8 +13,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("extended")
 final class JsonCommandsTest extends Servers {
   private static final String LARGE = "[" + "\"0123456789\",".repeat(2000) + "1]";
 

@@ -16,6 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Documents in DUMP, RESTORE and RDB files, and at replicas. */
+@Tag("extended")
 final class JsonTransferTest extends Servers {
   /** The type of a module's value, and the ID of the format without its last byte, which is the version. */
   private static final String START = "07" + "81" + "45e25238df912c";

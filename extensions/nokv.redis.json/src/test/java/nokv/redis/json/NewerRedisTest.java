@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: where releases of Redis execute a command differently, a copy is exact or reports that it is not. Method: play
  * the primary, with the replies and streams that the sources of those releases give, and read the stream of a replica.
  */
+@Tag("extended")
 final class NewerRedisTest extends Servers {
   private static final String ID = "0".repeat(40);
 

@@ -15,10 +15,12 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("extended")
 final class ConversionTest {
   private static final MasterKeys OLD = new MasterKeys("01".repeat(32), "old");
   private static final MasterKeys NEW = new MasterKeys("02".repeat(32), "new");

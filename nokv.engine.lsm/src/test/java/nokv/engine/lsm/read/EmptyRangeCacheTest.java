@@ -13,10 +13,12 @@ import nokv.engine.lsm.SingleThreadedNode;
 import nokv.engine.lsm.manifest.KeyBound;
 import nokv.spi.EngineBatch;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: the cache stays bounded when a bulk load fills a range that a scan has found empty. */
+@Tag("extended")
 class EmptyRangeCacheTest {
   private static final int KEYS = 60_000;
   private static final int LEAST_BYTES_PER_RANGE = 200;

@@ -20,6 +20,7 @@ import nokv.api.UnavailableException;
 import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingTransaction;
 import nokv.testkit.Await;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: whatever the store does, a blocked client is served once its key has an item, or gets the reply of its timeout.
  * Method: a gateway on a store where some steps of transactions fail.
  */
+@Tag("extended")
 final class BlockingFailureTest {
   /** The name of a key that can be made unreadable. */
   private static final String TARGET = "target";

@@ -20,6 +20,7 @@ import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.parallel.Isolated;
  * none may add or break a link: see {@link BrokenGatewayLinksTest}.
  */
 @Isolated("a link breaks if it gets no processor for some seconds")
+@Tag("extended")
 final class GatewayLinksTest {
   private static final String OK = "+OK\r\n";
   /** What the other gateway may have waiting for this one. */

@@ -28,6 +28,7 @@ import nokv.spi.txn.Stages;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Two frontends over one store, like two gateways of a cluster: commands are as atomic as on a single Redis server.
  */
+@Tag("extended")
 final class SharedStoreTest {
   private static final int CLIENTS = 6;
 

@@ -38,6 +38,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Goal: a command on many elements reads nothing in vain, and not one record at a time. */
+@Tag("extended")
 final class ManyElementsTest {
   /** Of transactions: the records that they read by key, and the requests that a cluster would need for them. */
   private final AtomicInteger lookups = new AtomicInteger();
