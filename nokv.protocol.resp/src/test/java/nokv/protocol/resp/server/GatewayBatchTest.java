@@ -42,6 +42,9 @@ import nokv.protocol.resp.TestServer;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingTransaction;
 import nokv.spi.commit.BatchWriter;
+import nokv.spi.fetch.FollowerReplica;
+import nokv.spi.fetch.MemoryOnly;
+import nokv.spi.fetch.RerunException;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.RegionLookup;
 import nokv.testkit.Await;
@@ -179,6 +182,42 @@ final class GatewayBatchTest {
     assertTrue(refused.reply().startsWith("-CLUSTERDOWN"));
     assertEquals(":4\r\n", call("EXISTS a b c d e f g"));
     assertEquals(List.of(3), List.copyOf(sizes));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"INCR k", "EVAL \"return redis.call('incr', ARGV[1])\" 0 k"})
+  void aWriteSoonWaitsForTheLeaderOfAKeyThatItsReplicaCannotAnswer(String command) throws Exception {
+    var misses = new AtomicInteger();
+    final class Follower extends InterceptedStore implements BatchReader, FollowerReplica {
+      Follower() {
+        super(store, (target, method, family, key) -> {
+          if (!List.of("get", "getEntry").contains(method) || key[0] != 'k' || !MemoryOnly.isActive()) return;
+          misses.incrementAndGet();
+          throw new RerunException(RerunException.Reason.REMOTE_MISS);
+        });
+      }
+
+      @Override
+      public boolean isReadable() {
+        return true;
+      }
+
+      @Override
+      public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
+        return CompletableFuture.completedStage(begin(options));
+      }
+
+      @Override
+      public List<CompletionStage<byte[]>> getEach(ColumnFamily family, List<byte[]> keys) {
+        return keys.stream().map(key -> getAsync(family, key)).toList();
+      }
+    }
+    gateway.close();
+    gateway = TestServer.gatewayOn(new Follower());
+
+    assertEquals(":1\r\n", call(command));
+
+    assertEquals(2, misses.get());
   }
 
   @Test

@@ -290,8 +290,9 @@ public final class CommandBatch {
       execute(slice, index, values);
       return true;
     } catch (RerunException e) {
-      // A new transaction would meet the next commit of a key that other stores write all the time.
-      waitsForLeader |= e.reason() == RerunException.Reason.PENDING_COMMIT && slice.deferral != null;
+      // A new transaction would miss again: in a region that another store leads, or on a key that others keep writing.
+      waitsForLeader |= location.isCluster && e.isMiss() && !e.fillsCache() && slice.deferral != null
+          && !slice.deferral.hasFailed();
       if (e.isMiss() && readsHere && !waitsForLeader) {
         long nanos = keys.limit.sharedNanos(context.clock().nanos());
         slice.defer(Deferral.afterMiss(slice.deferral, index, e.fetch(), nanos));

@@ -37,4 +37,9 @@ record Deferral(int index, Cause cause, @Nullable CompletionStage<?> fetch, long
   boolean isFetching() {
     return fetch != null && !fetch.toCompletableFuture().isDone();
   }
+
+  /** Returns true if the data could not be read, so that no other request should wait for the next attempt. */
+  boolean hasFailed() {
+    return fetch != null && fetch.toCompletableFuture().isCompletedExceptionally();
+  }
 }
