@@ -124,13 +124,12 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     safeIndexes = ownStore == null
         ? null
         : new SafeIndexClient(environment, network, Objects.requireNonNull(config.storeId()),
-            ownStore.regionAccess().replicas(), this::primaryOfReads);
+            ownStore.regionAccess().replicas(), this::primaryOfReads, ownStore.diskMonitor()::needsRelief);
   }
 
   /** Returns the store that gives this one safe indexes; 0 = it reads only the regions that it leads. */
   private long primaryOfReads() {
-    if (ownStore == null || ownStore.diskMonitor().needsRelief()) return 0;
-    return ownStore.primary() instanceof PrimaryTracker tracker ? tracker.primary() : 0;
+    return ownStore != null && ownStore.primary() instanceof PrimaryTracker tracker ? tracker.primary() : 0;
   }
 
   static RaftReplicator open(Environment environment, ReplicatorSettings settings, StoreOptions options,

@@ -36,8 +36,9 @@ public final class DiskMonitor {
   private volatile @Nullable DiskReads typicalReads;
   private volatile DiskReport report = DiskReport.getDefaultInstance();
   private volatile String warning = "";
+  private volatile boolean overloaded;
   private volatile boolean relieved;
-  private volatile long saturatedNanos;
+  private volatile long overloadedNanos;
 
   /** @param snapshots returns the snapshots that the store is receiving */
   public DiskMonitor(Environment environment, long storeId, StorageEngine engine, String directory,
@@ -71,6 +72,7 @@ public final class DiskMonitor {
     report = pressure.update(reads, metric("cache.fetch_millis"), metric("value_log.read_bytes"), typical, now)
         .setProbedPerSecond(transfers.isEmpty() ? probe.perSecond() : 0)
         .setFreeBytes(free).setCapacityBytes(capacity).build();
+    overloaded = report.getSaturated() || pressure.isStalled();
     var warnings = new ArrayList<String>();
     if (forecast.update(free, capacity, now) instanceof String left) {
       warnings.add(name + " " + left + ": enlarge it, add a store or delete data");
@@ -113,9 +115,14 @@ public final class DiskMonitor {
    */
   public void onPrimaryAnswer(boolean takesReads) {
     long now = environment.clock().nanos();
-    boolean saturated = report.getSaturated();
-    if (saturated) saturatedNanos = now;
-    relieved = takesReads && (saturated || relieved && now - saturatedNanos < RELIEF_NANOS);
+    if (overloaded) overloadedNanos = now;
+    relieved = takesReads && (overloaded || relieved && now - overloadedNanos < RELIEF_NANOS);
+    if (relieved) {
+      environment.events().problem("relief", EventLog.Level.WARNING, "reads-forwarded",
+          name + " does not keep up with its reads, so the primary answers them: check the disk");
+    } else {
+      environment.events().solved("relief", "reads-local", name + " is read again");
+    }
   }
 
   /** Returns true while this store, as a follower, should leave its reads to the primary. */

@@ -30,6 +30,8 @@ public final class ReadPressure {
   /** Mean wait from which on a disk that always has a read to serve counts as saturated. */
   private static final long SATURATED_MILLIS = 20;
   private static final int MEASUREMENTS_IN_A_ROW = 10;
+  /** More than one, which a pause of the process would cause. */
+  private static final int STALLS_IN_A_ROW = 2;
   private static final int LEAST_SPEED_RATIO = 4;
   private static final int MAX_LOAD_RATIO = 2;
   private static final int BLOCK_BYTES = 16 << 10;
@@ -46,6 +48,7 @@ public final class ReadPressure {
   private long lastBytes;
   private long saturatedInARow;
   private long slowInARow;
+  private long stallsInARow;
   private long saturatedNanos;
   private long slowNanos;
   private long holdNanos = FIRST_HOLD_NANOS;
@@ -126,11 +129,17 @@ public final class ReadPressure {
         && isComparable(average, typical);
     saturatedInARow = saturated ? saturatedInARow + 1 : 0;
     slowInARow = slow ? slowInARow + 1 : 0;
+    stallsInARow = waiting >= Math.max(0.5, perSecond) ? stallsInARow + 1 : 0;
     if (saturatedInARow >= MEASUREMENTS_IN_A_ROW) saturatedNanos = nowNanos;
     if (slowInARow >= MEASUREMENTS_IN_A_ROW) onSlow(nowNanos);
     return DiskReport.newBuilder().setReads(average).setSaturated(saturatedInARow >= MEASUREMENTS_IN_A_ROW)
         .setSaturatedLately(nowNanos - saturatedNanos < LATELY_NANOS)
         .setSlowPercent((int) (100 * Math.clamp(2 - (double) (nowNanos - slowNanos) / holdNanos, 0, 1)));
+  }
+
+  /** Returns true if reads have lately taken a second or more each. */
+  boolean isStalled() {
+    return stallsInARow >= STALLS_IN_A_ROW;
   }
 
   static boolean isSaturated(double waiting, double perSecond) {

@@ -241,7 +241,7 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
           duty.safePoint.onReport(report);
           duty.scheduler.onReport(report);
           duty.scheduler.compareDisks(report, result);
-          result.setTakesReads(!balances && disk.keepsUp());
+          result.setTakesReads(!balances && report.getStoreId() != storeId && disk.keepsUp());
           // A deposed leader lacks the reports of clients. Regions without a leader would be searched one by one.
           if (confirmed && !duty.scheduler.isLearning()) duty.safePoint.tick();
           result.setSafePoint(duty.safePoint.publishedSafePoint()).setDuty(duty.id);

@@ -1,6 +1,7 @@
 package nokv.raftstore.health;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -61,6 +62,16 @@ final class ReadPressureTest {
     run(3, 20, 4, SOUND);
     DiskReads reported = pressure.update(reads + 20, millis + 80, 0, null, ++second * 1_000_000_000).getReads();
     assertTrue(reported.getWaiting() < 0.5, reported.toString());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"one read hangs, 0, 999, true", "3 s each, 2, 6000, true", "idle, 0, 0, false",
+      "a long queue that moves, 1000, 200000, false"})
+  void readsOfSecondsAreAStallFromTheSecondMeasurementOn(String name, long perSecond, long waited, boolean stalls) {
+    pressure.update(perSecond, waited, 0, null, 1_000_000_000);
+    assertFalse(pressure.isStalled(), name);
+    pressure.update(2 * perSecond, 2 * waited, 0, null, 2_000_000_000);
+    assertEquals(stalls, pressure.isStalled(), name);
   }
 
   @Test

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -69,13 +71,8 @@ final class OwnReplicaReadTest {
   }
 
   private static String scanHere(Reader reader, String from, String to) {
-    return MemoryOnly.call(() -> {
-      var values = new StringBuilder();
-      try (Cursor cursor = reader.scan(ColumnFamily.DEFAULT, new KeyRange(bytes(from), bytes(to)), Direction.FORWARD)) {
-        while (cursor.next()) values.append(new String(cursor.value(), UTF_8));
-      }
-      return values.toString();
-    });
+    var range = new KeyRange(bytes(from), bytes(to));
+    return MemoryOnly.call(() -> values(reader.scan(ColumnFamily.DEFAULT, range, Direction.FORWARD)));
   }
 
   private String readAnywhere(Reader reader, String key) {
@@ -221,12 +218,85 @@ final class OwnReplicaReadTest {
     script.cluster.administer(1, region -> Request.newBuilder()
         .setChangePeer(ChangePeer.newBuilder().setChange(ChangePeer.Change.REMOVE).setPeer(removed)));
     script.runUntil("the erasure", () -> script.store(2).engine.find(0, bytes("a"), Timestamp.MAX) == null);
-    String rest = new FetchWaits(() -> script.pass(Duration.ofMillis(100)), () -> {}).observe(() -> {
+    String rest = waiting(() -> values(cursor));
+
+    assertEquals(direction == Direction.FORWARD ? "cd" : "ba", rest);
+    assertFalse(isReadable());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, true, 1", "true, false, 1", "true, true, 1000", "false, true, 1", "false, false, 1000"})
+  void onlyAWriterAsksTheLeaderInsteadOfWaitingForTheDisk(boolean writes, boolean scans, int valueBytes) {
+    String value = "v".repeat(valueBytes);
+    script.get(put("a", value));
+    // Keeps the key out of the blocks that a start reads.
+    for (int i = 0; i < 200; i++) script.get(put("z" + i + "z".repeat(100), ""));
+    RaftStore cold = restartWithColdDisk();
+    Reader reader = writes
+        ? script.get(cold.beginAsync(TransactionOptions.READ_WRITE))
+        : script.get(cold.snapshotAsync());
+    AtomicInteger requests = countReadRequests();
+
+    assertEquals(value, waiting(() -> scans
+        ? values(reader.scan(ColumnFamily.DEFAULT, KeyRange.ALL, Direction.FORWARD))
+        : new String(reader.get(bytes("a")), UTF_8)));
+
+    assertEquals(writes, requests.get() > 0);
+  }
+
+  @Test
+  void openReadersContinueAtTheLeaderWhenTheDiskHangs() {
+    for (String key : List.of("a", "b", "c")) script.get(put(key, key));
+    Snapshot snapshot = snapshot();
+    Cursor cursor = snapshot.scan(ColumnFamily.DEFAULT, KeyRange.ALL, Direction.FORWARD);
+    assertTrue(cursor.next());
+    SimulatedStore slow = script.store(2);
+    slow.environment.metrics().remove("cache.fetch_millis");
+    slow.environment.metrics().registerGauge("cache.fetch_millis", () -> script.cluster.world.nanos() / 1_000_000);
+
+    for (int i = 0; i < 2; i++) {
+      script.pass(Duration.ofSeconds(2));
+      slow.store.diskMonitor().measure();
+    }
+    slow.store.diskMonitor().onPrimaryAnswer(true);
+
+    AtomicInteger requests = countReadRequests();
+    assertEquals("bc", waiting(() -> values(cursor)));
+    assertTrue(requests.get() > 0);
+    assertAsksLeader(() -> readHere(snapshot, "a"));
+    assertFalse(isReadable());
+    assertEquals("reads-forwarded", slow.environment.events().after(0).getLast().kind());
+  }
+
+  private RaftStore restartWithColdDisk() {
+    SimulatedStore store = script.store(3);
+    script.settle();
+    script.get(store.engine.flush());
+    store.crash(1);
+    store.hasPageCache = false;
+    store.start();
+    return script.readingFollower(3);
+  }
+
+  private AtomicInteger countReadRequests() {
+    var requests = new AtomicInteger();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Request request && (request.hasGet() || request.hasScan())) requests.incrementAndGet();
+      return false;
+    };
+    return requests;
+  }
+
+  /** Runs blocking reads, and the simulation while they wait. */
+  private String waiting(Supplier<String> reads) {
+    return new FetchWaits(() -> script.pass(Duration.ofMillis(100)), () -> {}).observe(reads);
+  }
+
+  private static String values(Cursor cursor) {
+    try (cursor) {
       var values = new StringBuilder();
       while (cursor.next()) values.append(new String(cursor.value(), UTF_8));
       return values.toString();
-    });
-    assertEquals(direction == Direction.FORWARD ? "cd" : "ba", rest);
-    assertFalse(isReadable());
+    }
   }
 }

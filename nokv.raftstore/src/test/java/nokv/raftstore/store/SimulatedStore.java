@@ -44,6 +44,7 @@ import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
 import nokv.spi.fetch.MemoryOnly;
 import nokv.spi.fetch.RerunException;
+import nokv.testkit.ColdVfs;
 import nokv.testkit.Simulation;
 import nokv.vfs.MemVfs;
 import nokv.vfs.fault.FaultVfs;
@@ -88,6 +89,8 @@ final class SimulatedStore {
   private boolean full;
   private HangingLog hangingLog = new HangingLog();
   final HangingLog applying = new HangingLog();
+  /** Takes effect at the next start. */
+  boolean hasPageCache = true;
 
   SimulatedStore(long id, Simulation world, SimulatedNetwork network, Topology topology,
       Map<String, String> raftOptions, RegionAccess.LeadershipListener listener, Oracle oracle,
@@ -133,7 +136,8 @@ final class SimulatedStore {
     Environment plain = life.environment();
     environment = new Environment(clock, plain.io(), plain.background(), life, plain.random(), plain.memory(),
         plain.metrics());
-    openEngine(environment, faulty ? FaultVfs.over(disk, world.random().nextLong(), rules) : disk);
+    Vfs files = hasPageCache ? disk : new ColdVfs(disk);
+    openEngine(environment, faulty ? FaultVfs.over(files, world.random().nextLong(), rules) : files);
     known = StoreListRecord.restore(engine, topology, placement == null ? 0 : placement.replicas());
     Network own = network.of(id, other -> known.address(other) != null);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, raftOptions));
@@ -242,7 +246,8 @@ final class SimulatedStore {
         store.primary() == null
             ? List.of()
             : List.of(new StorePrimary(own, store.primary(), regions, engine, router),
-                new SafeIndexClient(own, local, id, regions.replicas(), store.primary()::primary)));
+                new SafeIndexClient(own, local, id, regions.replicas(), store.primary()::primary,
+                    store.diskMonitor()::needsRelief)));
   }
 
   LocalReader localReader() {

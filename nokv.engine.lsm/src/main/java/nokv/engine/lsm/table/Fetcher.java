@@ -60,7 +60,8 @@ public final class Fetcher implements AutoCloseable {
   /** Workers that have not taken their first fetch yet. */
   private int waking;
   private final AtomicLong started = new AtomicLong();
-  private final AtomicLong nanos = new AtomicLong();
+  /** The sum of the ends of all fetches, minus that of their starts. Guarded by this, like changes of unfinished. */
+  private long nanos;
   private volatile boolean closed;
 
   /** @param threads platform threads, which may wait for the device */
@@ -134,6 +135,7 @@ public final class Fetcher implements AutoCloseable {
         return (Fetch<T>) earlier;
       }
       started.incrementAndGet();
+      nanos -= clock.nanos();
       (awaited ? queue : ahead).add(fetch);
     }
     wakeIfNeeded();
@@ -179,9 +181,14 @@ public final class Fetcher implements AutoCloseable {
     return started.get();
   }
 
-  /** Total time of the finished fetches, including their time in the queue. */
-  public long millis() {
-    return nanos.get() / 1_000_000;
+  private synchronized void onFinished(Object id) {
+    unfinished.remove(id);
+    nanos += clock.nanos();
+  }
+
+  /** Total time of all fetches, also in the queue. Unfinished ones count, or a disk that hangs would look idle. */
+  public synchronized long millis() {
+    return (nanos + unfinished.size() * clock.nanos()) / 1_000_000;
   }
 
   /** Number of fetches that are running or queued. */
@@ -200,7 +207,6 @@ public final class Fetcher implements AutoCloseable {
     final Object id;
     final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
     private final Supplier<T> load;
-    private final long createdNanos = clock.nanos();
     private final AtomicBoolean begun = new AtomicBoolean();
     /** Apart from {@link #ended}, because a thread that waits for a future helps to run its continuations. */
     private final CompletableFuture<@Nullable T> result = new CompletableFuture<>();
@@ -224,8 +230,7 @@ public final class Fetcher implements AutoCloseable {
       } catch (Throwable e) {
         failure = e;
       }
-      nanos.addAndGet(clock.nanos() - createdNanos);
-      unfinished.remove(id);
+      onFinished(id);
       result.complete(loaded);
     }
 

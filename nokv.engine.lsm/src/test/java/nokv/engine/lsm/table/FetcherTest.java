@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -11,6 +12,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.spi.Clock;
+import nokv.testkit.ManualClock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -58,5 +60,18 @@ final class FetcherTest {
     assertEquals(Fetcher.MAX_QUEUED, loads.get());
     assertEquals(0, fetcher.pending());
     for (CompletionStage<?> stage : stages) assertTrue(stage.toCompletableFuture().isDone());
+  }
+
+  @Test
+  void theTimeOfAFetchCountsWhileItHangsAndOnlyOnce() {
+    var clock = new ManualClock();
+    var workers = new ArrayList<Runnable>();
+    var fetcher = new Fetcher(workers::add, clock);
+    for (String id : List.of("a", "b", "a")) fetcher.start(id, () -> id);
+    clock.advance(Duration.ofSeconds(3));
+    assertEquals(6000, fetcher.millis());
+    workers.getFirst().run();
+    clock.advance(Duration.ofSeconds(3));
+    assertEquals(6000, fetcher.millis());
   }
 }

@@ -70,8 +70,8 @@ final class ClusterReader {
   }
 
   /** Returns a reader for the timestamps of a safe index; null = there is none. */
-  ClusterReader with(@Nullable SafeIndex index) {
-    return index == null || local == null ? this : new ClusterReader(parts, followers, local.asFollower(index));
+  ClusterReader with(@Nullable SafeIndex index, boolean writes) {
+    return index == null || local == null ? this : new ClusterReader(parts, followers, local.asFollower(index, writes));
   }
 
   private @Nullable FollowerReads followers(Operation operation) {

@@ -443,7 +443,7 @@ public final class RaftStore extends AbstractAsyncReader
 
   @Override
   public CompletionStage<Snapshot> snapshotAsync() {
-    return checked(() -> open((timestamp, pin, reads) -> new RaftSnapshot(this, timestamp, pin, reads)));
+    return checked(() -> open(false, (timestamp, pin, reads) -> new RaftSnapshot(this, timestamp, pin, reads)));
   }
 
   /** Returns a snapshot for a stream of changes. Its reads fail if versions that they need may have been dropped. */
@@ -460,7 +460,9 @@ public final class RaftStore extends AbstractAsyncReader
   @Override
   public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
     return checked(() -> {
-      if (!options.managed()) return open((start, pin, reads) -> new RaftTransaction(this, start, options, pin, reads));
+      if (!options.managed()) {
+        return open(!options.readOnly(), (start, pin, reads) -> new RaftTransaction(this, start, options, pin, reads));
+      }
       long given = options.startVersion();
       return CompletableFuture.completedFuture(
           new RaftTransaction(this, given, options, activeTimestamps.acquireAt(given), clusterReader));
@@ -474,12 +476,12 @@ public final class RaftStore extends AbstractAsyncReader
   }
 
   /** Opens a reader at a new timestamp. */
-  private <T> CompletionStage<T> open(Opener<T> opener) {
+  private <T> CompletionStage<T> open(boolean writes, Opener<T> opener) {
     var pin = activeTimestamps.acquire();
     return readTimestamp(operationParts.begin()).handle((grant, failure) -> {
       if (failure == null) {
         return opener.open(grant.timestamp(), activeTimestamps.replaceIfStale(pin, grant.timestamp()),
-            clusterReader.with(grant.index()));
+            clusterReader.with(grant.index(), writes));
       }
       pin.release();
       throw new CompletionException(Stages.cause(failure));

@@ -5,7 +5,6 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.Cursor;
-import nokv.api.NoKVException;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.EngineCursor;
 import nokv.spi.txn.KeyGroups;
@@ -13,8 +12,8 @@ import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cursor over a replica in this process. If the replica ends or fails, it continues with pages from the leader, at the
- * same version and position.
+ * Cursor over a replica in this process. If the replica ends, fails or is too slow, it continues with pages from the
+ * leader, at the same version and position.
  */
 final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
   private final AbstractAsyncReader reader;
@@ -44,16 +43,13 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
     check();
     if (remote != null) return remote.next();
     if (exhausted) return false;
-    byte[] found;
-    try {
-      found = entries.next() ? entries.key() : null;
-    } catch (IllegalStateException | NoKVException e) {
-      return continueRemotely().next();
-    }
-    if (!scan.isComplete()) return continueRemotely().next();
+    Boolean moved = scan.read(entries, EngineCursor::next);
+    if (moved == null || !scan.isUsable()) return continueRemotely().next();
+    byte[] found = moved ? scan.read(entries, EngineCursor::key) : null;
+    if (moved && found == null) return continueRemotely().next();
     position = found;
-    atEntry = found != null;
-    exhausted = found == null;
+    atEntry = moved;
+    exhausted = !moved;
     return atEntry;
   }
 
@@ -97,23 +93,15 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
   @Override
   public byte[] value() {
     if (remote != null) return remote.value();
-    EngineCursor entry = current();
-    try {
-      return entry.value();
-    } catch (IllegalStateException | NoKVException e) {
-      return continueRemotely().value();
-    }
+    byte[] value = scan.read(current(), EngineCursor::value);
+    return value != null ? value : continueRemotely().value();
   }
 
   @Override
   public MemorySegment valueView() {
     if (remote != null) return remote.valueView();
-    EngineCursor entry = current();
-    try {
-      return entry.valueView();
-    } catch (IllegalStateException | NoKVException e) {
-      return continueRemotely().valueView();
-    }
+    MemorySegment value = scan.read(current(), EngineCursor::valueView);
+    return value != null ? value : continueRemotely().valueView();
   }
 
   @Override

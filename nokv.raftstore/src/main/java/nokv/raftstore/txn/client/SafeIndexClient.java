@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import nokv.api.UnavailableException;
 import nokv.raftstore.net.Network;
@@ -44,6 +45,7 @@ public final class SafeIndexClient implements FollowerReplica {
   private final long storeId;
   private final ReplicaTable table;
   private final LongSupplier primary;
+  private final BooleanSupplier slowDisk;
   private final Counter granted;
   private final Counter missed;
   private final ArrayDeque<CompletableFuture<Grant>> waiting = new ArrayDeque<>();
@@ -51,14 +53,18 @@ public final class SafeIndexClient implements FollowerReplica {
   private volatile boolean current;
   private volatile long nextProbeNanos;
 
-  /** @param primary returns the id of the store that leads all regions; 0 = this store should not read as a follower */
+  /**
+   * @param primary returns the id of the store that leads all regions; 0 = none is known
+   * @param slowDisk returns true while the primary should answer the reads of this store
+   */
   public SafeIndexClient(Environment environment, Network network, long storeId, ReplicaTable table,
-      LongSupplier primary) {
+      LongSupplier primary, BooleanSupplier slowDisk) {
     this.environment = environment;
     this.network = network;
     this.storeId = storeId;
     this.table = table;
     this.primary = primary;
+    this.slowDisk = slowDisk;
     granted = environment.metrics().counter("client.safe_indexes");
     missed = environment.metrics().counter("client.safe_indexes_missed");
     nextProbeNanos = environment.clock().nanos();
@@ -67,7 +73,7 @@ public final class SafeIndexClient implements FollowerReplica {
   @Override
   public boolean isReadable() {
     long leading = primary.getAsLong();
-    if (leading == 0 || leading == storeId || table.completeCopy().isEmpty()) return false;
+    if (leading == 0 || leading == storeId || slowDisk.getAsBoolean() || table.completeCopy().isEmpty()) return false;
     if (current) return true;
     long now = environment.clock().nanos();
     if (now - nextProbeNanos >= 0) {
@@ -105,7 +111,9 @@ public final class SafeIndexClient implements FollowerReplica {
       requestForWaiting();
       awaitApplied(replicas, answer).whenComplete((applied, late) -> {
         onOutcome(late);
-        SafeIndex index = late == null ? new SafeIndex(replicas, answer, () -> afterCommits(replicas, answer)) : null;
+        SafeIndex index = late == null
+            ? new SafeIndex(replicas, answer, () -> afterCommits(replicas, answer), slowDisk)
+            : null;
         for (int i = 0; i < callers.size(); i++) callers.get(i).complete(new Grant(answer.getTimestamps(i), index));
       });
     });

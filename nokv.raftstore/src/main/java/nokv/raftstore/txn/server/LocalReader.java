@@ -3,6 +3,8 @@ package nokv.raftstore.txn.server;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
@@ -11,7 +13,6 @@ import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.store.Lease;
 import nokv.raftstore.store.ReadableRegion;
 import nokv.raftstore.store.RegionAccess;
-import nokv.raftstore.store.history.SafePoint;
 import nokv.spi.EngineCursor;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
@@ -39,9 +40,10 @@ public final class LocalReader {
   private final Timer timer;
   /** Null = reads only the regions that this store leads. */
   private final @Nullable SafeIndex safeIndex;
+  private final boolean waitsForDisk;
 
   LocalReader(RegionAccess regions, MvccReader reader, LockFreeRegions lockFree, RegionLoadStats loadStats,
-      Timer timer, @Nullable SafeIndex safeIndex) {
+      Timer timer, @Nullable SafeIndex safeIndex, boolean waitsForDisk) {
     this.lockFree = lockFree;
     this.regions = regions;
     this.reader = reader;
@@ -49,11 +51,31 @@ public final class LocalReader {
     this.loadStats = loadStats;
     this.timer = timer;
     this.safeIndex = safeIndex;
+    this.waitsForDisk = waitsForDisk;
   }
 
-  /** Returns a reader for the timestamps that came with a safe index, and for no others. */
-  public LocalReader asFollower(SafeIndex index) {
-    return new LocalReader(regions, reader, lockFree, loadStats, timer, index);
+  /**
+   * Returns a reader for the timestamps that came with a safe index, and for no others.
+   *
+   * @param writes true = it asks the leader instead of blocking on this disk. Writers at other stores may wait for it,
+   *     and a follower's disk must not stop those
+   */
+  public LocalReader asFollower(SafeIndex index, boolean writes) {
+    return new LocalReader(regions, reader, lockFree, loadStats, timer, index, !writes);
+  }
+
+  /** Returns true if a miss would block this thread, and must not. */
+  private boolean avoidsDisk() {
+    return !waitsForDisk && !MemoryOnly.isActive();
+  }
+
+  /** Returns null if the read misses the memory. */
+  private static <T> @Nullable T fromMemory(Supplier<@Nullable T> read) {
+    try {
+      return MemoryOnly.call(read);
+    } catch (RerunException miss) {
+      return null;
+    }
   }
 
   /** Returns true if a key can probably be read here. */
@@ -92,6 +114,7 @@ public final class LocalReader {
     ReadableRegion region = regionOf(key);
     var ordered = new RegionOrderedKey(family, key);
     if (region == null || version != 0 && !awaitCommits(ordered, version) || !isConfirmed(region)) return UNKNOWN;
+    if (avoidsDisk()) return getFromMemory(family, key, version);
     try {
       if (!hasNoLocks(region, 1) && reader.records().lock(ordered) != null) return UNKNOWN;
       long at = version != 0 ? version : newestTimestamp();
@@ -106,10 +129,20 @@ public final class LocalReader {
   }
 
   /** A cursor of the engine over a replica. */
-  public record Scan(EngineCursor entries, ReadableRegion region, SafePoint safePoint, long version) {
-    /** Returns false if the last move may have missed entries. */
-    public boolean isComplete() {
-      return !region.hasEnded() && version >= safePoint.get();
+  public record Scan(EngineCursor entries, ReadableRegion region, LocalReader owner, long version) {
+    /** Returns false if the last move may have missed entries, or the leader should answer the rest. */
+    public boolean isUsable() {
+      return !region.hasEnded() && version >= owner.reader.safePoint().get()
+          && (owner.safeIndex == null || !owner.safeIndex.isRevoked());
+    }
+
+    /** Moves or reads the entries, or a narrowed view of them. Returns null if the leader has to answer. */
+    public <T> @Nullable T read(EngineCursor view, Function<EngineCursor, T> step) {
+      try {
+        return owner.avoidsDisk() ? fromMemory(() -> step.apply(view)) : step.apply(view);
+      } catch (IllegalStateException | NoKVException e) {
+        return null;
+      }
     }
   }
 
@@ -118,13 +151,14 @@ public final class LocalReader {
     ReadableRegion region = range.isEmpty() ? null : regionOf(range.start());
     if (region == null || endsAfter(range, region.keys().end())) return null;
     if (!awaitCommits(family, range, version) || !isConfirmed(region)) return null;
+    if (avoidsDisk()) return fromMemory(() -> scan(family, range, direction, version));
     try {
       if (!hasNoLocks(region, LockFreeRegions.LOOKUPS_PER_SCAN)
           && reader.firstBlockingLock(family, range, direction, version, 0, false) != null) {
         return null;
       }
       loadStats.recordRead(region.region().getId(), List.of(new RegionOrderedKey(family, range.start())));
-      return new Scan(engine.scan(family, range, direction, version, null), region, reader.safePoint(), version);
+      return new Scan(engine.scan(family, range, direction, version, null), region, this, version);
     } catch (NoKVException e) {
       return null;
     }

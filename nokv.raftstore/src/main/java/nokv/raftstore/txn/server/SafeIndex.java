@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import nokv.api.KeyRange;
 import nokv.raftstore.proto.SafeIndexResult;
@@ -30,6 +31,7 @@ public final class SafeIndex {
 
   private final List<Replica> replicas;
   private final Supplier<CompletionStage<SafeIndexResult>> secondRequest;
+  private final BooleanSupplier revoked;
   private volatile SafeIndexResult answer;
   private volatile List<KeyRange> pending;
   private @Nullable CompletableFuture<?> secondAnswer;
@@ -37,9 +39,11 @@ public final class SafeIndex {
   /**
    * @param answer the replicas have applied its indexes
    * @param secondRequest completes with such an answer without pending commits, or fails, within a short time
+   * @param revoked returns true while further reads should go to the leader
    */
   public SafeIndex(List<Replica> replicas, SafeIndexResult answer,
-      Supplier<CompletionStage<SafeIndexResult>> secondRequest) {
+      Supplier<CompletionStage<SafeIndexResult>> secondRequest, BooleanSupplier revoked) {
+    this.revoked = revoked;
     this.replicas = replicas;
     this.answer = answer;
     this.secondRequest = secondRequest;
@@ -48,8 +52,13 @@ public final class SafeIndex {
     pending = ranges;
   }
 
+  boolean isRevoked() {
+    return revoked.getAsBoolean();
+  }
+
   @Nullable
   Replica replicaOf(byte[] key) {
+    if (isRevoked()) return null;
     for (Replica each : replicas) if (each.keys().contains(key)) return each.hasEnded() ? null : each;
     return null;
   }

@@ -115,7 +115,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     regions.listen(lockFree);
     mvccReader = new MvccReader(records, maxReadTimestamp, memoryLocks, latches, safePoint, recentWrites,
         environment.clock());
-    localReader = new LocalReader(regions, mvccReader, lockFree, loadStats, environment.timer(), null);
+    localReader = new LocalReader(regions, mvccReader, lockFree, loadStats, environment.timer(), null, true);
     safeIndexes = new SafeIndexService(regions, maxReadTimestamp, memoryLocks, lockFree);
     changeFinder = new ChangeFinder(environment.io(), regions, mvccReader);
     transactionActions = new TransactionActions(records, safePoint);
