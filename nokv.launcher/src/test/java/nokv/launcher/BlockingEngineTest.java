@@ -119,6 +119,7 @@ final class BlockingEngineTest {
         var runs = IntStream.range(0, CLIENTS).mapToObj(i -> clients.submit(() -> work(address, "key" + i))).toList();
         for (var run : runs) run.get();
         assertEquals(":" + CLIENTS * ROUNDS + "\r\n", client.call("INCRBY count 0"));
+        DataSizeCheck.run(client);
       }
       Await.until("placement has done its first work", () -> config.storeId() == null || storeListWritten);
     }

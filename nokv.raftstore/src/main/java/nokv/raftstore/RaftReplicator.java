@@ -56,6 +56,7 @@ import nokv.raftstore.txn.server.TransactionScheduler;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
+import nokv.spi.OwnMetrics;
 import nokv.spi.PeriodicTask;
 import nokv.spi.RegionHook;
 import nokv.spi.Register;
@@ -125,6 +126,11 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
         ? null
         : new SafeIndexClient(environment, network, Objects.requireNonNull(config.storeId()),
             ownStore.regionAccess().replicas(), this::primaryOfReads, ownStore.diskMonitor()::needsRelief);
+    if (safeIndexes != null) {
+      var metrics = new OwnMetrics(environment.metrics());
+      metrics.gauge("client.follower_reads_replica", safeIndexes::isInUse);
+      parts.push(metrics);
+    }
   }
 
   /** Returns the store that gives this one safe indexes; 0 = it reads only the regions that it leads. */

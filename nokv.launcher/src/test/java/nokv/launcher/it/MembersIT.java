@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
+import nokv.launcher.DataSizeCheck;
 import nokv.launcher.InProcessLauncher;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
@@ -131,6 +132,18 @@ final class MembersIT {
     ServerProcess follower = stores.get(primary % 3 + 1);
     Await.until("the follower counts reads of its replica", () -> call(follower, "ZCARD z").equals(":60\r\n")
         && follower.get("/metrics").lines().anyMatch(line -> line.matches("nokv_region_reads\\S* [1-9]\\d\\d+.*")));
+    Await.until("the follower says where it reads", () -> call(follower, "ZCARD z").equals(":60\r\n")
+        && follower.get("/metrics").contains("\nnokv_client_follower_reads_replica 1"));
+    assertTrue(stores.get(primary).get("/metrics").contains("\nnokv_client_follower_reads_replica 0"));
+  }
+
+  @Test
+  void theSizeOfTheDataCountsWhatAFollowerWrites() throws IOException {
+    start(1, 2, 3);
+    ServerProcess follower = stores.get(awaitPrimary(0) % 3 + 1);
+    try (var client = new RawClient(new InetSocketAddress("127.0.0.1", follower.port("resp")))) {
+      DataSizeCheck.run(client);
+    }
   }
 
   @Test

@@ -70,10 +70,19 @@ public final class SafeIndexClient implements FollowerReplica {
     nextProbeNanos = environment.clock().nanos();
   }
 
+  /** Like {@link #isReadable}, but starts no probe. */
+  public boolean isInUse() {
+    return current && isEligible();
+  }
+
+  private boolean isEligible() {
+    long leading = primary.getAsLong();
+    return leading != 0 && leading != storeId && !slowDisk.getAsBoolean() && !table.completeCopy().isEmpty();
+  }
+
   @Override
   public boolean isReadable() {
-    long leading = primary.getAsLong();
-    if (leading == 0 || leading == storeId || slowDisk.getAsBoolean() || table.completeCopy().isEmpty()) return false;
+    if (!isEligible()) return false;
     if (current) return true;
     long now = environment.clock().nanos();
     if (now - nextProbeNanos >= 0) {

@@ -2,9 +2,11 @@ package nokv.protocol.resp.commands.data;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.record.Garbage;
 import nokv.protocol.resp.commands.record.Metadata;
@@ -20,9 +22,6 @@ import org.jspecify.annotations.Nullable;
  * messages in the order of the commands. A failed commit is forgotten when the next one begins. Not thread-safe.
  */
 public final class ChangeSet {
-  private static final int SAMPLED_WRITES = 16;
-  private static final long SAMPLING_MULTIPLIER = 6364136223846793005L;
-
   /**
    * A key whose metadata record was written or deleted.
    *
@@ -62,7 +61,7 @@ public final class ChangeSet {
   /** Raised first by every method that records something, see {@link Keyspace#effects}. */
   long effects;
   private long growthBytes;
-  private long sampling = 1;
+  private final List<CompletionStage<Long>> lateGrowth = new ArrayList<>();
   private int expiredFields;
 
   // The current command
@@ -90,6 +89,7 @@ public final class ChangeSet {
     garbage.clear();
     events.beginCommit();
     growthBytes = 0;
+    lateGrowth.clear();
     expiredFields = 0;
     recordCommand(false, null, false);
     listener.onBegin(this);
@@ -183,6 +183,11 @@ public final class ChangeSet {
     return growthBytes;
   }
 
+  /** Returns the corrections of {@link #growthBytes} that need an answer of the store. None fails. */
+  public List<CompletionStage<Long>> lateGrowth() {
+    return lateGrowth;
+  }
+
   /** Returns the number of hash fields that have expired and are removed. */
   public int expiredFields() {
     return expiredFields;
@@ -215,22 +220,36 @@ public final class ChangeSet {
   }
 
   /**
-   * Counts the bytes of a write. What it replaces is looked up only for one write of {@value #SAMPLED_WRITES}, and
-   * counts as often: the sum is right on average, and most writes cost no read.
+   * Counts the bytes of a write. What it replaces is looked up only for a sample of the writes, which counts for
+   * all: the sum is right on average, and most writes cost no read.
    */
   private void measure(StoreView view, byte[] encoded, byte @Nullable [] value) {
     if (value != null) growthBytes += encoded.length + value.length;
-    sampling = sampling * SAMPLING_MULTIPLIER + 1;
-    if (sampling >>> 32 >= (1L << 32) / SAMPLED_WRITES) return;
+    if (!dataSize.samplesNextWrite()) return;
     byte[] old;
     try {
       old = view.reader.get(Keyspace.REDIS, encoded);
     } catch (RerunException e) {
       if (!e.isMiss()) throw e;
-      // Filters exclude most absent keys without a read. A sample is not worth a wait, so its size is guessed.
+      // A sample is not worth a wait, so it is guessed. Filters exclude most absent keys without a disk read, but any
+      // other miss says nothing about the key.
       old = value == null ? new byte[0] : value;
+      if (!e.fillsCache()) correctLater(view, encoded, sampledBytes(encoded, old));
     }
-    if (old != null) growthBytes -= SAMPLED_WRITES * ((long) encoded.length + old.length);
+    growthBytes -= sampledBytes(encoded, old);
+  }
+
+  private static long sampledBytes(byte[] encoded, byte @Nullable [] old) {
+    return old == null ? 0 : DataSize.SAMPLED_WRITES * ((long) encoded.length + old.length);
+  }
+
+  private void correctLater(StoreView view, byte[] encoded, long guessedBytes) {
+    // A leader gets the read before the commit. On a node the commit could overtake it.
+    Snapshot before = view.sharedStore || view.hasSnapshot() ? null : view.store.snapshot();
+    lateGrowth.add((before == null ? view.reader : before).getAsync(Keyspace.REDIS, encoded).handle((old, failure) -> {
+      if (before != null) before.close();
+      return failure == null ? guessedBytes - sampledBytes(encoded, old) : 0;
+    }));
   }
 
   /** @param record null = the key is deleted */

@@ -8,7 +8,12 @@ import java.util.concurrent.atomic.AtomicLong;
  * expired keys. Thread-safe.
  */
 public final class DataSize {
+  static final int SAMPLED_WRITES = 16;
+  private static final long SAMPLING_MULTIPLIER = 6364136223846793005L;
+
   private final AtomicLong bytes = new AtomicLong();
+  /** Shared by all batches: with a sequence for each, the same positions would be sampled in every one. */
+  private final AtomicLong sampling = new AtomicLong(1);
   private volatile boolean measured;
 
   /** Starts or ends the measurement. */
@@ -18,6 +23,11 @@ public final class DataSize {
 
   boolean isMeasured() {
     return measured;
+  }
+
+  /** Returns true for one call of {@value #SAMPLED_WRITES}, without a pattern. */
+  boolean samplesNextWrite() {
+    return sampling.updateAndGet(last -> last * SAMPLING_MULTIPLIER + 1) >>> 32 < (1L << 32) / SAMPLED_WRITES;
   }
 
   public long bytes() {

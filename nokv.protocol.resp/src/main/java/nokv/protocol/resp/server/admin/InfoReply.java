@@ -153,7 +153,10 @@ final class InfoReply {
     field("used_memory_peak_perc", decimal(100.0 * used / peak) + "%");
     if (resident > 0) byteField("total_system_memory", ProcessStats.machineBytes());
     read(() -> scripts(server.scripts().usage(call)));
-    if (settings.maxMemoryBytes() > 0) gauge("used_memory_dataset", "resp.data_bytes");
+    if (settings.maxMemoryBytes() > 0) {
+      gauge("used_memory_dataset", "resp.data_bytes");
+      gauge("dataset_measured", "resp.data_measured");
+    }
     byteField("maxmemory", settings.maxMemoryBytes());
     field("maxmemory_policy", settings.get("maxmemory-policy"));
     if (resident > 0) {

@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ClosedException;
 import nokv.api.KvStore;
@@ -101,6 +102,7 @@ public final class KeyEvictor {
     this.scores = new CandidateScores(accesses, links, environment);
     this.gauges = new OwnMetrics(environment.metrics());
     gauges.gauge("resp.data_bytes", size::bytes);
+    gauges.gauge("resp.data_measured", () -> limit.isKnown() ? 1L : 0L);
     this.pausedUntilNanos = environment.clock().nanos();
     this.outdatedFromNanos = pausedUntilNanos;
   }
@@ -116,6 +118,7 @@ public final class KeyEvictor {
     long growth = changes.growthBytes();
     if (growth != 0) limit.correct(growth);
     if (growth > 0) wake();
+    for (CompletionStage<Long> late : changes.lateGrowth()) late.thenAccept(this::onDataGrown);
   }
 
   public void close() {
@@ -166,7 +169,7 @@ public final class KeyEvictor {
 
   // Reports of other gateways
 
-  /** The commands of another gateway have added so many bytes to the data. */
+  /** Counts bytes that another gateway has added to the data, or that were known only after their commit. */
   public void onDataGrown(long bytes) {
     limit.correct(bytes);
     wake();
