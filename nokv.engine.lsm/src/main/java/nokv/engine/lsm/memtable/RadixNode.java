@@ -180,12 +180,25 @@ final class RadixNode {
   static int next(MemorySegment node, long at, int symbol) {
     if (symbol < END && get(node, endCell(at)) != MemtableArena.NULL) return END;
     int kind = kind(node, at);
-    for (int b = Math.max(symbol, END) + 1; b < AFTER_ALL; b++) {
+    for (int b = Math.max(symbol, END) + 1; b < AFTER_ALL; b = skipEmpty(node, at, kind, b + 1)) {
       if (cell(node, at, b) != NO_CELL) return b;
       // In a small node, only the immediate successor is worth a try.
       if (kind <= NODE16) return Math.min(b + 1 + distance(node, at, kind, b, 1), AFTER_ALL);
     }
     return AFTER_ALL;
+  }
+
+  /**
+   * Returns the first byte from the given one on that may have a child in a large node. The versions of a key fill a
+   * node from its end, so a seek that lands on a busy key would probe hundreds of empty cells.
+   */
+  private static int skipEmpty(MemorySegment node, long at, int kind, int from) {
+    int shift = kind == NODE48 ? 0 : 2;
+    int offset = from << shift;
+    if (offset % Long.BYTES != 0) return from;
+    long cells = at + BYTES_OFFSET[kind];
+    while (offset < AFTER_ALL << shift && node.get(EIGHT_BYTES, cells + offset) == 0) offset += Long.BYTES;
+    return offset >> shift;
   }
 
   /** Returns the last symbol before the given one that has a child, or {@link #BEFORE_ALL}. */
