@@ -244,7 +244,7 @@ public final class ChangeSet {
   }
 
   private void correctLater(StoreView view, byte[] encoded, long guessedBytes) {
-    // A leader gets the read before the commit. On a node the commit could overtake it.
+    // A leader usually answers before the commit, which needs a quorum. On a node the commit could easily overtake it.
     Snapshot before = view.sharedStore || view.hasSnapshot() ? null : view.store.snapshot();
     lateGrowth.add((before == null ? view.reader : before).getAsync(Keyspace.REDIS, encoded).handle((old, failure) -> {
       if (before != null) before.close();
