@@ -135,7 +135,10 @@
       For unit tests, except in long runs. Tests of memory limits fill a share of the heap, so a fixed heap makes them
       cost the same on every machine. Shallow inlining halves the work of the optimizing compiler.
     -->
-    <test.jvm_limits>-Xmx2g -XX:MetaspaceSize=256m -XX:MaxInlineLevel=3 -XX:FreqInlineSize=70</test.jvm_limits>
+    <test.jvm_limits>-Xms1g -Xmx2g -XX:MetaspaceSize=256m -XX:MaxInlineLevel=3 -XX:FreqInlineSize=70 ${test.pages}</test.jvm_limits>
+    <test.pages/>
+    <!-- For the servers of the first tier, which mostly start. Later tiers measure their memory. -->
+    <it.server_options>-XX:-BytecodeVerificationRemote ${test.pages}</it.server_options>
   </properties>
 
   <!-- The only place of every version; the reason for each dependency is in docs/internals/dependencies.md. -->
@@ -363,6 +366,12 @@
   </build>
 
   <profiles>
+    <!-- Huge pages save a tenth of the processor time in a virtual machine. Only JVMs for Linux know the option. -->
+    <profile>
+      <id>huge-pages</id>
+      <activation><file><exists>/sys/kernel/mm/transparent_hugepage/enabled</exists></file></activation>
+      <properties><test.pages>-XX:+UseTransparentHugePages -Xlog:pagesize=off</test.pages></properties>
+    </profile>
     <!-- Long tests get more time, and the processor for themselves. The others take all their seeds and sizes. -->
     <profile>
       <id>long-tests</id>
@@ -371,7 +380,7 @@
         <test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism>
         <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.jvm_limits/><test.long_run>true</test.long_run>
         <test.skip_older>false</test.skip_older><aot.training>full</aot.training>
-        <test.skip_integrations>false</test.skip_integrations>
+        <test.skip_integrations>false</test.skip_integrations><it.server_options/>
       </properties>
     </profile>
     <!-- -Dtest=NAME also finds the tests of integrations, and classes with the tag "extended". -->
@@ -400,7 +409,7 @@
       <properties>
         <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
         <test.skip_integrations>false</test.skip_integrations>
-        <aot.training>full</aot.training>
+        <aot.training>full</aot.training><it.server_options/>
       </properties>
     </profile>
     <!-- A build without tests is for a package, an image or a benchmark. -->

@@ -115,7 +115,7 @@
             <configuration>
               <systemPropertyVariables>
                 <nokv.distribution>${project.build.directory}/nokv</nokv.distribution>
-                <nokv.jvm_options>${test.jit}</nokv.jvm_options>
+                <nokv.jvm_options>${test.jit} ${it.server_options}</nokv.jvm_options>
                 <nokv.root>${maven.multiModuleProjectDirectory}</nokv.root>
                 <nokv.repository>${settings.localRepository}</nokv.repository>
               </systemPropertyVariables>
