@@ -125,7 +125,8 @@ final class StreamReadCommands {
       byte[] start = call.arg(firstKey + keys + i);
       after.add(readsChanges(i) ? ChangesReader.start(call, start) : startAfter(start, stream));
     }
-    if (minIdleMillis >= 0 && awaitsScan(streams, after)) return;
+    int claiming = claimingStreams(after);
+    if (claiming > 0 && awaitsScan(streams.subList(0, claiming))) return;
     var answers = new ArrayList<ReadEntries>();
     for (int i = 0; i < keys; i++) {
       RedisStream stream = streams.get(i);
@@ -137,7 +138,7 @@ final class StreamReadCommands {
       }
       if (stream == null) continue;
       List<StreamEntry> found;
-      if (start == null && minIdleMillis >= 0) {
+      if (i < claiming) {
         ReadEntries read = claimAndReadNew(stream, key);
         if (!read.entries.isEmpty()) answers.add(read);
         continue;
@@ -154,13 +155,20 @@ final class StreamReadCommands {
     if (!answers.isEmpty() || timeoutMillis < 0 && !awaitsChanges || !block(after)) reply(answers);
   }
 
+  /** Returns to how many streams CLAIM applies. As in Redis, it ends at the first one whose history is read. */
+  private int claimingStreams(List<@Nullable StreamId> after) {
+    int streams = 0;
+    while (minIdleMillis >= 0 && streams < keys && after.get(streams) == null) streams++;
+    return streams;
+  }
+
   /** Returns true if the call is executed again after a scan of the large groups from which it claims. */
-  private boolean awaitsScan(List<@Nullable RedisStream> streams, List<@Nullable StreamId> after) {
+  private boolean awaitsScan(List<@Nullable RedisStream> streams) {
     if (!call.mayBlock()) return false;
     var names = new ArrayList<byte[]>();
     var large = new ArrayList<StreamGroup>();
-    for (int i = 0; i < keys; i++) {
-      if (streams.get(i) == null || after.get(i) != null) continue;
+    for (int i = 0; i < streams.size(); i++) {
+      if (streams.get(i) == null) continue;
       StreamGroup each = findGroup(streams.get(i), call.arg(firstKey + i));
       if (!ClaimScan.isLarge(each)) continue;
       names.add(call.arg(firstKey + i));
