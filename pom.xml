@@ -135,7 +135,9 @@
       For unit tests, except in long runs. Tests of memory limits fill a share of the heap, so a fixed heap makes them
       cost the same on every machine. Shallow inlining halves the work of the optimizing compiler.
     -->
-    <test.jvm_limits>-Xms1g -Xmx2g -XX:MetaspaceSize=256m -XX:MaxInlineLevel=3 -XX:FreqInlineSize=70 ${test.pages}</test.jvm_limits>
+    <test.jvm_limits>-Xmx2g -XX:MetaspaceSize=256m -XX:MaxInlineLevel=3 -XX:FreqInlineSize=70 ${test.first_heap}</test.jvm_limits>
+    <!-- For the first tier. Later tiers measure memory. -->
+    <test.first_heap>-Xms1g ${test.pages}</test.first_heap>
     <test.pages/>
     <!-- For the servers of the first tier, which mostly start. Later tiers measure their memory. -->
     <it.server_options>-XX:-BytecodeVerificationRemote ${test.pages}</it.server_options>
@@ -409,7 +411,7 @@
       <properties>
         <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
         <test.skip_integrations>false</test.skip_integrations>
-        <aot.training>full</aot.training><it.server_options/>
+        <aot.training>full</aot.training><it.server_options/><test.first_heap/>
       </properties>
     </profile>
     <!-- A build without tests is for a package, an image or a benchmark. -->
