@@ -292,33 +292,6 @@ final class ClusterFeedTest {
     assertEquals(List.of("a", "b=3", "h", "z=1"), writes);
   }
 
-  @Test
-  void theFirstOfManyWritesCostsASmallPageAndAllOfThemFewPages() {
-    var script = new ScriptedCluster(8, 1, "g", "p");
-    Snapshot earlier = script.get(script.client.snapshotAsync());
-    List<String> keys = IntStream.range(100, 400).mapToObj(i -> (i < 250 ? "a" : "z") + i).toList();
-    for (String key : keys) put(script, key, new byte[10_000]);
-    Snapshot later = script.get(script.client.snapshotAsync());
-    var sent = new AtomicLong();
-    script.cluster.network.filter = (from, to, said) -> {
-      if (said instanceof Response response) sent.addAndGet(response.getScan().getSerializedSize());
-      return false;
-    };
-    var pages = new ClusterChangeSource(script.client).growingPages(FAMILY, earlier.timestamp(), later);
-    var count = new AtomicLong();
-    var writes = new LastStates(KeyRange.ALL, later.timestamp(), rest -> {
-      count.incrementAndGet();
-      return script.get(pages.apply(rest));
-    });
-
-    assertTrue(writes.hasNext());
-    assertTrue(sent.get() < 200_000, sent + " bytes");
-    var read = new ArrayList<String>();
-    writes.forEachRemaining(write -> read.add(text(((WriteBatch.Put) write).key())));
-    assertEquals(keys, read);
-    assertTrue(count.get() < 10, count + " pages");
-  }
-
   /**
    * Counts what the stores send. Each interruption loses a batch that was not acknowledged, up to 1 MiB. {@code
    * -Dnokv.copy_mib} is the size of the data.

@@ -10,8 +10,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Function;
 import nokv.api.Change;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
@@ -40,7 +38,6 @@ public final class ClusterChangeSource implements ChangeSource {
   private static final int MAX_REGIONS = 64;
   private static final int FAMILIES = 256;
   private static final long PAGE_BYTES = 1 << 20;
-  private static final long FIRST_REGION_BYTES = 32 << 10;
   /** Memory of a change besides its key and values. */
   private static final long CHANGE_BYTES = 100;
 
@@ -77,29 +74,13 @@ public final class ClusterChangeSource implements ChangeSource {
 
   @Override
   public CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail) {
-    return read(family, range, after, until, detail, PAGE_BYTES);
-  }
-
-  /**
-   * Returns a reader of successive pages with the last states of keys. The pages begin small and double, because the
-   * feed of Redis replicas begins anew behind the garbage of each replaced collection.
-   */
-  public Function<KeyRange, CompletionStage<Page>> growingPages(ColumnFamily family, long after, Snapshot until) {
-    var regionBytes = new AtomicLong(FIRST_REGION_BYTES);
-    return range -> read(family, range, after, until, Detail.LAST_VERSION,
-        regionBytes.getAndUpdate(last -> Math.min(2 * last, PAGE_BYTES)));
-  }
-
-  /** @param regionBytes the page has up to this size for each changed region */
-  private CompletionStage<Page> read(ColumnFamily family, KeyRange range, long after, Snapshot until, Detail detail,
-      long regionBytes) {
     return store.checked(() -> {
       var reading = new Reading(family, range, after, until.timestamp(), detail);
       return after == 0
           ? store.clusterReader.divide(range, MAX_REGIONS).thenCompose(reading::copy)
           : store.storeChanges.unchanged(family.id(), range, after, until.timestamp())
               .thenCompose(unchanged -> store.clusterReader.divide(range, Integer.MAX_VALUE)
-                  .thenCompose(parts -> reading.start(parts, unchanged, regionBytes)));
+                  .thenCompose(parts -> reading.start(parts, unchanged)));
     });
   }
 
@@ -141,7 +122,6 @@ public final class ClusterChangeSource implements ChangeSource {
     private final Deque<KeyRange> unasked = new ArrayDeque<>();
     private final List<Change> changes = new ArrayList<>();
     private long bytes;
-    private long maxBytes = PAGE_BYTES;
 
     Reading(ColumnFamily family, KeyRange range, long after, long until, Detail detail) {
       this.family = family;
@@ -159,14 +139,13 @@ public final class ClusterChangeSource implements ChangeSource {
     }
 
     /** @param parts the range, divided at the bounds of the regions */
-    CompletionStage<Page> start(List<KeyRange> parts, UnchangedRegions unchanged, long regionBytes) {
+    CompletionStage<Page> start(List<KeyRange> parts, UnchangedRegions unchanged) {
       long changed = Math.min(MAX_REGIONS, parts.stream().filter(part -> !unchanged.contains(part)).count());
-      maxBytes = Math.min(PAGE_BYTES, changed * regionBytes);
       var empty = CompletableFuture.completedFuture(new ClusterReader.Page<Change>(List.of(), null, until));
       int requests = 0;
       for (KeyRange part : parts) {
         if (unchanged.contains(part)) answers.add(new Answer(part, empty));
-        else if (requests++ < changed) answers.add(request(part, maxBytes / changed));
+        else if (requests++ < changed) answers.add(request(part, PAGE_BYTES / changed));
         else break;
       }
       return join();
@@ -186,7 +165,7 @@ public final class ClusterChangeSource implements ChangeSource {
         for (Change change : page.entries()) add(change);
         answers.removeFirst();
         KeyRange rest = page.rest() != null ? page.rest() : unasked.poll();
-        if (rest != null && bytes < maxBytes) answers.addFirst(request(rest, maxBytes - bytes));
+        if (rest != null && bytes < PAGE_BYTES) answers.addFirst(request(rest, PAGE_BYTES - bytes));
         else if (rest != null) return CompletableFuture.completedFuture(pageUntil(rest.start()));
         else if (answers.isEmpty()) return CompletableFuture.completedFuture(pageUntil(first.part.end()));
       }

@@ -18,6 +18,7 @@ import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.WriteBatch;
 import nokv.raftstore.txn.server.LocalReader;
+import nokv.spi.feed.ChangeSource.Detail;
 import nokv.spi.feed.LastStates;
 import nokv.spi.feed.WrittenFamilies;
 import nokv.spi.txn.Limits;
@@ -104,14 +105,12 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
     if (!(earlier instanceof RaftSnapshot before) || before.store != store || before.timestamp > timestamp) {
       throw new InvalidArgumentException("changes are listed since an earlier snapshot of the same store");
     }
-    return () -> {
-      var pages = new ClusterChangeSource(store).growingPages(family, before.timestamp, this);
-      return new LastStates(range, timestamp, rest -> {
-        before.check();
-        check();
-        return Stages.await(pages.apply(rest));
-      });
-    };
+    var source = new ClusterChangeSource(store);
+    return () -> new LastStates(range, timestamp, rest -> {
+      before.check();
+      check();
+      return Stages.await(source.read(family, rest, before.timestamp, this, Detail.LAST_VERSION));
+    });
   }
 
   @Override

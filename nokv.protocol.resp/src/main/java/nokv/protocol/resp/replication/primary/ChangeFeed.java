@@ -84,7 +84,7 @@ final class ChangeFeed {
   /** Maximum size of the remaining keys that are sent again after a FLUSHALL. */
   private static final long MAX_REMAINING_BYTES = 1 << 20;
   /** Number of skipped elements of one key after which the feed seeks past them, which costs a page of changes. */
-  private static final int MAX_SKIPPED = 256;
+  private static final int MAX_SKIPPED = 1000;
   private static final KeyRange NO_KEYS = new KeyRange(new byte[0], new byte[0]);
 
   private final ReplicationServer server;
