@@ -391,6 +391,7 @@
       <activation><property><name>test</name></property></activation>
       <properties>
         <test.excludedGroups>slow,long</test.excludedGroups><test.skip_integrations>false</test.skip_integrations>
+        <it.server_options/><test.first_heap/>
       </properties>
     </profile>
     <!-- .ci/all tests one module at a time, which it marks with this file. Those that it needs are only built. -->
