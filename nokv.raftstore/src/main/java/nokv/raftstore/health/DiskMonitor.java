@@ -120,7 +120,7 @@ public final class DiskMonitor {
     if (relieved) {
       environment.events().problem("relief", EventLog.Level.WARNING, "reads-forwarded",
           name + " does not keep up with its reads, so the primary answers them: check the disk");
-    } else {
+    } else if (!isSlow()) {
       environment.events().solved("relief", "reads-local", name + " is read again");
     }
   }

@@ -14,6 +14,7 @@ import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
+import nokv.spi.EventLog;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -99,6 +100,23 @@ final class DiskReportTest {
     grow(primary, "cache.fetches", 50);
     grow(primary, "cache.fetch_millis", 10_000);
     cluster.await("its end", Duration.ofSeconds(2), () -> !follower.store.diskMonitor().needsRelief());
+  }
+
+  @Test
+  void aSlowFollowerDoesNotReportThatItsDiskIsReadAgain() {
+    cluster = new SimulatedCluster(1, 3, Map.of("leaders", "together"), PLACEMENT, "c");
+    cluster.start();
+    cluster.pass(Duration.ofSeconds(5));
+    SimulatedStore follower = cluster.stores.get((int) cluster.leader(1).id % 3);
+    for (SimulatedStore each : cluster.stores) {
+      grow(each, "cache.fetches", each.id == follower.id ? 50 : 500);
+      grow(each, "cache.fetch_millis", each.id == follower.id ? 10_000 : 50);
+    }
+    cluster.await("a slow disk", PATIENCE, follower.store.diskMonitor()::isSlow);
+    follower.store.diskMonitor().onPrimaryAnswer(true);
+    follower.store.diskMonitor().onPrimaryAnswer(false);
+    assertEquals(List.of("reads-forwarded"), follower.environment.events().after(0).stream().map(EventLog.Event::kind)
+        .filter(kind -> kind.startsWith("reads-")).toList());
   }
 
   /** Replaces a metric of the engine, because a simulated disk takes no time. */
