@@ -44,6 +44,7 @@ final class SentinelTest {
   private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
   /** The index of the primary: 0 or 1. */
   private volatile int primary;
+  private volatile boolean followersLag;
 
   private final class FakeStore extends ForwardingKvStore {
     private final int index;
@@ -86,6 +87,7 @@ final class SentinelTest {
 
     @Override
     public CompletionStage<Void> handOver() {
+      if (followersLag) return CompletableFuture.failedStage(new UnavailableException("the followers lag"));
       primary = 1 - primary;
       listeners.forEach(Runnable::run);
       return CompletableFuture.completedStage(null);
@@ -404,6 +406,15 @@ final class SentinelTest {
     assertEquals(0, primary);
     assertEquals("+OK\r\n", call(0, "FAILOVER"));
     awaitMaster(0, 1);
+  }
+
+  @Test
+  void aFailoverThatWaitsForAFollowerCanBeAborted() throws IOException {
+    startCluster();
+    followersLag = true;
+    assertEquals("+OK\r\n", call(1, "SENTINEL FAILOVER a"));
+    assertEquals("+OK\r\n", call(1, "FAILOVER ABORT"));
+    assertEquals("-ERR No failover in progress.\r\n", call(1, "FAILOVER ABORT"));
   }
 
   @Test

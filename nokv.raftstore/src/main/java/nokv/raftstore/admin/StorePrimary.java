@@ -2,8 +2,12 @@ package nokv.raftstore.admin;
 
 import com.google.protobuf.ByteString;
 import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
@@ -12,6 +16,7 @@ import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.store.PrimaryTracker;
@@ -40,6 +45,7 @@ public final class StorePrimary implements Primary {
   private final RegionAccess regions;
   private final StorageEngine engine;
   private final Router router;
+  private final AtomicInteger attemptsFromOutside = new AtomicInteger();
 
   public StorePrimary(Environment environment, PrimaryTracker tracker, RegionAccess regions, StorageEngine engine,
       Router router) {
@@ -71,39 +77,59 @@ public final class StorePrimary implements Primary {
     return Stages.plain(handOver(tracker.primary(), environment.clock().nanos() + HAND_OVER_LIMIT.toNanos(), 0));
   }
 
-  /** A store without a peer of placement's region has to ask the others. Completes when the transfer has begun. */
+  /** A store without a peer of placement's region has to ask the others, also whether the transfer has succeeded. */
   private CompletionStage<Void> handOverFromOutside() {
-    var asked = StoreStatusRequest.newBuilder().setKey(ByteString.copyFrom(PlacementKey.bytes())).build();
-    return router.status(asked, STOP_LIMIT).thenCompose(running -> {
-      Peer next = running.values().stream().flatMap(store -> store.getRegionsList().stream())
-          .filter(RegionStatus::hasLeader).limit(1)
-          .flatMap(led -> led.getRegion().getPeersList().stream()
-              .filter(peer -> peer.getStoreId() != led.getLeader().getStoreId()))
-          .filter(peer -> !peer.getLearner() && running.containsKey(peer.getStoreId())).findFirst()
-          .orElseThrow(() -> new UnavailableException("there is no primary, or no store that can take over; check "
-              + "that the stores are running"));
-      return router.send(PlacementKey.bytes(),
-          Request.newBuilder().setTransferLeader(TransferLeader.newBuilder().setPeer(next)));
-    }).thenAccept(begun -> {});
+    return askStores().thenCompose(running -> {
+      RegionStatus led = ledRegion(running);
+      long from = led.getLeader().getStoreId();
+      List<Peer> others = led.getRegion().getPeersList().stream()
+          .filter(peer -> peer.getStoreId() != from && !peer.getLearner() && running.containsKey(peer.getStoreId()))
+          .toList();
+      transfer(from, others, attemptsFromOutside.getAndIncrement());
+      return environment.timer().completeAfter(Duration.ofNanos(ATTEMPT_NANOS)).thenCompose(passed -> askStores())
+          .thenAccept(later -> {
+            if (ledRegion(later).getLeader().getStoreId() == from) throw notTakenOver(from);
+          });
+    });
+  }
+
+  private CompletionStage<Map<Long, StoreStatus>> askStores() {
+    return router.status(StoreStatusRequest.newBuilder().setKey(ByteString.copyFrom(PlacementKey.bytes())).build(),
+        STOP_LIMIT);
+  }
+
+  private static RegionStatus ledRegion(Map<Long, StoreStatus> running) {
+    return running.values().stream().flatMap(store -> store.getRegionsList().stream()).filter(RegionStatus::hasLeader)
+        .max(Comparator.comparingLong(RegionStatus::getTerm))
+        .orElseThrow(() -> new UnavailableException("there is no primary; check that the stores are running"));
+  }
+
+  /** Asks the primary for a transfer. Each attempt names another of the candidates. */
+  private void transfer(long from, List<Peer> others, int attempt) {
+    if (others.isEmpty()) {
+      throw new UnavailableException(
+          "no other store can take over from store " + from + "; check that they are running");
+    }
+    var transfer = TransferLeader.newBuilder().setPeer(others.get(attempt % others.size()));
+    // Its answer says only that the transfer has begun. A late copy must not undo a later switch.
+    RequestDeadline.run(environment.clock(), Duration.ofNanos(ATTEMPT_NANOS),
+        () -> router.send(PlacementKey.bytes(), Request.newBuilder().setTransferLeader(transfer)));
+  }
+
+  private static UnavailableException notTakenOver(long from) {
+    return new UnavailableException("no other store has taken over from store " + from + "; they may lag too far");
   }
 
   private CompletionStage<Void> handOver(long from, long limitNanos, int attempt) {
     return tracker.successors().thenCompose(others -> {
-      if (from == 0 || others.isEmpty()) {
-        throw new UnavailableException(from == 0
-            ? "this store knows no primary at present; retry"
-            : "no other store can take over from store " + from + "; check that they are running");
-      }
-      var transfer = TransferLeader.newBuilder().setPeer(others.get(attempt % others.size()));
+      if (from == 0) throw new UnavailableException("this store knows no primary at present; retry");
       long end = Math.min(limitNanos, environment.clock().nanos() + ATTEMPT_NANOS);
-      // Its answer says only that the transfer has begun. A late copy must not undo a later switch.
-      RequestDeadline.run(environment.clock(), Duration.ofNanos(ATTEMPT_NANOS),
-          () -> router.send(PlacementKey.bytes(), Request.newBuilder().setTransferLeader(transfer)));
+      transfer(from, others, attempt);
       return await(() -> tracker.primary() != from && tracker.primary() != 0, end);
     }).thenCompose(done -> {
       if (done) return CompletableFuture.completedFuture(null);
       if (environment.clock().nanos() - limitNanos < 0) return handOver(from, limitNanos, attempt + 1);
-      throw new UnavailableException("no other store has taken over from store " + from + "; they may lag too far");
+      throw notTakenOver(from);
     });
   }
 

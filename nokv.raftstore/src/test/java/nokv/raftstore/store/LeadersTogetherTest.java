@@ -163,6 +163,25 @@ final class LeadersTogetherTest {
     cluster.stop();
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void aStoreWithoutReplicasReportsADeclinedSwitchAndTriesAnotherStoreNextTime(int recovering) {
+    var cluster = new SimulatedCluster(1, SimulatedCluster.topology(4, 3), TOGETHER, null);
+    cluster.start();
+    SimulatedStore primary = cluster.leader(1);
+    StorePrimary outside = primaryAt(cluster, cluster.stores.getLast());
+    List<SimulatedStore> others = cluster.stores.stream().limit(3).filter(each -> each.id != primary.id).toList();
+    others.forEach(each -> each.applying.hang(true));
+    writeFor(cluster, 2);
+    assertThrows(UnavailableException.class, () -> cluster.world.await(outside.handOver()));
+    others.get(recovering).applying.hang(false);
+    cluster.pass(Duration.ofSeconds(5));
+    cluster.world.await(outside.handOver().exceptionallyCompose(declined -> outside.handOver()));
+    assertSame(others.get(recovering), cluster.leader(1));
+    others.get(1 - recovering).applying.hang(false);
+    cluster.stop();
+  }
+
   @Test
   void aSwitchWithoutAnotherStoreIsRefused() {
     var cluster = start(1, TOGETHER);

@@ -35,8 +35,7 @@ public interface Primary {
   /**
    * Makes another store the primary, whichever store it is now.
    *
-   * @return completes when the other store leads or, at a store without replicas, when the switch has begun;
-   *     fails with {@link nokv.api.UnavailableException} if none could take
+   * @return completes when the other store leads; fails with {@link nokv.api.UnavailableException} if none could take
    *     over within a few seconds
    */
   CompletionStage<Void> handOver();

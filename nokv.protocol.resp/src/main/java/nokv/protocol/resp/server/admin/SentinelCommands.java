@@ -20,13 +20,11 @@ import nokv.protocol.resp.server.connection.SubscriptionKind;
 import nokv.protocol.resp.server.gateways.Gateway;
 import nokv.protocol.resp.server.gateways.GatewayHealth;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
+import nokv.protocol.resp.server.gateways.ManualFailover;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.txn.Primary;
-import nokv.spi.txn.Stages;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * SENTINEL, for clients that ask a Redis Sentinel for the address of their master. Every gateway answers as a sentinel.
@@ -35,7 +33,6 @@ import org.slf4j.LoggerFactory;
  * change.
  */
 final class SentinelCommands {
-  private static final Logger LOG = LoggerFactory.getLogger(SentinelCommands.class);
   private static final ByteString SWITCH = new ByteString("+switch-master".getBytes(StandardCharsets.UTF_8));
   private static final int MAX_NAMES = 1000;
   /** A reply waits at most this long until the primary expects the client. A gateway may have failed. */
@@ -47,6 +44,7 @@ final class SentinelCommands {
 
   private final ServerComponents server;
   private final GatewayRegistry gateways;
+  private final ManualFailover failover;
   /** The masters that clients have asked for, by name. Guarded by this object. */
   private final Map<String, Gateway> masters = new TreeMap<>();
   /** Guarded by this object. */
@@ -55,6 +53,7 @@ final class SentinelCommands {
   SentinelCommands(ServerComponents server) {
     this.server = server;
     this.gateways = server.gateways();
+    this.failover = new ManualFailover(gateways, server.context().environment().timer());
     gateways.onChange(this::announceMasters);
     if (gateways.ownStore() instanceof Primary own) own.listen(() -> endHoldIfPrimary(own));
   }
@@ -130,7 +129,11 @@ final class SentinelCommands {
     if (gateways.ownStore() == null && gateways.primary() == null) {
       throw new RedisError("ERR FAILOVER requires connected replicas.");
     }
-    if (call.count() == 2 && call.is(1, "ABORT")) throw new RedisError("ERR No failover in progress.");
+    if (call.count() == 2 && call.is(1, "ABORT")) {
+      if (!failover.abort()) throw new RedisError("ERR No failover in progress.");
+      call.reply().ok();
+      return;
+    }
     if (call.count() > 1)
       throw new RedisError("ERR the cluster chooses the next primary; send FAILOVER without options");
     if (!(gateways.ownStore() instanceof Primary own) || !own.isHere()) {
@@ -156,9 +159,7 @@ final class SentinelCommands {
       throw new RedisError("NOGOODSLAVE No suitable replica to promote");
     }
     if (call.client() instanceof Session client) client.cameBySentinel = false;
-    own.handOver().whenComplete((done, failure) -> {
-      if (failure != null) LOG.warn("the failover has failed: {}", Stages.cause(failure).getMessage());
-    });
+    failover.start(own);
     call.reply().ok();
   }
 

@@ -410,6 +410,10 @@ public final class GatewayRegistry {
     for (Runnable each : memberListeners) each.run();
   }
 
+  boolean isClosed() {
+    return closed;
+  }
+
   /**
    * Deletes the record of this gateway, which shows the others at once that it has ended. A primary hands over first,
    * so that its clients find the next one when their connections end.

@@ -30,6 +30,8 @@ import nokv.spi.txn.Primary;
 import nokv.testkit.Simulation;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: idle gateways cost their cluster little. Method: registries on one store, with a simulated timer. */
 final class GatewayRegistryTest {
@@ -42,6 +44,8 @@ final class GatewayRegistryTest {
   private int primary = 1;
   private Runnable beforeWrite = () -> {};
   private boolean unavailable;
+  private boolean followersLag;
+  private int handOvers;
 
   /** The store of a gateway whose cluster has a primary. */
   private final class OwnStore extends InterceptedStore implements Primary {
@@ -81,6 +85,8 @@ final class GatewayRegistryTest {
 
     @Override
     public CompletionStage<Void> handOver() {
+      handOvers++;
+      if (followersLag) return CompletableFuture.failedStage(new UnavailableException("the followers lag"));
       return CompletableFuture.completedStage(null);
     }
   }
@@ -149,6 +155,29 @@ final class GatewayRegistryTest {
     };
     former.renew();
     assertEquals(2, former.primary().port());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"success, 3", "other switch, 2", "abort, 2", "close, 2", "new request, 8", "limit, 6"})
+  void aManualFailoverIsRepeatedUntilItsEnd(String end, int attempts) {
+    start(new OwnStore(1), 1);
+    var own = new OwnStore(2);
+    GatewayRegistry asked = start(own, 2);
+    var failover = new ManualFailover(asked, world.start().environment().timer());
+    followersLag = true;
+    failover.start(own);
+    world.advance(SECOND.multipliedBy(6));
+    switch (end) {
+      case "success" -> followersLag = false;
+      case "other switch" -> primary = 2;
+      case "abort" -> assertTrue(failover.abort());
+      case "close" -> asked.close();
+      case "new request" -> failover.start(own);
+      default -> {}
+    }
+    world.advance(SECOND.multipliedBy(60));
+    assertEquals(attempts, handOvers);
+    if (!asked.isClosed()) assertFalse(failover.abort());
   }
 
   @Test
