@@ -49,17 +49,17 @@ public final class LogBatch {
     HardState before = region.cachedHardState();
     if (hard != null) region.cachedHardState(hard);
     HardState now = region.cachedHardState();
-    boolean record = !region.hasState() || snapshot != null || now.term() != before.term()
-        || now.vote() != before.vote() || (sync && entries.isEmpty());
-    if (snapshot != null) {
-      // The entries continue the snapshot, so its record comes first.
-      addState(region, new StateRecord(region.region(), now, snapshot.index(), snapshot.term()));
+    if (snapshot != null || region.isTruncationUnrecorded() || !region.hasState()) {
+      // The entries continue a new beginning, so its record comes first. A crash can tear them off.
+      long commit = entries.isEmpty() ? now.commit() : Math.min(now.commit(), entries.getFirst().index() - 1);
+      var first = new HardState(now.term(), now.vote(), commit);
+      if (snapshot != null) addState(region, first, snapshot.index(), snapshot.term());
+      else addState(region, first);
       addEntries(region, entries);
     } else {
       addEntries(region, entries);
-      if (record) {
-        addState(region, new StateRecord(region.region(), now, region.truncatedIndex(),
-            region.term(region.truncatedIndex())));
+      if (now.term() != before.term() || now.vote() != before.vote() || (sync && entries.isEmpty())) {
+        addState(region, now);
       }
     }
   }
@@ -67,8 +67,7 @@ public final class LogBatch {
   /** Truncates the entries up to an index, which must have been applied durably. */
   public void truncate(RegionLog region, long index) {
     long term = region.term(index);
-    if (term != Storage.UNKNOWN_TERM)
-      addState(region, new StateRecord(region.region(), region.cachedHardState(), index, term));
+    if (term != Storage.UNKNOWN_TERM) addState(region, region.cachedHardState(), index, term);
   }
 
   /** Appends everything that the region still needs again, so that it no longer pins older records. */
@@ -80,8 +79,7 @@ public final class LogBatch {
       changes.add(new RegionChange(region, entries, null, false));
       bytes += region.bytes();
     }
-    addState(region, new StateRecord(region.region(), region.cachedHardState(), region.truncatedIndex(),
-        region.term(region.truncatedIndex())));
+    addState(region, region.cachedHardState());
   }
 
   /** Marks the region's peer as removed from this store. */
@@ -95,8 +93,12 @@ public final class LogBatch {
     for (LogEntry entry : entries) bytes += entry.bytes();
   }
 
-  private void addState(RegionLog region, StateRecord state) {
-    changes.add(new RegionChange(region, List.of(), state, false));
+  private void addState(RegionLog region, HardState hard) {
+    addState(region, hard, region.truncatedIndex(), region.term(region.truncatedIndex()));
+  }
+
+  private void addState(RegionLog region, HardState hard, long truncatedIndex, long truncatedTerm) {
+    changes.add(new RegionChange(region, List.of(), region.nextState(hard, truncatedIndex, truncatedTerm), false));
     bytes += StateRecord.BYTES;
   }
 

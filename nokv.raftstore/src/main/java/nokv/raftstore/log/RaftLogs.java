@@ -50,13 +50,7 @@ public final class RaftLogs {
   private void replay(Position position, EngineLog.Record record) {
     byte[] payload = record.payload();
     switch (record.type()) {
-      case EntriesRecord.TYPE -> {
-        var entries = EntriesRecord.decode(payload);
-        var region = region(EntriesRecord.region(payload));
-        // Earlier records of the region may be deleted already, if a later record marks them as truncated.
-        if (entries.getFirst().index() > region.lastIndex() + 1) region.reset(entries.getFirst().index() - 1, 0);
-        region.onStored(entries, position);
-      }
+      case EntriesRecord.TYPE -> region(EntriesRecord.region(payload)).replay(EntriesRecord.decode(payload), position);
       case StateRecord.TYPE -> {
         var state = StateRecord.decode(payload);
         region(state.region()).onStored(state, position);

@@ -58,7 +58,12 @@ public final class RegionLog implements Storage {
   private final List<EntryRun> runs = new ArrayList<>();
   private HardState hardState = HardState.EMPTY;
   private long truncatedIndex;
+  /** 0 = unknown, until {@link #start}: the replay has met entries whose predecessors are deleted. */
   private long truncatedTerm;
+  /** The last truncation in a state record, including those of the batch in flight. */
+  private long recordedIndex;
+  private long recordedTerm;
+  /** The first record that a replay needs for the hard state and the truncation; usually the last state record. */
   private EngineLog.@Nullable Position statePosition;
   private long bytes;
   private long startAppliedIndex;
@@ -139,12 +144,31 @@ public final class RegionLog implements Storage {
     configuration = startConfiguration;
     snapshotSource = source;
     startAppliedIndex = appliedIndex;
+    if (isReplacedBySnapshot()) reset(recordedIndex, recordedTerm);
     if (appliedIndex < truncatedIndex) {
       throw new CorruptException("region " + region + " has applied entries up to " + appliedIndex
           + ", but its log begins after " + truncatedIndex);
     }
-    if (appliedIndex > lastIndex() || term(appliedIndex) != appliedTerm) reset(appliedIndex, appliedTerm);
+    if (!continues(appliedIndex, appliedTerm)) {
+      // Until a record says that the old entries are void, only the one at the applied index shows it.
+      statePosition = firstNeededPosition();
+      reset(appliedIndex, appliedTerm);
+    } else if (truncatedTerm == 0 && truncatedIndex > 0) {
+      truncateTo(appliedIndex, appliedTerm);
+    }
     if (hardState.term() < lastTerm()) hardState = new HardState(lastTerm(), 0, hardState.commit());
+  }
+
+  /** Returns true if the replay has found only the uncommitted end of a log that a later leader's snapshot replaced. */
+  private boolean isReplacedBySnapshot() {
+    return truncatedTerm == 0 && truncatedIndex > recordedIndex && hardState.commit() <= recordedIndex
+        && lastTerm() < hardState.term() && statePosition != null
+        && runs.getLast().position.compareTo(statePosition) < 0;
+  }
+
+  /** Returns true if the entries after an index can follow an entry with this term. */
+  private boolean continues(long index, long term) {
+    return term(index) == term || term(index) == 0 && term(index + 1) >= term;
   }
 
   /** Sets what runs the loads of {@link #entriesInMemory}. */
@@ -337,6 +361,33 @@ public final class RegionLog implements Storage {
     if (changed.term() == hardState.term() && changed.vote() == hardState.vote()) hardState = changed;
   }
 
+  /** Returns true if {@link #start} has moved the beginning of the log, and no record says so yet. */
+  boolean isTruncationUnrecorded() {
+    return truncatedIndex > recordedIndex;
+  }
+
+  /** Returns the next state record. It never takes back the truncation of an earlier one. */
+  StateRecord nextState(HardState hard, long index, long term) {
+    recordTruncation(index, term);
+    return new StateRecord(region, hard, recordedIndex, recordedTerm);
+  }
+
+  private void recordTruncation(long index, long term) {
+    if (index <= recordedIndex) return;
+    recordedIndex = index;
+    recordedTerm = term;
+  }
+
+  /**
+   * Adds entries during the replay, which may begin in the middle of the region's records. The log then begins with the
+   * first entries that remain, until a copy or a later leader's entries reach further back.
+   */
+  void replay(List<LogEntry> entries, EngineLog.Position position) {
+    long before = Math.max(entries.getFirst().index() - 1, recordedIndex);
+    if (before > lastIndex() || before < truncatedIndex) reset(before, before == recordedIndex ? recordedTerm : 0);
+    onStored(entries, position);
+  }
+
   /** Adds entries stored at a position. They replace all existing entries from the first new index on. */
   void onStored(List<LogEntry> entries, EngineLog.Position position) {
     int from = 0;
@@ -381,12 +432,14 @@ public final class RegionLog implements Storage {
   void onStored(StateRecord state, EngineLog.Position position) {
     hardState = state.hardState();
     statePosition = position;
-    if (state.truncatedIndex() > lastIndex()
-        || (state.truncatedIndex() > truncatedIndex && term(state.truncatedIndex()) != state.truncatedTerm())) {
-      reset(state.truncatedIndex(), state.truncatedTerm());
-    } else {
-      truncateTo(state.truncatedIndex(), state.truncatedTerm());
-    }
+    long index = state.truncatedIndex();
+    long term = state.truncatedTerm();
+    // Up to 0.3.0, the point at which a replay began could be recorded without its term.
+    if (term == 0) return;
+    recordTruncation(index, term);
+    if (index < truncatedIndex) return;
+    if (continues(index, term)) truncateTo(index, term);
+    else reset(index, term);
   }
 
   private void truncateTo(long index, long term) {
@@ -402,7 +455,7 @@ public final class RegionLog implements Storage {
   }
 
   /** Removes all entries, as if the log had been truncated at {@code index}. */
-  void reset(long index, long term) {
+  private void reset(long index, long term) {
     runs.forEach(this::dropRun);
     runs.clear();
     truncatedIndex = index;
@@ -412,6 +465,8 @@ public final class RegionLog implements Storage {
   /** Clears the log after the peer was removed. */
   void clear() {
     reset(0, 0);
+    recordedIndex = 0;
+    recordedTerm = 0;
     hardState = HardState.EMPTY;
     statePosition = null;
   }
