@@ -49,6 +49,10 @@ final class NodeServices {
       guardQuorum(process, node, stopWait);
       process.onStoreOpen();
       process.exitOnFailure(node.failure());
+    } else if (config.topology().embedded()) {
+      // Clients can write before the start has ended, and a stop must sync their writes.
+      host.openStore();
+      process.onStoreOpen();
     }
     host.openNode(frontends, awaitStore);
     if (!both) {

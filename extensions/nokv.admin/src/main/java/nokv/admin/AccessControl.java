@@ -60,7 +60,7 @@ final class AccessControl {
    */
   @Nullable
   AdminResponse refusal(InetAddress from, String method, String path, Headers headers, Access access) {
-    if (path.equals("/health") || path.equals("/livez") || path.equals("/readyz")) return null;
+    if (isProbe(path)) return null;
     boolean changes = method.equals("POST");
     String host = Objects.requireNonNullElse(headers.getFirst("Host"), "");
     if (changes && isForeign(headers.getFirst("Origin"), host)) {
@@ -114,5 +114,9 @@ final class AccessControl {
   private boolean isKnownHost(String hostAndPort) {
     String host = hostAndPort.replaceFirst(":\\d+$", "").toLowerCase(Locale.ROOT);
     return LOCAL_HOST.matcher(host).matches() || !host.isEmpty() && host.equals(configuredHost);
+  }
+
+  static boolean isProbe(String path) {
+    return path.equals("/health") || path.equals("/livez") || path.equals("/readyz");
   }
 }

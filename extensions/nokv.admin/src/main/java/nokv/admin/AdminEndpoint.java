@@ -213,6 +213,7 @@ final class AdminEndpoint implements AutoCloseable {
   private AdminResponse dispatch(HttpExchange exchange, Heartbeats heartbeats) throws IOException {
     String method = exchange.getRequestMethod().equals("HEAD") ? "GET" : exchange.getRequestMethod();
     String path = exchange.getRequestURI().getPath();
+    if (!AccessControl.isProbe(path)) awaitStart();
     AdminRoute entry = routes.get(method + " " + path) instanceof AdminRoute fixed
         ? fixed
         : allRoutes().get(method + " " + path);
@@ -234,6 +235,11 @@ final class AdminEndpoint implements AutoCloseable {
     boolean hidesKeys = path.equals("/stats") && control.hidesKeys(from, exchange.getRequestHeaders());
     heartbeats.start(threads);
     return hidesKeys ? node.statsWithoutKeys(request) : entry.handler().apply(request);
+  }
+
+  /** A single node answers its clients a moment before it is ready. Its health check waits for that moment to pass. */
+  private void awaitStart() {
+    if (!host.isReady() && host.node().config().topology().embedded()) host.health();
   }
 
   private static AdminResponse notReady() {

@@ -11,6 +11,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import nokv.admin.client.AdminClient;
 import nokv.admin.client.AdminStore;
 import nokv.api.ConfigException;
@@ -31,6 +33,8 @@ import nokv.service.host.ServiceHost;
 import nokv.spi.ForwardingKvStore;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What services get from their host and from the admin endpoint. */
 final class HostedServicesTest {
@@ -93,6 +97,45 @@ final class HostedServicesTest {
       assertThrows(NoKVException.class, node::open);
     }
     assertEquals(List.of("open a", "open broken", "close a"), steps);
+  }
+
+  /** Returns a service that runs an action when the frontends are open, and the host is not ready yet. */
+  private static TestNode.Of atTheEndOfTheStart(Runnable action) {
+    return new TestNode.Of("job", Stage.CLIENT, context -> new TestNode.Idle() {
+      @Override
+      public void started() {
+        action.run();
+      }
+    });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/health", "/readyz", "/stats"})
+  void aRequestWaitsForTheEndOfTheStartOnceTheFrontendsAreOpen(String page) {
+    var open = new CompletableFuture<Void>();
+    try (var node = new TestNode(atTheEndOfTheStart(() -> {
+      open.complete(null);
+      LockSupport.parkNanos(Duration.ofMillis(300).toNanos());
+    }))) {
+      CompletableFuture<String> answer = open.thenApplyAsync(_ -> node.ask("GET", page));
+      node.open();
+      assertTrue(answer.join().startsWith("200"), answer.join());
+    }
+  }
+
+  @Test
+  void aStartThatHangsIsReported() {
+    var open = new CompletableFuture<Void>();
+    var answered = new CompletableFuture<Void>();
+    try (var node = new TestNode(atTheEndOfTheStart(() -> {
+      open.complete(null);
+      answered.join();
+    }))) {
+      CompletableFuture<String> answer = open.thenApplyAsync(_ -> node.ask("GET", "/health"))
+          .whenComplete((_, _) -> answered.complete(null));
+      node.open();
+      assertEquals("503 { \"status\": \"starting\" }", answer.join());
+    }
   }
 
   private TestNode.Of wrapping(String name) {

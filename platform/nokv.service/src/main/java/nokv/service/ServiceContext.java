@@ -72,7 +72,10 @@ public interface ServiceContext {
     /** Returns the statistics of all parts as a JSON tree. Blocks while the store opens. */
     Map<String, Object> stats();
 
-    /** Returns the state of all parts. Reads the store, for at most two seconds. */
+    /**
+     * Returns the state of all parts. Reads the store, for at most two seconds. Once a single node opens its frontends,
+     * first waits for the end of the start, also for at most two seconds.
+     */
     Health health();
   }
 }

@@ -163,9 +163,6 @@ public final class RespFrontend implements ProtocolFrontend {
         primaryExpiry, gateways, clients.memory.capacity(), this::components));
     this.events = new Events();
     this.execution = new Execution();
-    this.prepared = listens
-        ? CompletableFuture.runAsync(execution.scripts::prepare, environment.io())
-        : CompletableFuture.completedFuture(null);
     this.components = newComponents();
     this.commands = table.apply(components, config);
     this.queries = new OperatorQueries(this::commands, context, this::newKeyspace, clients.memory);
@@ -180,6 +177,10 @@ public final class RespFrontend implements ProtocolFrontend {
     ConnectionContext connections = newConnectionContext();
     this.listening = listens ? sockets.listen(config.source(), clients.descriptors, connections) : null;
     this.sentinel = listens ? sockets.listenAsSentinel(config.source(), clients.descriptors, connections) : null;
+    // Not earlier: on two processors it would delay the first reply.
+    this.prepared = listens
+        ? CompletableFuture.runAsync(execution.scripts::prepare, environment.io())
+        : CompletableFuture.completedFuture(null);
     // A gateway knows its role only after some reads. Clients wait for those, unless the cluster does not answer.
     if (!acl.loaded().toCompletableFuture().isDone()) acceptClients();
     startBackgroundWork(config);

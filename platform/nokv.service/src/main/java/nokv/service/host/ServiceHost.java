@@ -13,7 +13,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import nokv.api.ClosedException;
@@ -60,6 +62,7 @@ import org.slf4j.LoggerFactory;
 public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.service");
   private static final Duration CLUSTER_PAUSE = Duration.ofMillis(100);
+  private static final Duration START_WAIT = Duration.ofSeconds(2);
 
   private enum State { STARTING, READY, STOPPING }
 
@@ -67,6 +70,8 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   private final List<ServiceProvider> providers = new ArrayList<>();
   private final List<UnusedOptions> unused;
   private final Deque<AutoCloseable> parts = new ArrayDeque<>();
+  /** Held while frontends may answer clients although the host is not ready. */
+  private final ReentrantLock finishingStart = new ReentrantLock();
   private volatile Map<String, Service> services = Map.of();
   private volatile Map<String, ProtocolFrontend> frontends = Map.of();
   private volatile State state = State.STARTING;
@@ -135,6 +140,15 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
       awaitStore.accept(node.store());
     }
     open(Stage.CLIENT);
+    finishingStart.lock();
+    try {
+      finishStart(frontendNames, awaitStore);
+    } finally {
+      finishingStart.unlock();
+    }
+  }
+
+  private void finishStart(List<String> frontendNames, Consumer<KvStore> awaitStore) {
     for (String name : frontendNames) openFrontend(name);
     announceStart();
     awaitStore.accept(node.store());
@@ -318,6 +332,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
 
   @Override
   public Health health() {
+    if (state == State.STARTING && !isCluster()) awaitStart();
     return switch (state) {
       case STARTING -> waitsFor instanceof String reason
           ? HealthCheck.waiting(stats(), reason)
@@ -325,6 +340,15 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
       case STOPPING -> new Health("stopping", null);
       case READY -> HealthCheck.of(stats(), services, () -> role == null ? HealthCheck.probe(node) : null);
     };
+  }
+
+  /** A client that has had a reply expects a healthy node. In a cluster, the rest of the start can take any time. */
+  private void awaitStart() {
+    try {
+      if (finishingStart.tryLock(START_WAIT.toMillis(), TimeUnit.MILLISECONDS)) finishingStart.unlock();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   /** Closes all parts. Continues after a failure, then throws the first one. */
