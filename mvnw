@@ -86,5 +86,10 @@ done
 [ -n "$verifies" ] && [ . -ef "$tree" ] || exec "$maven" "$@"
 start=$(mktemp)
 trap 'rm -f "$start"' EXIT
+# It tests neither the packages nor the integrations, so it builds them only after a clean, which must reach them.
+case " $* ${MAVEN_ARGS:-} " in
+  *" clean "*) ;;
+  *) set -- "$@" -pl '!packaging,!integrations/kafka-streams,!integrations/micrometer,!integrations/spring-boot' ;;
+esac
 "$maven" "$@"
 sh .mvn/summary.sh "$start"

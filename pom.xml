@@ -91,8 +91,8 @@
     <test.groups/>
     <!-- False runs the integrations on the older versions of their frameworks too. -->
     <test.skip_older>true</test.skip_older>
-    <!-- False compiles and runs the tests of the modules in integrations/. -->
-    <test.skip_integrations>true</test.skip_integrations>
+    <!-- False compiles and runs the tests of integrations and of optional extensions. -->
+    <test.core_only>true</test.core_only>
     <!-- "short" leaves most of the AOT cache to the first server, which creates it in the background. -->
     <aot.training>short</aot.training>
     <test.long_run>false</test.long_run>
@@ -382,15 +382,15 @@
         <test.timeout>5 h</test.timeout><it.timeout>5 h</it.timeout><it.parallelism>1</it.parallelism>
         <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.jvm_limits/><test.long_run>true</test.long_run>
         <test.skip_older>false</test.skip_older><aot.training>full</aot.training>
-        <test.skip_integrations>false</test.skip_integrations><it.server_options/>
+        <test.core_only>false</test.core_only><it.server_options/>
       </properties>
     </profile>
-    <!-- -Dtest=NAME also finds the tests of integrations, and classes with the tag "extended". -->
+    <!-- -Dtest=NAME also finds the tests of integrations and extensions, and classes with the tag "extended". -->
     <profile>
       <id>named-tests</id>
       <activation><property><name>test</name></property></activation>
       <properties>
-        <test.excludedGroups>slow,long</test.excludedGroups><test.skip_integrations>false</test.skip_integrations>
+        <test.excludedGroups>slow,long</test.excludedGroups><test.core_only>false</test.core_only>
         <it.server_options/><test.first_heap/>
       </properties>
     </profile>
@@ -403,15 +403,15 @@
       </activation>
       <properties>
         <skipTests>true</skipTests><maven.test.skip>true</maven.test.skip>
-        <test.skip_integrations>true</test.skip_integrations>
+        <test.core_only>true</test.core_only>
       </properties>
     </profile>
-    <!-- Adds the tags "extended" and "slow", and the tests of integrations and packages; .ci/run asks for it. -->
+    <!-- Adds the tags "extended" and "slow", and the tests of extensions, integrations and packages; .ci/run asks for it. -->
     <profile>
       <id>slow</id>
       <properties>
         <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
-        <test.skip_integrations>false</test.skip_integrations>
+        <test.core_only>false</test.core_only>
         <aot.training>full</aot.training><it.server_options/><test.first_heap/>
       </properties>
     </profile>

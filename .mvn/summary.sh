@@ -3,7 +3,7 @@
 set -eu
 find ./*/target/*-reports ./*/*/target/*-reports -name 'TEST-*.xml' -newer "$1" 2>/dev/null | awk '
   function area(path) {
-    if (path ~ /failsafe-reports/) return "the distribution: start, kill -9 of a node and of a cluster, a plugin"
+    if (path ~ /failsafe-reports/) return "the distribution: kill -9 of a node and of a cluster"
     if (path ~ /^..nokv.(engine|vlog|vfs)/) return "the engine and its transactions, with power cuts"
     if (path ~ /^..nokv.(raftstore|tso)/) return "raft and distributed transactions, with simulated clusters"
     if (path ~ /nokv.(protocol.resp|redis)/) return "the Redis front"
@@ -23,6 +23,7 @@ find ./*/target/*-reports ./*/*/target/*-reports -name 'TEST-*.xml' -newer "$1" 
     for (name in passed) printf "%7d  %s\n", passed[name], name | "sort -rn"
     close("sort -rn")
     if (skipped) printf "Skipped: %d, which need a program that is not installed, or do not apply.\n", skipped
-    print "Not run: most tests of single features (TLS, eviction, feeds, replicas, standbys, repair), released data,"
-    print "slow tests, integrations, packages, frameworks and linters (.ci/run); long tests (.ci/all)."
+    print "Not run: most tests of single features (TLS, eviction, feeds, replicas, standbys, repair, backups, JSON,"
+    print "filters, encryption), released data, examples, slow tests, integrations, packages, frameworks and linters"
+    print "(.ci/run); long tests (.ci/all)."
   }'

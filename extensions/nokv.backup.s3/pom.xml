@@ -10,6 +10,10 @@
   <name>nokv.backup.s3</name>
   <description>Keeps backups in a bucket of Amazon S3, or of a server with its protocol</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.backup</artifactId></dependency>
     <!-- With the HTTP client of the JDK, in place of Apache's and Netty's. -->

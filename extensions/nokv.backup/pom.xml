@@ -10,6 +10,10 @@
   <name>nokv.backup</name>
   <description>Services for backups and series of backups, and the restore of nodes and clusters</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.changes</artifactId></dependency>

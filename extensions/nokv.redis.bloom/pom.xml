@@ -10,6 +10,10 @@
   <name>nokv.redis.bloom</name>
   <description>The Bloom and cuckoo filters of Redis</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.redis</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><scope>test</scope></dependency>

@@ -10,6 +10,10 @@
   <name>nokv.standby</name>
   <description>Service that keeps a read-only copy of another store, and lets others copy this one</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.admin</artifactId></dependency>

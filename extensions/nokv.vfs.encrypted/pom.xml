@@ -10,6 +10,10 @@
   <name>nokv.vfs.encrypted</name>
   <description>Encryption at rest</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><scope>test</scope></dependency>

@@ -11,7 +11,7 @@
   <description>State stores for Kafka Streams</description>
 
   <properties>
-    <maven.test.skip>${test.skip_integrations}</maven.test.skip>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
     <!-- The same classes also run with these versions. Spring Boot 3.5 brings the first, and 4.0 the second. -->
     <kafka-3.9.version>3.9.2</kafka-3.9.version>
     <kafka-4.1.version>4.1.2</kafka-4.1.version>

@@ -11,7 +11,7 @@
   <description>The metrics of a store in a registry of Micrometer</description>
 
   <properties>
-    <maven.test.skip>${test.skip_integrations}</maven.test.skip>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
   </properties>
 
   <dependencies>

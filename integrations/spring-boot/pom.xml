@@ -11,7 +11,7 @@
   <description>A store, a cache manager, health and metrics for Spring Boot</description>
 
   <properties>
-    <maven.test.skip>${test.skip_integrations}</maven.test.skip>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
     <!-- The versions of Spring that the two of Spring Boot bring. -->
     <spring.version>7.1.0</spring.version>
     <spring-6.version>6.2.19</spring-6.version>

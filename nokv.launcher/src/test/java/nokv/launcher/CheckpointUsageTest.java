@@ -8,10 +8,12 @@ import com.typesafe.config.ConfigFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: the admin endpoint lists checkpoints, and counts a file once, however many hard links it has. */
+@Tag("extended")
 final class CheckpointUsageTest {
   @TempDir
   Path directory;

@@ -14,10 +14,12 @@ import nokv.spi.RestoredRecords;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Goal: half the snapshot of a followed Redis passes for whole nowhere. Method: write the follower's record. */
+@Tag("extended")
 final class LoadingSourceTest {
   private static void follow(RunningNode node, boolean complete) {
     byte[] record = ByteBuffer.allocate(43).put((byte) 1).put((byte) (complete ? 1 : 0)).putInt(0).putLong(0)

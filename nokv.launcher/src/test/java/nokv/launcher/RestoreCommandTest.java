@@ -10,9 +10,11 @@ import nokv.admin.text.Moment;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.Timestamp;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("extended")
 final class RestoreCommandTest {
   @TempDir
   private Path directory;

@@ -38,6 +38,7 @@ import redis.clients.jedis.Jedis;
  * Goal: a backup in a bucket is restored key by key. Method: the distribution and a real server on 127.0.0.1, kills of
  * either side, and a proxy that cuts, delays and throttles.
  */
+@Tag("extended")
 final class BucketIT {
   private static final int VALUE_BYTES = 16 << 10;
   private static final int MIB = Integer.getInteger("nokv.backup_mib", 2048);

@@ -34,6 +34,7 @@ import redis.clients.jedis.commands.ProtocolCommand;
  * artifacts are in a temporary Maven repository, chained in front of the one that this build uses, so nothing remains
  * installed after the test.
  */
+@Tag("extended")
 final class ExamplesIT {
   private static final Path ROOT = Path.of(System.getProperty("nokv.root", "..")).toAbsolutePath();
   private static final String VERSION = BuildVersion.VERSION;

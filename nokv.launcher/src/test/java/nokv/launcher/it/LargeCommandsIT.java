@@ -36,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>The system property {@code nokv.elements} is the size of the values, and {@code nokv.commands} a regular
  * expression that selects rows. {@code nokv.stores_per_row} is the number of stores at which each row runs, in turn.
  */
+@Tag("extended")
 final class LargeCommandsIT {
   private static final int ELEMENTS = Integer.getInteger("nokv.elements", 1_000_000) / 2 * 2;
   private static final Pattern SELECTED = Pattern.compile(System.getProperty("nokv.commands", ""));

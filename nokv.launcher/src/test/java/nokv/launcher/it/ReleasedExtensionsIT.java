@@ -35,6 +35,7 @@ import redis.clients.jedis.Jedis;
  * archive has the jars of its example plugins, an encrypted store that was killed while they ran, that store's series
  * as the objects of a bucket, and a store with named maps.
  */
+@Tag("extended")
 final class ReleasedExtensionsIT {
   static final List<String> RELEASES = List.of("31ad00e", "17d8e2e", "bf414e6");
   private static final List<String> EXAMPLES = List.of("frontend-http", "redis-window", "service-counts");

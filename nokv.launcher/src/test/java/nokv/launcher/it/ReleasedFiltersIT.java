@@ -25,6 +25,7 @@ import redis.clients.jedis.Jedis;
  * Goal: the Bloom and cuckoo filters of a release keep every bit, and can grow. Method: the release's archive has a
  * killed store with filters of several layers and pages, and the release's own DUMP of each.
  */
+@Tag("extended")
 final class ReleasedFiltersIT {
   static final List<String> RELEASES = List.of("17d8e2e", "bf414e6");
   /** The prefix of a filter's commands, which is also its key. */
