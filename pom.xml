@@ -91,7 +91,7 @@
     <test.groups/>
     <!-- False runs the integrations on the older versions of their frameworks too. -->
     <test.skip_older>true</test.skip_older>
-    <!-- False compiles and runs the tests of integrations and of optional extensions. -->
+    <!-- False compiles and runs the tests of the modules in extensions/ and integrations/. -->
     <test.core_only>true</test.core_only>
     <!-- "short" leaves most of the AOT cache to the first server, which creates it in the background. -->
     <aot.training>short</aot.training>

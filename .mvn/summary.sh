@@ -23,7 +23,7 @@ find ./*/target/*-reports ./*/*/target/*-reports -name 'TEST-*.xml' -newer "$1" 
     for (name in passed) printf "%7d  %s\n", passed[name], name | "sort -rn"
     close("sort -rn")
     if (skipped) printf "Skipped: %d, which need a program that is not installed, or do not apply.\n", skipped
-    print "Not run: most tests of single features (TLS, eviction, feeds, replicas, standbys, repair, backups, JSON,"
-    print "filters, encryption), released data, examples, slow tests, integrations, packages, frameworks and linters"
-    print "(.ci/run); long tests (.ci/all)."
+    print "Not run: most tests of single features (TLS, eviction, feeds, replicas, repair), extensions (admin page,"
+    print "backups, encryption, JSON and others), released data, examples, slow tests, integrations, packages,"
+    print "frameworks and linters (.ci/run); long tests (.ci/all)."
   }'

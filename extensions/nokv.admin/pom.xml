@@ -10,6 +10,10 @@
   <name>nokv.admin</name>
   <description>Service with the admin endpoint and page, and their client</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>nokv</groupId><artifactId>nokv.maps</artifactId></dependency>

@@ -10,6 +10,10 @@
   <name>nokv.metrics</name>
   <description>Service that reports metrics to JMX, CSV files, the log, Graphite or any other Dropwizard reporter</description>
 
+  <properties>
+    <maven.test.skip>${test.core_only}</maven.test.skip>
+  </properties>
+
   <dependencies>
     <dependency><groupId>nokv</groupId><artifactId>nokv.service</artifactId></dependency>
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-jmx</artifactId></dependency>

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * program for each release, which checks its results, and compares what the programs call with the release's
  * signatures.
  */
+@Tag("extended")
 final class ReleasedProgramsTest {
   /** Groups: the class, the member's name, its parameters. Constants end with their value and do not match. */
   private static final Pattern MEMBER = Pattern.compile("(nokv\\.api\\.\\S+): [^(=]*[ .](\\w[\\w$]*)(\\(.*\\))?");
