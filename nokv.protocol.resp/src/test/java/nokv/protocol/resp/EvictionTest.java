@@ -125,6 +125,32 @@ final class EvictionTest {
   }
 
   @Test
+  void overwritesJustBelowTheLimitAreNeverRefused() throws IOException {
+    try (var served = TestServer.inMemory("maxmemory", LIMIT + "B"); var client = served.client()) {
+      Await.until("the data are measured", () -> client.info("dataset_measured") == 1);
+      for (int round = 0; round < 20; round++) {
+        assertEquals(Collections.nCopies(900, "+OK\r\n"), client.pipeline(900, i -> "SET key" + i + " " + VALUE));
+        assertEquals(900_000.0, (double) client.info("used_memory_dataset"), 0.03 * LIMIT);
+      }
+    }
+  }
+
+  /** What these replace is sampled, and the estimate may never reach the limit. */
+  @ParameterizedTest
+  @ValueSource(strings = {"DEL #", "SET # short"})
+  void theErrorsOfSamplesDoNotAddUp(String removal) throws IOException {
+    try (var served = TestServer.inMemory("maxmemory", 10 * LIMIT + "B"); var client = served.client()) {
+      client.pipeline(500, i -> "SET kept" + i + " " + VALUE);
+      for (int round = 0; round < 5; round++) {
+        client.pipeline(30, i -> "SET key" + i + " " + VALUE.repeat(30));
+        client.pipeline(30, i -> removal.replace("#", "key" + i));
+        Await.result("the estimate", () -> client.info("used_memory_dataset"),
+            bytes -> Math.abs(bytes - 500_000) < 0.4 * LIMIT);
+      }
+    }
+  }
+
+  @Test
   void withoutAPolicyNothingIsEvictedAndDataAreRefused() throws IOException {
     try (var served = TestServer.inMemory("maxmemory", LIMIT + "B"); var client = served.client()) {
       int written = 0;

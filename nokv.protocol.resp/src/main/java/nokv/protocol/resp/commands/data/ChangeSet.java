@@ -220,12 +220,14 @@ public final class ChangeSet {
   }
 
   /**
-   * Counts the bytes of a write. What it replaces is looked up only for a sample of the writes, which counts for
-   * all: the sum is right on average, and most writes cost no read.
+   * Counts the bytes of a write. What it replaces is looked up only for a sample of the small writes, which counts
+   * for all: the sum is right on average, and most writes cost no read.
    */
   private void measure(StoreView view, byte[] encoded, byte @Nullable [] value) {
-    if (value != null) growthBytes += encoded.length + value.length;
-    if (!dataSize.samplesNextWrite()) return;
+    long written = recordBytes(encoded, value);
+    growthBytes += written;
+    int weight = dataSize.nextWeight(written);
+    if (weight == 0) return;
     byte[] old;
     try {
       old = view.reader.get(Keyspace.REDIS, encoded);
@@ -234,21 +236,21 @@ public final class ChangeSet {
       // A sample is not worth a wait, so it is guessed. Filters exclude most absent keys without a disk read, but any
       // other miss says nothing about the key.
       old = value == null ? new byte[0] : value;
-      if (!e.fillsCache()) correctLater(view, encoded, sampledBytes(encoded, old));
+      if (!e.fillsCache()) correctLater(view, encoded, recordBytes(encoded, old), weight);
     }
-    growthBytes -= sampledBytes(encoded, old);
+    growthBytes -= weight * recordBytes(encoded, old);
   }
 
-  private static long sampledBytes(byte[] encoded, byte @Nullable [] old) {
-    return old == null ? 0 : DataSize.SAMPLED_WRITES * ((long) encoded.length + old.length);
+  private static long recordBytes(byte[] encoded, byte @Nullable [] value) {
+    return value == null ? 0 : (long) encoded.length + value.length;
   }
 
-  private void correctLater(StoreView view, byte[] encoded, long guessedBytes) {
+  private void correctLater(StoreView view, byte[] encoded, long guessedBytes, int weight) {
     // A leader usually answers before the commit, which needs a quorum. On a node the commit could easily overtake it.
     Snapshot before = view.sharedStore || view.hasSnapshot() ? null : view.store.snapshot();
     lateGrowth.add((before == null ? view.reader : before).getAsync(Keyspace.REDIS, encoded).handle((old, failure) -> {
       if (before != null) before.close();
-      return failure == null ? guessedBytes - sampledBytes(encoded, old) : 0;
+      return failure == null ? weight * (guessedBytes - recordBytes(encoded, old)) : 0;
     }));
   }
 

@@ -16,7 +16,7 @@ import nokv.spi.Timer;
  *
  * <p>All gateways of a cluster decide alike. Each reports how its commands change the size to the gateway that evicts
  * keys, which reports the sum to all. Reports are sent 100 ms after a change, or at once if they differ from the last
- * by 1 % of the limit. Thread-safe.
+ * by 1 % of the limit, and otherwise once a second. Thread-safe.
  */
 final class DataLimit {
   /** An empty server counts as so many bytes, so that a limit of 1 refuses all data, as in Redis. */

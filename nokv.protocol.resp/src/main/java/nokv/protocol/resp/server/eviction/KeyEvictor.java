@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.DoubleAdder;
 import nokv.api.ClosedException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
@@ -39,7 +40,8 @@ import org.slf4j.LoggerFactory;
  *
  * A round also measures the data: its sum corrects the estimate of `DataSize`, which expired keys make too high. If the
  * policy evicts only keys that expire, the rounds skip all others, and those that measure take a tenth of the time
- * at most.
+ * at most. The errors of samples add up like a random walk, also below the limit. So another round follows when they
+ * may have reached 2 % of it.
  *
  * Commands that add data are refused if the policy evicts no key, and if a whole round has found none to evict. Writers
  * that are faster than the task wait for it.
@@ -57,6 +59,8 @@ public final class KeyEvictor {
   private static final int RESERVE = 128;
   /** A round that finds no key to evict, or only measures, is followed by a pause of so many times its duration. */
   private static final int PAUSE = 9;
+  /** The data are measured again when the estimate may be wrong by this share of the limit. */
+  private static final int DRIFT = 50;
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final ServerSettings settings;
@@ -73,7 +77,9 @@ public final class KeyEvictor {
   private volatile long pausedUntilNanos;
   /** True if other processes may have written without a report since the last round began. */
   private volatile boolean unreported;
-  /** True while that requires another round. */
+  /** The sum of the squares of all growth since then, which bounds the variance of the estimate. */
+  private final DoubleAdder variance = new DoubleAdder();
+  /** True while one of these requires another round. */
   private volatile boolean outdated;
   private volatile long outdatedFromNanos;
 
@@ -116,9 +122,19 @@ public final class KeyEvictor {
   /** Counts the data that a commit has added. */
   public void onCommitted(ChangeSet changes) {
     long growth = changes.growthBytes();
-    if (growth != 0) limit.correct(growth);
+    if (growth != 0) addGrowth(growth);
     if (growth > 0) wake();
     for (CompletionStage<Long> late : changes.lateGrowth()) late.thenAccept(this::onDataGrown);
+  }
+
+  private void addGrowth(long bytes) {
+    limit.correct(bytes);
+    variance.add((double) bytes * bytes);
+    if (!links.isActive() && mayHaveDrifted()) checks.wake();
+  }
+
+  private boolean mayHaveDrifted() {
+    return DRIFT * Math.sqrt(variance.sum()) > settings.maxMemoryBytes();
   }
 
   public void close() {
@@ -130,7 +146,7 @@ public final class KeyEvictor {
   private void applySettings() {
     long bytes = settings.maxMemoryBytes();
     EvictionPolicy.Order order = settings.evictionPolicy().order();
-    size.measure(bytes > 0);
+    size.measureFor(bytes);
     if (bytes > 0 && (order == EvictionPolicy.Order.LRU || order == EvictionPolicy.Order.LFU)) {
       accesses.open(bytes, order == EvictionPolicy.Order.LFU, settings.number("lfu-log-factor"),
           settings.number("lfu-decay-time"));
@@ -144,13 +160,15 @@ public final class KeyEvictor {
     if (links.isActive() && check()) checks.wake();
   }
 
-  /** Notices once a second what no commit here reports: changes by others, and the end of the gateway that evicted. */
+  /** Notices once a second a drift of the estimate, changes by others, and the end of the gateway that evicted. */
   private boolean check() {
     if (closed || settings.maxMemoryBytes() == 0) return false;
     unreported |= !links.isGrowthComplete();
-    outdated |= unreported && environment.clock().nanos() - outdatedFromNanos >= 0;
+    boolean drifted = mayHaveDrifted();
+    outdated |= (unreported || drifted) && environment.clock().nanos() - outdatedFromNanos >= 0;
+    limit.report(0); // The last report may have been lost with a link, or overtaken by an older one.
     wake();
-    return true;
+    return drifted || links.isActive();
   }
 
   private boolean refusesData() {
@@ -171,7 +189,7 @@ public final class KeyEvictor {
 
   /** Counts bytes that another gateway has added to the data, or that were known only after their commit. */
   public void onDataGrown(long bytes) {
-    limit.correct(bytes);
+    addGrowth(bytes);
     wake();
   }
 
@@ -274,7 +292,10 @@ public final class KeyEvictor {
 
   private void beginRound(EvictionPolicy policy) {
     measures = !policy.onlyExpiring() || !limit.isKnown() || environment.clock().nanos() - outdatedFromNanos >= 0;
-    if (measures) unreported = !links.isGrowthComplete();
+    if (measures) {
+      unreported = !links.isGrowthComplete();
+      variance.reset();
+    }
     roundNanos = 0;
     scores.beginRound();
     roundBytes = 0;
@@ -301,7 +322,7 @@ public final class KeyEvictor {
     long written = size.bytes() + evictedBytesInRound - bytesAtStart;
     long least = roundBytes + Math.min(0, written);
     long most = roundBytes + Math.max(0, written);
-    limit.correct(Math.clamp(size.bytes(), least, most) - size.bytes());
+    limit.correct(size.distanceTo(least, most));
     limit.setKnown(true);
     outdated = false;
     outdatedFromNanos = validUntilNanos;

@@ -17,7 +17,7 @@ final class DataLimitTest {
         var client = server.client()) {
       ServerComponents parts = RedisReplication.of(server.frontend()).context().server();
       var size = new DataSize();
-      size.measure(true);
+      size.measureFor(1);
       var limit = new DataLimit(parts.context().settings(), size, parts.links(), server.threads().environment().timer(),
           parts.metrics());
       limit.correct(2 << 20);
