@@ -8,9 +8,15 @@ import com.typesafe.config.ConfigFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
+import nokv.spi.NodeConfig;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: the admin endpoint lists checkpoints, and counts a file once, however many hard links it has. */
 @Tag("extended")
@@ -44,6 +50,73 @@ final class CheckpointUsageTest {
       assertEquals("1020 [a=10, b=10]", sizes(node));
       node.ask("/checkpoint/delete?name=a", "{}");
       assertEquals("1010 [b=1010]", sizes(node));
+    }
+  }
+
+  @Test
+  void anInterruptedCheckpointIsMarkedAsUnfinished() throws Exception {
+    try (var node = new RunningNode(directory)) {
+      for (String name : List.of("a", "b")) node.ask("/checkpoint?name=" + name, "{}");
+      Files.createFile(directory.resolve("checkpoints/b/UNFINISHED-checkpoint"));
+      Files.createDirectory(directory.resolve("checkpoints/c"));
+      assertEquals(List.of(false, true, true),
+          usage(node).getConfigList("checkpoints").stream().map(each -> each.getBoolean("unfinished")).toList());
+    }
+  }
+
+  private RunningNode withFault(Map<String, Object> rule) {
+    return new RunningNode(NodeConfig.embedded(directory.toString()).with("metrics", "listen_addr", "127.0.0.1:0")
+        .withPlugins(new NodeConfig.Plugins("fault", "vlog", "lsm", "local", "local", List.of()))
+        .with("fault", "rules", List.of(rule)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a/CURRENT", "a/sst", "a/wal", "a"})
+  void anInterruptedDeletionIsMarkedAsUnfinishedAndCanBeRepeated(String file) throws Exception {
+    try (var node = withFault(Map.of("op", "delete", "path", "checkpoints/" + file, "nth", 1, "action", "fail"))) {
+      assertTrue(node.ask("/checkpoint?name=a", "{}").startsWith("200"));
+      assertTrue(node.ask("/checkpoint/delete?name=a", "{}").startsWith("503"));
+      assertTrue(usage(node).getConfigList("checkpoints").getFirst().getBoolean("unfinished"));
+      assertTrue(node.ask("/checkpoint/delete?name=a", "{}").startsWith("200"));
+      assertEquals("0 []", sizes(node));
+    }
+  }
+
+  @Test
+  void aCheckpointCanBeDeletedWithoutRoomForItsMark() throws Exception {
+    try (var node = withFault(Map.of("op", "create", "path", "UNFINISHED-*", "after", 1, "action", "full"))) {
+      assertTrue(node.ask("/checkpoint?name=a", "{}").startsWith("200"));
+      assertTrue(node.ask("/checkpoint/delete?name=a", "{}").startsWith("200"));
+      assertEquals("0 []", sizes(node));
+    }
+  }
+
+  @Test
+  void aCheckpointThatIsOpenAsAStoreIsNotDeleted() throws Exception {
+    try (var node = new RunningNode(directory)) {
+      node.ask("/checkpoint?name=a", "{}");
+      try (KvStore _ = NoKV.open(directory.resolve("checkpoints/a"))) {
+        assertTrue(node.ask("/checkpoint/delete?name=a", "{}").contains("is in use"));
+      }
+      assertTrue(node.ask("/checkpoint/delete?name=a", "{}").startsWith("200"));
+    }
+  }
+
+  @Test
+  void aDeletionKeepsTheTargetsOfLinksAndFilesThatAreNoCheckpoints(@TempDir Path outside) throws Exception {
+    Path kept = Files.createFile(outside.resolve("kept"));
+    try (var node = new RunningNode(directory)) {
+      node.ask("/checkpoint?name=a", "{}");
+      Files.createSymbolicLink(directory.resolve("checkpoints/a/nested"), outside);
+      Files.createSymbolicLink(directory.resolve("checkpoints/latest"), outside);
+      Files.createSymbolicLink(directory.resolve("checkpoints/dangling"), outside.resolve("missing"));
+      Path notes = Files.createFile(directory.resolve("checkpoints/notes.txt"));
+      for (String name : List.of("a", "latest", "dangling")) {
+        assertTrue(node.ask("/checkpoint/delete?name=" + name, "{}").startsWith("200"), name);
+      }
+      assertTrue(node.ask("/checkpoint/delete?name=notes.txt", "{}").startsWith("404"));
+      assertEquals("0 []", sizes(node));
+      assertTrue(Files.exists(kept) && Files.exists(notes));
     }
   }
 

@@ -39,7 +39,7 @@ public final class UnfinishedMark {
     RECOVER("repeat it"),
     /** Of a damaged store. */
     REPAIR("repeat it"),
-    /** The directory is the new checkpoint. */
+    /** The directory is a new checkpoint, or one that is being deleted. */
     CHECKPOINT("delete the directory and make another checkpoint"),
     /** The directory is the new backup. */
     BACKUP("delete the directory and back up again"),

@@ -3,6 +3,9 @@ package nokv.spi;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import nokv.api.ConfigException;
@@ -137,18 +140,19 @@ public final class VfsFiles {
   }
 
   /**
-   * Deletes a directory with its whole content.
+   * Deletes a directory with its whole content, an {@link UnfinishedMark} last. Follows no symbolic link in it.
    *
    * @param vfs the file system
    * @param directory the directory
    */
   public static void deleteTree(Vfs vfs, String directory) {
-    for (String name : vfs.list(directory)) deleteFileOrTree(vfs, directory + "/" + name);
+    List<String> names = vfs.list(directory).stream().sorted(Comparator.comparing(UnfinishedMark::isMark)).toList();
+    for (String name : names) deleteFileOrTree(vfs, directory + "/" + name);
     vfs.delete(directory);
   }
 
   static void deleteFileOrTree(Vfs vfs, String path) {
-    if (isDirectory(vfs, path)) deleteTree(vfs, path);
+    if (isDirectory(vfs, path) && !Files.isSymbolicLink(Path.of(path))) deleteTree(vfs, path);
     else vfs.delete(path);
   }
 

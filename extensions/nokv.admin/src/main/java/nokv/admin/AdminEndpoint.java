@@ -44,8 +44,6 @@ import org.slf4j.LoggerFactory;
  * endpoint listens before the node is open; {@code /health} then returns 503 and {@code starting}.
  */
 final class AdminEndpoint implements AutoCloseable {
-  /** The routes below these paths are added while the node opens. */
-  private static final List<String> NODE_PATHS = List.of("/data", "/commands", "/standby", "/node");
   private static final Logger LOG = LoggerFactory.getLogger("nokv.admin");
   private static final int BACKLOG = 64;
   private static final int MAX_BODY_BYTES = AdminClient.MAX_BODY_BYTES;
@@ -251,9 +249,9 @@ final class AdminEndpoint implements AutoCloseable {
     String allowed = Stream.of("GET", "POST").filter(other -> known.contains(other + " " + path))
         .collect(Collectors.joining(", "));
     if (allowed.isEmpty()) {
-      return !host.isReady() && NODE_PATHS.stream().anyMatch(path::startsWith)
-          ? notReady()
-          : AdminResponse.text(404, "unknown path; available are " + String.join(", ", known) + "\n");
+      // Many routes are added while the node opens.
+      if (!host.isReady()) return notReady();
+      return AdminResponse.text(404, "unknown path; available are " + String.join(", ", known) + "\n");
     }
     exchange.getResponseHeaders().set("Allow", allowed);
     return AdminResponse.text(405, path + " does not support " + method + ", only " + allowed + "\n");

@@ -38,7 +38,8 @@ final class CheckpointUsage {
     var rows = new ArrayList<Map<String, Object>>();
     kept.forEach((name, files) -> {
       long own = files.stream().filter(file -> links.getOrDefault(file, 0) == 1).mapToLong(Inode::bytes).sum();
-      rows.add(Map.of("name", name, "own_bytes", own, "temporary", ReaderCheckpoints.isForReader(name)));
+      rows.add(Map.of("name", name, "own_bytes", own, "temporary", ReaderCheckpoints.isForReader(name),
+          "unfinished", Checkpoints.isUnfinished(node, name)));
     });
     return Map.of("bytes", links.keySet().stream().mapToLong(Inode::bytes).sum(), "checkpoints", rows);
   }

@@ -1,5 +1,7 @@
 package nokv.admin;
 
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
@@ -12,6 +14,9 @@ import nokv.api.InvalidArgumentException;
 import nokv.spi.Command;
 import nokv.spi.Node;
 import nokv.spi.Option;
+import nokv.spi.UnfinishedMark;
+import nokv.spi.UnfinishedMark.Operation;
+import nokv.spi.VfsException;
 import nokv.spi.VfsFiles;
 import nokv.spi.txn.Stages;
 
@@ -50,13 +55,38 @@ public final class Checkpoints {
   static List<String> names(Node node) {
     String parent = node.config().directory() + "/checkpoints";
     if (!node.vfs().exists(parent)) return List.of();
-    return node.vfs().list(parent).stream().filter(NAME.asMatchPredicate()).toList();
+    return node.vfs().list(parent).stream().filter(NAME.asMatchPredicate()).filter(name -> !isFile(parent + "/" + name))
+        .toList();
+  }
+
+  private static boolean isFile(String path) {
+    return Files.isRegularFile(Path.of(path), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /** Returns true if a checkpoint is being made or deleted, or if that was interrupted. */
+  static boolean isUnfinished(Node node, String name) {
+    try {
+      List<String> files = node.vfs().list(directory(node.config().directory(), name));
+      return files.isEmpty() || files.stream().anyMatch(UnfinishedMark::isMark);
+    } catch (VfsException e) {
+      return true; // It may be deleted meanwhile.
+    }
   }
 
   /** Deletes a checkpoint of the node. Returns false if there is none of this name. */
   static boolean delete(Node node, String name) {
     String directory = directory(node.config().directory(), name);
-    if (!node.vfs().exists(directory)) return false;
+    if (Files.isSymbolicLink(Path.of(directory))) {
+      node.vfs().delete(directory); // Its target is not the node's.
+      return true;
+    }
+    if (!node.vfs().exists(directory) || isFile(directory)) return false;
+    try {
+      if (!isUnfinished(node, name)) new UnfinishedMark(node.vfs(), directory, Operation.CHECKPOINT).set();
+    } catch (VfsException e) {
+      // Deleting a checkpoint is a remedy for a full disk.
+      if (e.kind() != VfsException.Cause.NO_SPACE) throw e;
+    }
     VfsFiles.deleteTree(node.vfs(), directory);
     return true;
   }

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import nokv.admin.client.CheckpointReader;
+import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.spi.Node;
 import nokv.spi.PeriodicTask;
@@ -65,6 +66,11 @@ final class ReaderCheckpoints implements AutoCloseable {
 
   /** Deletes a checkpoint. Returns false if it is missing, except for that of a reader, which may be gone already. */
   synchronized boolean delete(String name) {
+    String directory = Checkpoints.directory(node.config().directory(), name);
+    // A reader asks for this as soon as it has opened its files. Any other process may still write.
+    if (!isForReader(name) && vfs.exists(directory + "/LOCK") && isLocked(name)) {
+      throw new LockedException(directory + " is in use as a store; close that, then delete the checkpoint");
+    }
     madeNanos.remove(name);
     return Checkpoints.delete(node, name) || isForReader(name);
   }

@@ -124,6 +124,17 @@ final class HostedServicesTest {
   }
 
   @Test
+  void noPathIsUnknownBeforeTheStartHasEnded() {
+    try (var node = new TestNode()) {
+      node.host.openStore();
+      for (String page : List.of("/checkpoints", "/checkpoint/delete?name=a", "/of-a-service")) {
+        assertTrue(node.ask("POST", page, "{}").startsWith("503"), page);
+      }
+      assertTrue(node.open().ask("GET", "/of-a-service").startsWith("404"));
+    }
+  }
+
+  @Test
   void aStartThatHangsIsReported() {
     var open = new CompletableFuture<Void>();
     var answered = new CompletableFuture<Void>();

@@ -32,8 +32,8 @@ export function watchCheckpoints(show) {
     load(() => post(`checkpoint/delete?${new URLSearchParams({name})}`, {}));
   }
 
-  const row = ({name, own_bytes: own, temporary}) => [
-    h('code', {class: 'value'}, name),
+  const row = ({name, own_bytes: own, temporary, unfinished}) => [
+    h('span', {}, h('code', {class: 'value'}, name), unfinished && ' (unfinished)'),
     bytes(own),
     temporary
       ? 'read by a command'

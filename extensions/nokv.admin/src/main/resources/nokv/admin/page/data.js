@@ -17,7 +17,7 @@ const written = version => h('span', {title: `version ${version}`}, clock(Number
 function nothingFound() {
   const served = 'resp' in (live.node.frontends ?? {});
   return [
-    'Found no data of the Java API or the shell. Keys of Redis clients are under ',
+    'Found no entries in this map or family. Keys of Redis clients are under ',
     served ? h('a', {href: '#redis'}, 'Redis keys') : '"Redis keys" at a process that serves them',
     '.'
   ];
