@@ -42,23 +42,13 @@ final class NodeServices {
       Consumer<KvStore> awaitStore, Duration stopWait) {
     ServiceHost host = host(process, config, plugins);
     Node node = host.node();
-    boolean both = node.isStoreAndGateway();
-    if (both) {
-      // The store takes part in the cluster while its frontends wait.
-      host.openStore();
-      guardQuorum(process, node, stopWait);
-      process.onStoreOpen();
-      process.exitOnFailure(node.failure());
-    } else if (config.topology().embedded()) {
-      // Clients can write before the start has ended, and a stop must sync their writes.
-      host.openStore();
-      process.onStoreOpen();
-    }
+    // A store takes part in its cluster, and frontends answer clients, before the start has ended.
+    host.openStore();
+    guardQuorum(process, node, stopWait);
+    process.onStoreOpen();
+    process.exitOnFailure(node.failure());
     host.openNode(frontends, awaitStore);
-    if (!both) {
-      guardQuorum(process, node, stopWait);
-      process.exitOnFailure(node.failure());
-    }
+    boolean both = node.isStoreAndGateway();
     if (both && frontends.contains("resp")) process.register(new FollowerWarmUp(node.environment()));
     var listening = new ArrayList<String>();
     if (config.storeId() != null) listening.add("store " + config.storeId());
