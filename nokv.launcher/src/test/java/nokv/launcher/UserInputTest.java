@@ -102,6 +102,8 @@ final class UserInputTest {
       "plugins.replicator = raft | needs stores", "plugins.oracle = tso | timestamp server",
       "plugins.vfs = fault, fault.rules = [{ op = sync, nth = 0, action = fail }] | nth",
       "workdir = pom.xml/data | is a file", "metrics.csv_dir = pom.xml | is a file",
+      "metrics.reporters = [{ class = com.codahale.metrics.CsvReporter }] | no method build",
+      "metrics.reporters = [{ class = com.codahale.metrics.CsvReporter, build = d, comma = x }] | no method comma",
       "CLUSTER engine.sync = none | engine.sync", "CLUSTER raft.election_ticks = 4 | election_ticks",
       "CLUSTER raft.attempt_timeout = 1m | attempt_timeout", "CLUSTER raft.region_max_size = 1KiB | region_max_size",
       "CLUSTER raft.max_snapshot_age = 1s | max_snapshot_age", "CLUSTER raft.mailbox_size = 1TiB | memory budget",

@@ -12,8 +12,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.service.Service;
@@ -22,6 +24,7 @@ import nokv.spi.CumulativeGauge;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.OwnMetrics;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /** Starts the reporters that the {@code metrics} block configures, and adds the metrics of the JVM to the registry. */
@@ -30,6 +33,9 @@ final class MetricsService implements Service {
   private final OwnMetrics gauges;
   /** Each closes a reporter. */
   private final Deque<Runnable> reporters = new ArrayDeque<>();
+  /** Null = the reporters were started before the store. */
+  private final @Nullable Runnable lateStart;
+  private boolean closed;
 
   /** @throws ConfigException if a reporter cannot be created */
   MetricsService(ServiceContext context, List<NamedReporter> named) {
@@ -41,9 +47,35 @@ final class MetricsService implements Service {
     addJvm();
     gauges.gauge("build.info", () -> 1, "version", host.version());
     gauges.gauge("node.ready", new ReadinessGauge(() -> host.health().isReady(), context.environment().io()));
+    // No store is created in a directory that has other files.
+    lateStart = writesInto(config.directory(), options) ? () -> startReporters(context, named) : null;
+    if (lateStart == null) startReporters(context, named);
+  }
+
+  @Override
+  public synchronized void started() {
+    if (lateStart != null && !closed) lateStart.run();
+  }
+
+  private static boolean writesInto(String directory, Options options) {
+    var paths = new ArrayList<Object>();
+    if (MetricsOptions.writesCsv(options)) paths.add(options.text("csv_dir"));
+    for (Object each : options.list("reporters")) {
+      if (each instanceof Map<?, ?> block && block.get("build") instanceof Object path) paths.add(path);
+    }
+    return paths.stream().anyMatch(path -> absolute(path).startsWith(absolute(directory)));
+  }
+
+  private static Path absolute(Object path) {
+    return Path.of(path.toString()).toAbsolutePath().normalize();
+  }
+
+  private void startReporters(ServiceContext context, List<NamedReporter> named) {
+    ServiceContext.Host host = context.host();
+    Options options = context.options();
     try {
       if (options.bool("jmx")) startJmx();
-      if (MetricsOptions.writesCsv(options)) startCsv(config.source(), options);
+      if (MetricsOptions.writesCsv(options)) startCsv(host.node().config().source(), options);
       if (options.duration("log_interval").isPositive()) startLog(options.duration("log_interval"));
       for (NamedReporter each : named) start(each.create(registry, process(host)), options.duration("report_interval"));
     } catch (RuntimeException e) {
@@ -74,7 +106,7 @@ final class MetricsService implements Service {
     try {
       Files.createDirectories(directory);
     } catch (IOException e) {
-      throw new ConfigException(source + ": metrics.csv_dir " + directory + " cannot be created: " + e.getMessage());
+      throw new ConfigException(source + ": metrics.csv_dir " + directory + " cannot be created: " + e);
     }
     var reporter = CsvReporter.forRegistry(registry).filter(NamedReporter.SINGLE).convertRatesTo(TimeUnit.SECONDS)
         .convertDurationsTo(TimeUnit.MICROSECONDS).withCsvFileProvider(new CsvFiles()).build(directory.toFile());
@@ -105,6 +137,7 @@ final class MetricsService implements Service {
 
   @Override
   public synchronized void close() {
+    closed = true;
     for (Runnable reporter; (reporter = reporters.poll()) != null;) reporter.run();
     gauges.close();
   }

@@ -50,6 +50,7 @@ interface NamedReporter {
     try {
       Method factory = Class.forName(name, false, Thread.currentThread().getContextClassLoader())
           .asSubclass(ScheduledReporter.class).getMethod("forRegistry", MetricRegistry.class);
+      check(where, factory, settings);
       return (registry, process) -> build(where, factory, registry, settings);
     } catch (ClassNotFoundException | LinkageError _) {
       throw new ConfigException(where + ", expected one of " + providers.stream().map(Provider::name).toList()
@@ -57,6 +58,22 @@ interface NamedReporter {
     } catch (ClassCastException | NoSuchMethodException _) {
       throw new ConfigException(where + ", expected a ScheduledReporter with the static method forRegistry");
     }
+  }
+
+  /** Looks up the methods of the builder without calling them, so that nothing is created or connected. */
+  private static void check(String where, Method factory, Map<Object, Object> settings) {
+    try {
+      Object builder = factory.invoke(null, new MetricRegistry());
+      settings.forEach((name, value) -> find(where, builder, name.toString(), value));
+      find(where, builder, "build", settings.get("build"));
+    } catch (ReflectiveOperationException | IllegalArgumentException e) {
+      throw notCreated(where, e);
+    }
+  }
+
+  private static ConfigException notCreated(String where, Exception failure) {
+    Throwable cause = failure instanceof InvocationTargetException thrown ? thrown.getTargetException() : failure;
+    return new ConfigException(where + ", which cannot be created: " + cause, cause);
   }
 
   private static ScheduledReporter build(String where, Method factory, MetricRegistry registry,
@@ -76,19 +93,23 @@ interface NamedReporter {
       }
       return (ScheduledReporter) call(where, builder, "build", settings.get("build"));
     } catch (ReflectiveOperationException | IllegalArgumentException | ClassCastException | IOException e) {
-      Throwable cause = e instanceof InvocationTargetException thrown ? thrown.getTargetException() : e;
-      throw new ConfigException(where + ", which cannot be created: " + cause, cause);
+      throw notCreated(where, e);
     }
   }
 
   /** @param value the method's argument; null = it has none */
   private static Object call(String where, Object builder, String name, @Nullable Object value)
       throws ReflectiveOperationException {
+    Method method = find(where, builder, name, value);
+    return value == null
+        ? method.invoke(builder)
+        : method.invoke(builder, convert(value.toString(), method.getParameterTypes()[0]));
+  }
+
+  private static Method find(String where, Object builder, String name, @Nullable Object value) {
     for (Method method : builder.getClass().getMethods()) {
       if (!method.getName().equals(name) || method.getParameterCount() != (value == null ? 0 : 1)) continue;
-      if (value == null) return method.invoke(builder);
-      Object argument = convert(value.toString(), method.getParameterTypes()[0]);
-      if (argument != null) return method.invoke(builder, argument);
+      if (value == null || convert(value.toString(), method.getParameterTypes()[0]) != null) return method;
     }
     throw new ConfigException(where + ", whose builder has no method " + name
         + (value == null ? " without an argument" : " that takes this value")

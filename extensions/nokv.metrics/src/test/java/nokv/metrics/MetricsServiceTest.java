@@ -66,6 +66,19 @@ final class MetricsServiceTest extends ServiceContract {
   }
 
   @Test
+  void csvFilesMayBeInTheDirectoryOfANewStore(@TempDir Path parent) throws IOException {
+    var named = reportingTo(Map.of("class", "com.codahale.metrics.CsvReporter", "build", parent + "/named/csv"));
+    var option = NoKV.options().services("metrics").set("metrics.csv_dir", parent + "/option/csv")
+        .set("metrics.csv_interval", "20ms");
+    for (var each : Map.of("named", named, "option", option).entrySet()) {
+      Path directory = parent.resolve(each.getKey());
+      try (KvStore _ = each.getValue().vfs("os").directory(directory).open()) {
+        Await.until("the file is there", () -> Files.exists(directory.resolve("csv/jvm.threads.csv")));
+      }
+    }
+  }
+
+  @Test
   void csvFilesContinueAfterTheirDirectoryWasMovedAway(@TempDir Path parent) throws IOException {
     try (KvStore _ = reportingTo(Map.of("class", "com.codahale.metrics.CsvReporter", "build", parent + "/named"))
         .set("metrics.csv_dir", parent + "/option").set("metrics.csv_interval", "20ms").open()) {
