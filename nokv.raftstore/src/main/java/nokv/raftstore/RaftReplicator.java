@@ -58,6 +58,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PeriodicTask;
+import nokv.spi.PluginRegistry;
 import nokv.spi.RegionHook;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
@@ -82,6 +83,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   private final ReplicatorSettings settings;
   private final NodeConfig config;
   private final GrpcTransport transport;
+  private final PluginRegistry plugins;
   private final Router router;
   private final HealthPoller health;
   private final @Nullable TransactionScheduler commands;
@@ -105,12 +107,13 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       PlacementOptions placement) {}
 
   private RaftReplicator(Environment environment, ReplicatorSettings settings, NodeConfig config,
-      GrpcTransport transport, Network network, HealthPoller health,
+      PluginRegistry plugins, GrpcTransport transport, Network network, HealthPoller health,
       Router router, @Nullable TransactionScheduler commands, @Nullable PlacementService placement,
       @Nullable StorageEngine engine, @Nullable Store ownStore, Deque<AutoCloseable> parts) {
     this.environment = environment;
     this.settings = settings;
     this.config = config;
+    this.plugins = plugins;
     this.transport = transport;
     this.router = router;
     this.health = health;
@@ -139,7 +142,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
   }
 
   static RaftReplicator open(Environment environment, ReplicatorSettings settings, StoreOptions options,
-      NodeConfig config,
+      NodeConfig config, PluginRegistry plugins,
       Supplier<StorageEngine> engine) {
     var parts = new ArrayDeque<AutoCloseable>();
     try {
@@ -153,8 +156,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
         // receive the list with their reports.
         closeLater(parts, PeriodicTask.start(environment, "list of stores", STORES_REFRESH, router::refreshStores));
         var health = closeLater(parts, new HealthPoller(environment, network, stores, 0, address -> {}));
-        return new RaftReplicator(environment, settings, config, transport, network, health, router, null, null, null,
-            null, parts);
+        return new RaftReplicator(environment, settings, config, plugins, transport, network, health, router, null,
+            null, null, null, parts);
       }
       var logs = RaftLogs.open(engine, Store.cacheBytes(options, environment.memory()));
       StorageEngine plugin = engine.get();
@@ -188,8 +191,8 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       closeLater(parts, new RegionSplitter(environment, store.catalog(), store.sizes(), opened,
           new RegionAdmin(environment, router, config.topology()), settings.regionMaxBytes, commands.loadStats(),
           settings.regionMaxPerSecond, store.diskMonitor()::report)).start();
-      return new RaftReplicator(environment, settings, config, transport, local, health, router, commands, placement,
-          opened, store, parts);
+      return new RaftReplicator(environment, settings, config, plugins, transport, local, health, router, commands,
+          placement, opened, store, parts);
     } catch (RuntimeException e) {
       close(parts);
       throw e;
@@ -292,7 +295,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
         () -> ProcessCommands.newestLevels(() -> Stages.await(admin().stores()), this::storeIds));
     var store = new RaftStore(environment, router, oracle, settings.maxTransactionBytes,
         settings.placement.assumedLease(),
-        () -> BackupTarget.open(environment, config, engine), commands == null ? null : commands.localReader(),
+        () -> BackupTarget.open(environment, config, plugins, engine), commands == null ? null : commands.localReader(),
         Stream.of(health, throttle(engine), stores, primary, safeIndexes).filter(Objects::nonNull).toList());
     if (placement != null) placement.start(router, oracle, store.changeFeeds());
     if (ownStore != null) ClusterId.initialize(environment, router, ownStore.identities());

@@ -20,6 +20,8 @@ import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.PluginRegistry;
+import nokv.spi.Provider;
 import nokv.spi.ReplicatorProvider;
 import nokv.spi.Security;
 import nokv.spi.StorageEngine;
@@ -30,6 +32,23 @@ import nokv.spi.txn.Stages;
 public final class RaftReplicatorProvider implements ReplicatorProvider {
   /** The default size of regions whose leaders are together. A new peer needs as much free space for its snapshot. */
   private static final long LARGE_REGION_BYTES = 64L << 30;
+
+  /** Has the file system and the engine that write backups. */
+  private final Supplier<PluginRegistry> plugins;
+
+  /** Creates a provider that knows only the plugins on the module path or class path. */
+  public RaftReplicatorProvider() {
+    this(PluginRegistry::installed); // not at once: a registry creates this provider
+  }
+
+  private RaftReplicatorProvider(Supplier<PluginRegistry> plugins) {
+    this.plugins = plugins;
+  }
+
+  @Override
+  public Provider withPlugins(PluginRegistry registry) {
+    return new RaftReplicatorProvider(() -> registry);
+  }
 
   @Override
   public String name() {
@@ -115,7 +134,7 @@ public final class RaftReplicatorProvider implements ReplicatorProvider {
   public RaftReplicator open(Environment environment, Options options, NodeConfig config,
       Supplier<StorageEngine> engine) {
     return RaftReplicator.open(environment, settings(options, config),
-        StoreOptions.of(config.source() + ": raft", options), config, engine);
+        StoreOptions.of(config.source() + ": raft", options), config, plugins.get(), engine);
   }
 
   static RaftReplicator.ReplicatorSettings settings(Options options, NodeConfig config) {

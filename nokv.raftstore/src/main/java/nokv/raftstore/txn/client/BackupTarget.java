@@ -24,8 +24,8 @@ public record BackupTarget(Vfs vfs, StorageEngineProvider engine, Options option
    *
    * @param own the engine of a store in this process, to whose clients the backup yields the disk; null = none
    */
-  public static BackupTarget open(Environment environment, NodeConfig config, @Nullable StorageEngine own) {
-    var plugins = PluginRegistry.installed();
+  public static BackupTarget open(Environment environment, NodeConfig config, PluginRegistry plugins,
+      @Nullable StorageEngine own) {
     var engine = plugins.get(StorageEngineProvider.class, config.plugins().engine());
     var files = plugins.get(VfsProvider.class, config.plugins().vfs());
     Vfs vfs = own == null ? files.openForNode(environment, config, plugins) : borrow(own.backgroundVfs());
