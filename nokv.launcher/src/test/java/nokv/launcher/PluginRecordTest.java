@@ -12,25 +12,37 @@ import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
 import nokv.api.LockedException;
 import nokv.api.NoKV;
 import nokv.api.NoKVException;
+import nokv.config.HoconTopologyReader;
 import nokv.launcher.InProcessLauncher.Ended;
+import nokv.launcher.cli.ProcessEnvironment;
 import nokv.spi.Environment;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
+import nokv.spi.Oracle;
+import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
+import nokv.spi.Replicator;
 import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
+import nokv.testkit.FreePorts;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -139,6 +151,92 @@ final class PluginRecordTest {
     run("put k " + LARGE + option + written);
     assertRefused(ALL, "plugins." + slot + " = " + written, "put a b" + option + other, "repair" + option + other);
     assertWhole(option + written);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"vfs=plain", "vfs=inverted"})
+  void theBackupOfAClusterUsesThePluginsOfItsProcess(String setting) throws IOException {
+    Path file = Files.writeString(folder.resolve("cluster.conf"), """
+        engine { wal_segment_size = 64KiB, reserve_size = 0 }
+        metrics.listen_addr = "127.0.0.1:0"
+        stores = [{ store_id = 1, listen_addr = "127.0.0.1:%d" }]
+        regions = [{ id = 1, epoch { version = 1, conf_version = 1 }, peers = [{ store_id = 1, peer_id = 101 }] }]
+        """.formatted(FreePorts.free(FreePorts.STANDBY_OFFSET)));
+    NodeConfig config = new HoconTopologyReader().read(file, Map.of(), ALL);
+    try (var store = new RunningNode(config.withStoreId(1L).withDirectory(folder + "/store"))) {
+      store.store().put(KEY, LARGE.getBytes(StandardCharsets.UTF_8));
+      var output = new StringWriter();
+      assertEquals(0, Cli.run(ALL, new PrintWriter(output), new PrintWriter(output), "backup", "--config",
+          file.toString(), "--to", folder + "/backup", "-Dplugins." + setting), output::toString);
+    }
+    run("restore @backup -Dplugins." + setting);
+    assertWhole(" -Dplugins." + setting);
+  }
+
+  /** @param perMilli its timestamps in a millisecond */
+  private record ScaledTime(String name, long perMilli) implements OracleProvider {
+    @Override
+    public Oracle open(Environment environment, Options options, NodeConfig config, Replicator replicator) {
+      var last = new AtomicLong(environment.clock().millis() * perMilli);
+      return new Oracle() {
+        @Override
+        public long tryNext() {
+          return last.incrementAndGet();
+        }
+
+        @Override
+        public CompletionStage<Long> next() {
+          return CompletableFuture.completedFuture(tryNext());
+        }
+
+        @Override
+        public Map<String, Object> stats() {
+          return Map.of();
+        }
+
+        @Override
+        public void close() {}
+      };
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, true", "262144, false", "1000000, true"})
+  void anOracleWithAnotherUnitIsWarnedOf(long perMilli, boolean warned) {
+    var config = NodeConfig.embedded("db").with("engine", "wal_segment_size", "64KiB")
+        .withPlugins(new NodeConfig.Plugins("mem", "vlog", "lsm", "local", "scaled", List.of()));
+    var plugins = ALL.with(OracleProvider.class, new ScaledTime("scaled", perMilli));
+    try (Node node = Node.assemble(config, threads.environment(), plugins)) {
+      node.store();
+      assertEquals(warned, node.environment().events().after(0).toString().contains("Timestamp.of"));
+    }
+  }
+
+  @Test
+  void anEngineNeedsNoOptions() {
+    run("put k " + LARGE + " -Dplugins.engine=bare");
+    assertWhole(" -Dplugins.engine=bare");
+    var config = NodeConfig.embedded("db")
+        .withPlugins(new NodeConfig.Plugins("os", "vlog", "bare", "local", "local", List.of()));
+    assertTrue(ProcessEnvironment.serverBudget(config, ALL) > 0);
+  }
+
+  /** A compressing store leaves many values as they are. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void oneChangedValueAmongManyNeedsItsValueStore(boolean expires) {
+    var disk = MemVfs.plain();
+    try (Node node = node(disk, "partial", "always")) {
+      for (byte key = 0; key < 60; key++) {
+        byte[] value = new byte[key == 30 ? 5001 : 5000];
+        if (expires) node.store().put(ColumnFamily.DEFAULT, new byte[] {key}, value, Duration.ofDays(1));
+        else node.store().put(new byte[] {key}, value);
+      }
+    }
+    try (Node wrong = node(disk, "vlog", "always"); Node right = node(disk, "partial", "always")) {
+      assertThrows(ConfigException.class, wrong::store);
+      assertArrayEquals(new byte[5001], right.store().get(new byte[] {30}));
+    }
   }
 
   @Test

@@ -7,6 +7,7 @@ import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.ForwardingVfs;
@@ -33,10 +34,12 @@ final class ThirdPartyPlugins {
   static final PluginRegistry ALL = BUNDLED.with(VfsProvider.class, new Disk("plain"))
       .with(VfsProvider.class, new Disk("inverted")).with(ValueStoreProvider.class, new Values("plain", ""))
       .with(ValueStoreProvider.class, new Values("inverted", ""))
+      .with(ValueStoreProvider.class, new Values("partial", ""))
       .with(ValueStoreProvider.class, new Values("blobs", "/vlog/blobs"))
       .with(ValueStoreProvider.class, new Values("remote", "-remote"))
       .with(StorageEngineProvider.class, new Engine("plain", ""))
       .with(StorageEngineProvider.class, new Engine("nested", "/nested"))
+      .with(StorageEngineProvider.class, new EngineWithoutOptions("bare"))
       .with(ReplicatorProvider.class, new Replication("plain"))
       .with(ReplicatorProvider.class, new Replication("logging"));
 
@@ -89,12 +92,16 @@ final class ThirdPartyPlugins {
     public ValueStore open(Environment environment, Options options, Vfs vfs, String directory, boolean readOnly) {
       var vlog = BUNDLED.get(ValueStoreProvider.class, "vlog");
       ValueStore log = vlog.open(environment, defaults(vlog), vfs, directory + place, readOnly);
-      boolean inverts = name.equals("inverted");
+      UnaryOperator<byte[]> change = switch (name) {
+        case "inverted" -> ThirdPartyPlugins::inverted;
+        case "partial" -> value -> value.length % 2 == 0 ? value : inverted(value);
+        default -> value -> value;
+      };
       return (ValueStore) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {ValueStore.class},
           (_, method, arguments) -> {
             if (method.getName().equals("checkpoint")) return log.checkpoint(arguments[0] + place);
-            if (inverts && method.getName().equals("read")) return inverted(log.read((ValuePointer) arguments[0]));
-            if (inverts && method.getName().equals("append")) arguments[2] = inverted((byte[]) arguments[2]);
+            if (method.getName().equals("read")) return change.apply(log.read((ValuePointer) arguments[0]));
+            if (method.getName().equals("append")) arguments[2] = change.apply((byte[]) arguments[2]);
             try {
               return method.invoke(log, arguments);
             } catch (InvocationTargetException e) {
@@ -120,6 +127,15 @@ final class ThirdPartyPlugins {
         boolean readOnly) {
       return BUNDLED.get(StorageEngineProvider.class, "lsm")
           .open(environment, options, vfs, values, directory + place, readOnly);
+    }
+  }
+
+  private record EngineWithoutOptions(String name) implements StorageEngineProvider {
+    @Override
+    public StorageEngine open(Environment environment, Options options, Vfs vfs, ValueStore values, String directory,
+        boolean readOnly) {
+      var lsm = BUNDLED.get(StorageEngineProvider.class, "lsm");
+      return lsm.open(environment, defaults(lsm), vfs, values, directory, readOnly);
     }
   }
 

@@ -140,7 +140,7 @@ public final class MemoryBudget {
   static long serverBytes(Options engine, long reserveBytes, ProcessMemory process) {
     long bytes = bytes(engine, process);
     // A heap that leaves no room for the memtables must not fill up.
-    return engine.has("memory_budget") || !process.holdsFullHeap()
+    return engine.hasIfDeclared("memory_budget") || !process.holdsFullHeap()
         ? bytes
         : Math.max(bytes, process.heapBytes() - reserveBytes);
   }
@@ -158,7 +158,7 @@ public final class MemoryBudget {
   static long bytes(Options engine, ProcessMemory process) {
     boolean sized = engine.hasIfDeclared("memtable_size") || engine.hasIfDeclared("block_cache_size");
     long fitting = process.maxBudget(sized);
-    if (!engine.has("memory_budget")) return Math.min(process.defaultBudget(sized), fitting);
+    if (!engine.hasIfDeclared("memory_budget")) return Math.min(process.defaultBudget(sized), fitting);
     long wanted = engine.size("memory_budget");
     if (wanted <= fitting) return wanted;
     LoggerFactory.getLogger("nokv.memory").warn("engine.memory_budget of {} MiB is lowered to {} MiB, because the "

@@ -210,6 +210,7 @@ public final class Node implements AutoCloseable {
       }
       var clock = closeWithNode(oracleProvider.open(environment, config.options(oracleProvider), config, opened));
       oracle = clock;
+      PluginGuard.checkTime(this, clock);
       KvStore served = closeWithNode(opened.store(clock));
       if (guard != null) guard.record(true);
       store = guardIfStandby(served);

@@ -9,6 +9,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.assembly.StoreAssembler;
 
 /** Creates the environment of a node that has its own process, sized by the engine's options. */
 public final class ProcessEnvironment {
@@ -26,7 +27,7 @@ public final class ProcessEnvironment {
 
   /** Returns the environment of a server. */
   public static Environment.Owned ofServer(NodeConfig config, PluginRegistry plugins, MetricRegistry metrics) {
-    return of(engine(config, plugins), serverBudget(config, plugins), metrics);
+    return of(config, plugins, serverBudget(config, plugins), metrics);
   }
 
   /** Returns the memory budget of a server in bytes. */
@@ -37,9 +38,9 @@ public final class ProcessEnvironment {
 
   /** Returns the environment of a command that opens the node for one job. Sizes in the config apply to it too. */
   public static Environment.Owned ofCommand(NodeConfig config, PluginRegistry plugins) {
-    Options engine = engine(config, plugins);
     boolean sized = SIZES.stream().anyMatch(config.blocks().getOrDefault("engine", Map.of())::containsKey);
-    var threads = of(engine, sized ? serverBudget(config, plugins) : COMMAND_BUDGET_BYTES, new MetricRegistry());
+    long budgetBytes = sized ? serverBudget(config, plugins) : COMMAND_BUDGET_BYTES;
+    var threads = of(config, plugins, budgetBytes, new MetricRegistry());
     var heap = new HeapLimiter(threads.environment());
     return new Environment.Owned(threads.environment(), () -> {
       heap.close();
@@ -51,7 +52,8 @@ public final class ProcessEnvironment {
     return config.options(plugins.get(StorageEngineProvider.class, config.plugins().engine()));
   }
 
-  private static Environment.Owned of(Options engine, long budgetBytes, MetricRegistry metrics) {
-    return Environment.system((int) engine.integer("background_threads"), budgetBytes, metrics);
+  private static Environment.Owned of(NodeConfig config, PluginRegistry plugins, long budgetBytes,
+      MetricRegistry metrics) {
+    return Environment.system(StoreAssembler.backgroundThreads(config, plugins), budgetBytes, metrics);
   }
 }

@@ -1,5 +1,7 @@
 package nokv.spi.assembly;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -9,6 +11,8 @@ import nokv.api.NoKVException;
 import nokv.spi.EventLog;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
+import nokv.spi.Oracle;
+import nokv.spi.OracleProvider;
 import nokv.spi.Provider;
 import nokv.spi.ReplicatorProvider;
 import nokv.spi.StorageEngineProvider;
@@ -96,8 +100,8 @@ public final class PluginGuard {
     if (readsAlike(before, now)) return;
     boolean findsAll = now.maxVersion() > 0 && now.sample().unsynced().isEmpty();
     throw refusal(settings, findsAll
-        ? ". Only if you know that the selected plugins store exactly the same bytes, delete " + directory + "/"
-            + before.fileName()
+        ? ". Only if you know that the selected plugins wrote the data, or store exactly the same bytes, delete "
+            + directory + "/" + before.fileName()
         : "");
   }
 
@@ -115,7 +119,15 @@ public final class PluginGuard {
     // An earlier release does not update the record. But a third party's store may just lack its options.
     boolean outdated = before.valueStore().equals(PluginRecord.BUNDLED.valueStore())
         && (then.lacksValues() || now.maxVersion() > then.maxVersion());
-    return outdated || Objects.equals(then.digest(), now.digest());
+    return outdated || Objects.equals(then.digest(), now.digest()) && readsAllLike(earlier);
+  }
+
+  /** A sample proves only a difference: a plugin may transform few values, such as those that compress well. */
+  private boolean readsAllLike(NodeConfig.Plugins earlier) {
+    warn(node, directory + " was written with other plugins than those selected. All its data are read with both, "
+        + "and compared, before it opens");
+    var trial = new Trial(node);
+    return trial.digestOfAll(earlier) instanceof Long digest && digest.equals(trial.digestOfAll(chosen));
   }
 
   private void requireOwnData() {
@@ -203,6 +215,16 @@ public final class PluginGuard {
           + "of a cluster can read stale data and lose updates; set plugins.oracle = tso";
     }
     return null;
+  }
+
+  /** Warns of an oracle whose timestamps have another unit. It is not refused, because it works without expiry. */
+  public static void checkTime(Node node, Oracle oracle) {
+    String name = node.config().plugins().oracle();
+    long millis = KnownPlugin.find(OracleProvider.class, name) == null ? oracle.tryNow() : 0;
+    if (millis == 0 || Math.abs(millis - node.environment().clock().millis()) < Duration.ofDays(365).toMillis()) return;
+    warn(node,
+        "by the oracle " + name + " it is " + Instant.ofEpochMilli(millis) + ", and entries expire by that time. "
+            + "An oracle must build its timestamps with Timestamp.of(millis, counter)");
   }
 
   /** Reports a doubt about the selection as an event of a node. */

@@ -173,10 +173,19 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
     return path.toString().isEmpty() ? "." : path.toString().replace('\\', '/');
   }
 
+  /** Returns the engine's option {@code background_threads}, or 2 for an engine without it. */
+  public static int backgroundThreads(NodeConfig config, PluginRegistry plugins) {
+    var engine = plugins.get(StorageEngineProvider.class, config.plugins().engine());
+    for (Option option : engine.options()) {
+      if (option.name().equals("background_threads")) return (int) config.options(engine).integer(option.name());
+    }
+    return 2;
+  }
+
   private static Environment.Owned startThreads(
       NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory) {
     Options engine = config.options(plugins.get(StorageEngineProvider.class, config.plugins().engine()));
-    return Environment.system((int) engine.integer("background_threads"),
+    return Environment.system(backgroundThreads(config, plugins),
         memory == null ? new MemoryBudget(MemoryBudget.bytes(engine)) : memory.forStore(),
         metrics == null ? OwnMetrics.newRegistry() : metrics);
   }

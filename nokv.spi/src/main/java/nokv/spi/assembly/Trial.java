@@ -13,6 +13,7 @@ import nokv.api.TooNewException;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
 import nokv.spi.Node;
+import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.OwnMetrics;
@@ -41,10 +42,20 @@ record Trial(Node node) {
   /** Returns null if the engine does not open. */
   @Nullable
   Reading read(String engineName, String valueStoreName) {
+    return read(engineName, valueStoreName, ENTRIES_OF_FAMILY);
+  }
+
+  /** Reads all live entries, and returns their digest; null if any cannot be read. */
+  @Nullable
+  Long digestOfAll(NodeConfig.Plugins plugins) {
+    return read(plugins.engine(), plugins.valueStore(), Long.MAX_VALUE) instanceof Reading all ? all.digest : null;
+  }
+
+  private @Nullable Reading read(String engineName, String valueStoreName, long entriesOfFamily) {
     try (TrialValues values = openValues(valueStoreName); StorageEngine engine = openEngine(engineName, values)) {
       boolean lacksValues = values.isOpen() && !values.sample().durable().stream().allMatch(values::has);
       return new Reading(engine.maxVersion(), values.sample(), values.isOpen(), lacksValues,
-          lacksValues ? null : digest(engine, values));
+          lacksValues ? null : digest(engine, values, entriesOfFamily));
     } catch (LockedException | TooNewException e) {
       throw e;
     } catch (RuntimeException _) {
@@ -52,14 +63,15 @@ record Trial(Node node) {
     }
   }
 
-  private static @Nullable Long digest(StorageEngine engine, TrialValues values) {
+  private static @Nullable Long digest(StorageEngine engine, TrialValues values, long entriesOfFamily) {
     long digest = engine.maxVersion();
     try {
       // A sum, because the pointers have no order.
       for (ValuePointer pointer : values.sample().durable()) digest += checksum(values.read(pointer));
       for (int family = 0; family < FAMILIES; family++) {
-        try (var entries = engine.scan(family, KeyRange.ALL, Direction.FORWARD, Timestamp.MAX, null)) {
-          for (int i = 0; i < ENTRIES_OF_FAMILY && entries.next(); i++) {
+        // At the greatest timestamp, every entry with an expiry would be gone.
+        try (var entries = engine.scan(family, KeyRange.ALL, Direction.FORWARD, engine.maxVersion(), null)) {
+          for (long i = 0; i < entriesOfFamily && entries.next(); i++) {
             digest = 31 * digest + checksum(entries.key()) + checksum(entries.value());
           }
         }
