@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
@@ -214,14 +215,33 @@ final class OwnReplicaReadTest {
     for (String key : List.of("a", "b", "c", "d")) script.get(put(key, key));
     Cursor cursor = snapshot().scan(ColumnFamily.DEFAULT, KeyRange.ALL, direction);
     for (int i = 0; i < 2; i++) assertTrue(MemoryOnly.call(cursor::next));
-    Peer removed = script.peer(2, 1).self();
-    script.cluster.administer(1, region -> Request.newBuilder()
-        .setChangePeer(ChangePeer.newBuilder().setChange(ChangePeer.Change.REMOVE).setPeer(removed)));
-    script.runUntil("the erasure", () -> script.store(2).engine.find(0, bytes("a"), Timestamp.MAX) == null);
+    eraseReplica("a");
     String rest = waiting(() -> values(cursor));
 
     assertEquals(direction == Direction.FORWARD ? "cd" : "ba", rest);
     assertFalse(isReadable());
+  }
+
+  private void eraseReplica(String withKey) {
+    Peer removed = script.peer(2, 1).self();
+    script.cluster.administer(1, region -> Request.newBuilder()
+        .setChangePeer(ChangePeer.newBuilder().setChange(ChangePeer.Change.REMOVE).setPeer(removed)));
+    script.runUntil("the erasure", () -> script.store(2).engine.find(0, bytes(withKey), Timestamp.MAX) == null);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"FORWARD, 0", "FORWARD, 64", "FORWARD, 65", "FORWARD, 130", "REVERSE, 1", "REVERSE, 65", "REVERSE, 70"})
+  void theLeaderContinuesAfterASeekAndAnyNumberOfEntries(Direction direction, int passed) {
+    List<String> keys = IntStream.range(100, 250).mapToObj(i -> "k" + i).toList();
+    for (String key : keys) script.get(put(key, key));
+    List<String> ordered = direction == Direction.FORWARD ? keys : keys.reversed();
+    Cursor cursor = snapshot().scan(ColumnFamily.DEFAULT, KeyRange.ALL, direction);
+    assertTrue(MemoryOnly.call(cursor::next));
+    cursor.seek(bytes(ordered.get(5)));
+    for (int i = 0; i < passed; i++) assertTrue(MemoryOnly.call(cursor::next));
+    eraseReplica("k100");
+
+    assertEquals(String.join("", ordered.subList(5 + passed, keys.size())), waiting(() -> values(cursor)));
   }
 
   @ParameterizedTest

@@ -38,6 +38,8 @@ public final class Memtable implements AutoCloseable {
   private volatile long rangeBytes;
 
   private final AtomicLong entries = new AtomicLong();
+  /** A bit for each family with an entry, modulo 64. It is set before the entry is added. */
+  private volatile long families;
   private final AtomicLong maxVersion = new AtomicLong();
   private volatile boolean outOfOrder;
   /** True if an entry had a lower version than one before it. */
@@ -84,6 +86,7 @@ public final class Memtable implements AutoCloseable {
   public void add(int family, byte[] userKey, long version, long sequence, Kind kind, long startTimestamp,
       long expiryMillis, byte[] source, int valueAt, int valueBytes) {
     int keyLength = encodeKey(family, userKey, version, sequence);
+    addFamily(family);
     int valueLength = Math.addExact(ValueHeader.bytes(version, startTimestamp, expiryMillis), valueBytes);
     int entry = index.allocate(key, keyLength, valueLength);
     MemorySegment segment = index.segment(entry);
@@ -99,6 +102,7 @@ public final class Memtable implements AutoCloseable {
   public void addPointer(int family, byte[] userKey, long version, long sequence, Kind kind, long startTimestamp,
       long expiryMillis, ValuePointer pointer) {
     int keyLength = encodeKey(family, userKey, version, sequence);
+    addFamily(family);
     int valueLength = ValueHeader.bytes(version, startTimestamp, expiryMillis, pointer);
     int entry = index.allocate(key, keyLength, valueLength);
     ValueHeader.writePointer(index.segment(entry), index.keyOffset(entry) + keyLength, version, kind, startTimestamp,
@@ -131,6 +135,15 @@ public final class Memtable implements AutoCloseable {
     long keyBytes = (long) start.length + end.length;
     rangeBytes = rangeBytes + keyBytes + RANGE_TOMBSTONE_BYTES;
     updateStatistics(version);
+  }
+
+  private void addFamily(int family) {
+    if (!mayHave(family)) families = families | 1L << family;
+  }
+
+  /** Returns false if a family has no entry here. Ignores range tombstones. */
+  public boolean mayHave(int family) {
+    return (families & 1L << family) != 0;
   }
 
   private void countEntry(long version) {

@@ -59,7 +59,7 @@ public abstract class AbstractCursor implements EngineCursor {
   /** For each source of the iterator, the greatest version in a span. Empty if there are no range deletes. */
   private final List<ToLongFunction<Span>> maxVersions;
 
-  /** True if the active memtable had entries when the iterator was created; otherwise the iterator leaves it out. */
+  /** False if the iterator leaves out the active memtable, which had no entry of the family. */
   private final boolean hasActive;
   private byte[] rememberedKey = new byte[64];
   private int rememberedKeyLength;
@@ -87,7 +87,7 @@ public abstract class AbstractCursor implements EngineCursor {
     hasRangeTombstones = pin.superVersion.hasRangeTombstones();
     rangeTombstoneBound = hasRangeTombstones ? pin.superVersion.rangeTombstoneBound(span) : NO_VERSION;
     maxVersions = hasRangeTombstones ? new ArrayList<>() : List.of();
-    hasActive = pin.superVersion.active.entries() > 0;
+    hasActive = pin.superVersion.active.mayHave(family);
     boolean needsOldKeys = hasRangeTombstones && after != NO_VERSION && pin.superVersion.hasRangeTombstonesAfter(after);
     this.after = needsOldKeys ? NO_VERSION : after;
     iterator = merge(pin.superVersion, span, cached);
@@ -95,7 +95,7 @@ public abstract class AbstractCursor implements EngineCursor {
 
   private InternalIterator merge(SuperVersion superVersion, Span span, boolean cached) {
     var sources = new ArrayList<InternalIterator>();
-    // If the memtable is empty now, it has no entry that is visible to the pin.
+    // Later entries are not visible to the pin. In a cluster, renewals of leases keep a memtable from being empty.
     if (hasActive) add(sources, superVersion.active.iterator(), covered -> Long.MAX_VALUE);
     for (FlushableMemtable buffer : superVersion.sealed) {
       if (buffer.maxVersion() > after) add(sources, buffer.iterator(), covered -> buffer.maxVersion());
@@ -160,7 +160,7 @@ public abstract class AbstractCursor implements EngineCursor {
 
   /** Returns true if a new seek finds every write to the memtables of this super version. */
   final boolean seesAllWrites() {
-    return hasActive || pin.superVersion.active.entries() == 0;
+    return hasActive || !pin.superVersion.active.mayHave(family);
   }
 
   /** Number of iterator moves, which is the cost of a scan except for block reads. */

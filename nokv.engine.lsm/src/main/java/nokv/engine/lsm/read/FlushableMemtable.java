@@ -169,6 +169,11 @@ public final class FlushableMemtable extends RefCounted {
     }
   }
 
+  /** See {@link Memtable#mayHave}. */
+  boolean mayHave(int family) {
+    return memtable.mayHave(family);
+  }
+
   public boolean get(PointLookup lookup) {
     return memtable.get(lookup);
   }

@@ -151,7 +151,7 @@ public final class PointReader {
 
     /** Searches a source. Returns true if the search ends with it. */
     boolean searchIn(FlushableMemtable buffer) {
-      return buffer.get(lookup) && accept(buffer.outOfOrder());
+      return buffer.mayHave(family) && buffer.get(lookup) && accept(buffer.outOfOrder());
     }
 
     boolean searchIn(TableFile table, long after) {

@@ -13,6 +13,7 @@ import java.util.Random;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import nokv.engine.lsm.table.InternalKey;
 import nokv.engine.lsm.table.PointLookup;
 import nokv.engine.lsm.table.ValueHeader;
@@ -53,6 +54,15 @@ class MemtableTest {
   @AfterEach
   void freeMemory() {
     memtables.close();
+  }
+
+  @Test
+  void onlyAFamilyWithoutEntriesIsKnownToBeAbsent() {
+    try (var memtable = memtables.newMemtable()) {
+      memtable.add(3, new byte[1], 1, 1, Kind.DELETE, 0, 0, new byte[0]);
+      memtable.add(200, new byte[1], 1, 2, Kind.PUT, 0, 0, new byte[1]);
+      assertEquals(List.of(true, true, false), Stream.of(3, 200, 4).map(memtable::mayHave).toList());
+    }
   }
 
   static void add(Memtable memtable, VersionModel.Item item) {

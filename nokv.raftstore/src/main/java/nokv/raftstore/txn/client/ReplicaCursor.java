@@ -1,7 +1,6 @@
 package nokv.raftstore.txn.client;
 
 import java.lang.foreign.MemorySegment;
-import java.util.Objects;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.Cursor;
@@ -16,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * leader, at the same version and position.
  */
 final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
+  /** A count reads no keys, so the cursor copies few. The leader passes up to so many entries again. */
+  private static final int ENTRIES_PER_POSITION = 64;
+
   private final AbstractAsyncReader reader;
   private final LocalReader.Scan scan;
   private final Supplier<PagedCursor> openRemote;
@@ -24,8 +26,10 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
   /** Null while the replica is read. */
   private @Nullable PagedCursor remote;
   private int groups;
-  /** The key of the last entry or seek; null = the cursor is at its start. */
+  /** The key of a recent entry or of the last seek; null = the start of the range. */
   private byte @Nullable [] position;
+  /** The entries from that key up to the current one, inclusive. */
+  private int passed;
   private boolean atEntry;
   private boolean exhausted;
   private boolean closed;
@@ -43,11 +47,16 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
     check();
     if (remote != null) return remote.next();
     if (exhausted) return false;
-    Boolean moved = scan.read(entries, EngineCursor::next);
+    Boolean moved = scan.next(entries);
     if (moved == null || !scan.isUsable()) return continueRemotely().next();
-    byte[] found = moved ? scan.read(entries, EngineCursor::key) : null;
-    if (moved && found == null) return continueRemotely().next();
-    position = found;
+    // A narrowed cursor may return further entries, and others at the leader.
+    if (moved && (groups != 0 || passed == ENTRIES_PER_POSITION)) {
+      byte[] found = scan.read(entries, EngineCursor::key);
+      if (found == null) return continueRemotely().next();
+      position = found;
+      passed = 0;
+    }
+    passed++;
     atEntry = moved;
     exhausted = !moved;
     return atEntry;
@@ -58,7 +67,7 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
     check();
     PagedCursor opened = openRemote.get();
     if (position != null) opened.seek(position);
-    if (atEntry) opened.next();
+    for (int i = 0; i < passed; i++) opened.next();
     opened.narrow(groups);
     scan.entries().close();
     remote = opened;
@@ -70,6 +79,7 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
     check();
     Limits.checkKey(key);
     position = key.clone();
+    passed = 0;
     atEntry = false;
     exhausted = false;
     if (remote != null) remote.seek(key);
@@ -86,8 +96,8 @@ final class ReplicaCursor implements Cursor, KeyGroups.Narrowable {
   @Override
   public byte[] key() {
     if (remote != null) return remote.key();
-    current();
-    return Objects.requireNonNull(position).clone();
+    byte[] key = scan.read(current(), EngineCursor::key);
+    return key != null ? key : continueRemotely().key();
   }
 
   @Override

@@ -136,7 +136,16 @@ public final class LocalReader {
           && (owner.safeIndex == null || !owner.safeIndex.isRevoked());
     }
 
-    /** Moves or reads the entries, or a narrowed view of them. Returns null if the leader has to answer. */
+    /** Like {@link #read} for a move, whose call the compiler can then inline. */
+    public @Nullable Boolean next(EngineCursor view) {
+      try {
+        return owner.avoidsDisk() ? fromMemory(view::next) : Boolean.valueOf(view.next());
+      } catch (IllegalStateException | NoKVException e) {
+        return null;
+      }
+    }
+
+    /** Reads the current entry of the scan, or of a narrowed view. Returns null if the leader has to answer. */
     public <T> @Nullable T read(EngineCursor view, Function<EngineCursor, T> step) {
       try {
         return owner.avoidsDisk() ? fromMemory(() -> step.apply(view)) : step.apply(view);
