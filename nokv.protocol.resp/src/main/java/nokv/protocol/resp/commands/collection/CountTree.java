@@ -46,6 +46,14 @@ public final class CountTree {
       return nodes[0].spans().get(slots[0]);
     }
 
+    byte[] start() {
+      return nodes[0].start(slots[0]);
+    }
+
+    long count() {
+      return nodes[0].count(slots[0]);
+    }
+
     /** Returns the number of elements in all earlier spans. */
     public long before() {
       long before = 0;
@@ -62,7 +70,7 @@ public final class CountTree {
     /** Returns the start of the next span; null = there is none. */
     byte @Nullable [] end() {
       for (int i = 0; i < nodes.length; i++) {
-        if (slots[i] + 1 < nodes[i].size()) return nodes[i].spans().get(slots[i] + 1).start();
+        if (slots[i] + 1 < nodes[i].size()) return nodes[i].start(slots[i] + 1);
       }
       return null;
     }

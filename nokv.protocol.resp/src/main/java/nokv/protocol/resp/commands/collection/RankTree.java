@@ -68,12 +68,12 @@ final class RankTree implements RankIndex {
   public long rank(byte[] element) {
     countChanges();
     Place place = tree.of(element);
-    Span partition = place.span();
+    byte[] start = place.start();
     byte[] end = place.end();
-    if (isNearerToStart(element, partition.start(), end)) {
-      return place.before() + collection.count(new KeyRange(partition.start(), element), Long.MAX_VALUE);
+    if (isNearerToStart(element, start, end)) {
+      return place.before() + collection.count(new KeyRange(start, element), Long.MAX_VALUE);
     }
-    return place.before() + partition.count() - collection.count(new KeyRange(element, end), Long.MAX_VALUE);
+    return place.before() + place.count() - collection.count(new KeyRange(element, end), Long.MAX_VALUE);
   }
 
   /** Guesses it as if the elements were spread evenly. The outermost partitions get the searches for infinity. */
@@ -93,7 +93,7 @@ final class RankTree implements RankIndex {
   public Partition partitionAt(long rank) {
     countChanges();
     Place place = tree.at(rank);
-    return new Partition(place.span().start(), place.before());
+    return new Partition(place.start(), place.before());
   }
 
   @Override

@@ -135,6 +135,24 @@ public final class TreeNode {
     return spans == null ? Varints.get(record, Varints.skip(record, countsOffset, slot)) : spans.get(slot).count;
   }
 
+  /** Returns the start of a span, without decoding the others. */
+  byte[] start(int slot) {
+    if (spans != null) return spans.get(slot).start;
+    byte[] start = NOTHING;
+    int end = 0;
+    for (int i = 0, at = startsOffset; i <= slot && at < record.length; i++) {
+      int shared = (int) Varints.get(record, at);
+      at += Varints.size(shared);
+      int length = (int) Varints.get(record, at);
+      at += Varints.size(length);
+      end = shared + length;
+      if (start.length < end) start = Arrays.copyOf(start, 2 * end);
+      System.arraycopy(record, at, start, shared, length);
+      at += length;
+    }
+    return Arrays.copyOf(start, end);
+  }
+
   long reference(int slot) {
     return spans == null
         ? Varints.get(record, Varints.skip(record, referencesOffset, slot))
