@@ -92,13 +92,15 @@ final class CheckpointUsageTest {
   }
 
   @Test
-  void aCheckpointThatIsOpenAsAStoreIsNotDeleted() throws Exception {
+  void aCheckpointThatIsOpenAsAStoreIsKeptOnRequest() throws Exception {
     try (var node = new RunningNode(directory)) {
-      node.ask("/checkpoint?name=a", "{}");
-      try (KvStore _ = NoKV.open(directory.resolve("checkpoints/a"))) {
-        assertTrue(node.ask("/checkpoint/delete?name=a", "{}").contains("is in use"));
+      for (String name : List.of("a", "b")) node.ask("/checkpoint?name=" + name, "{}");
+      try (KvStore _ = NoKV.open(directory.resolve("checkpoints/a"));
+          KvStore _ = NoKV.options().directory(directory.resolve("checkpoints/b")).readOnly().open()) {
+        assertTrue(node.ask("/checkpoint/delete?name=a&unless_open=true", "{}").contains("is in use"));
+        assertTrue(node.ask("/checkpoint/delete?name=b", "{}").startsWith("200"));
       }
-      assertTrue(node.ask("/checkpoint/delete?name=a", "{}").startsWith("200"));
+      assertTrue(node.ask("/checkpoint/delete?name=a&unless_open=true", "{}").startsWith("200"));
     }
   }
 

@@ -88,6 +88,8 @@ public final class AdminService implements Service {
     endpoint.addRoute("GET", "/checkpoints", Access.OPERATOR, _ -> AdminResponse.json(200, CheckpointUsage.of(node)));
     endpoint.addRoute("POST", "/checkpoint/delete", Access.OPERATOR, request -> {
       String name = request.parameters().getOrDefault("name", "");
+      // Only on request, because a reader may delete its checkpoint as soon as it has opened the files.
+      if (!request.parameters().getOrDefault("unless_open", "false").equals("false")) checkpoints.requireClosed(name);
       return checkpoints.delete(name)
           ? AdminResponse.json(200, Map.of("deleted", name))
           : AdminResponse.text(404, "there is no checkpoint " + name + "\n");

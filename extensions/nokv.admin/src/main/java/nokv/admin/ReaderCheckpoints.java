@@ -66,13 +66,16 @@ final class ReaderCheckpoints implements AutoCloseable {
 
   /** Deletes a checkpoint. Returns false if it is missing, except for that of a reader, which may be gone already. */
   synchronized boolean delete(String name) {
-    String directory = Checkpoints.directory(node.config().directory(), name);
-    // A reader asks for this as soon as it has opened its files. Any other process may still write.
-    if (!isForReader(name) && vfs.exists(directory + "/LOCK") && isLocked(name)) {
-      throw new LockedException(directory + " is in use as a store; close that, then delete the checkpoint");
-    }
     madeNanos.remove(name);
     return Checkpoints.delete(node, name) || isForReader(name);
+  }
+
+  /** Throws a {@link LockedException} if any process has a checkpoint open. */
+  synchronized void requireClosed(String name) {
+    String directory = Checkpoints.directory(node.config().directory(), name);
+    if (vfs.exists(directory + "/LOCK") && isLocked(name)) {
+      throw new LockedException(directory + " is in use as a store; close that, then delete the checkpoint");
+    }
   }
 
   private synchronized void deleteUnlocked() {

@@ -29,7 +29,7 @@ export function watchCheckpoints(show) {
 
   function remove(name) {
     if (!confirm(`Delete the checkpoint ${name}? This cannot be undone.`)) return;
-    load(() => post(`checkpoint/delete?${new URLSearchParams({name})}`, {}));
+    load(() => post(`checkpoint/delete?${new URLSearchParams({name, unless_open: 'true'})}`, {}));
   }
 
   const row = ({name, own_bytes: own, temporary, unfinished}) => [
