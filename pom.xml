@@ -139,6 +139,8 @@
     <!-- For the first tier. Later tiers measure memory. -->
     <test.first_heap>-Xms1g ${test.pages}</test.first_heap>
     <test.pages/>
+    <!-- The launcher's tests of the first tier mostly load classes, anew in each JVM. Those of later tiers mostly wait. -->
+    <test.launcher_forks>2</test.launcher_forks>
     <!-- For the servers of the first tier, which mostly start. Later tiers measure their memory. -->
     <it.server_options>-XX:-BytecodeVerificationRemote ${test.pages}</it.server_options>
   </properties>
@@ -383,6 +385,7 @@
         <test.jit>-XX:TieredStopAtLevel=4</test.jit><test.jvm_limits/><test.long_run>true</test.long_run>
         <test.skip_older>false</test.skip_older><aot.training>full</aot.training>
         <test.core_only>false</test.core_only><it.server_options/>
+        <test.launcher_forks>4</test.launcher_forks>
       </properties>
     </profile>
     <!-- -Dtest=NAME also finds the tests of integrations and extensions, and classes with the tag "extended". -->
@@ -392,6 +395,7 @@
       <properties>
         <test.excludedGroups>slow,long</test.excludedGroups><test.core_only>false</test.core_only>
         <it.server_options/><test.first_heap/>
+        <test.launcher_forks>4</test.launcher_forks>
       </properties>
     </profile>
     <!-- .ci/all tests one module at a time, which it marks with this file. Those that it needs are only built. -->
@@ -413,6 +417,7 @@
         <test.excludedGroups>long</test.excludedGroups><test.skip_older>false</test.skip_older>
         <test.core_only>false</test.core_only>
         <aot.training>full</aot.training><it.server_options/><test.first_heap/>
+        <test.launcher_forks>4</test.launcher_forks>
       </properties>
     </profile>
     <!-- A build without tests is for a package, an image or a benchmark. -->

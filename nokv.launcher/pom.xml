@@ -103,8 +103,8 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <!-- These tests mostly wait, and share the state of their process, such as its log. -->
-          <forkCount>4</forkCount>
+          <!-- These tests share the state of their process, such as its log. -->
+          <forkCount>${test.launcher_forks}</forkCount>
         </configuration>
       </plugin>
       <plugin>

@@ -8,8 +8,10 @@ import java.io.StringWriter;
 import java.nio.file.Path;
 import nokv.launcher.cli.Members;
 import nokv.spi.PluginRegistry;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("extended")
 final class CliTest {
   private final StringWriter out = new StringWriter();
   private final StringWriter err = new StringWriter();

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import nokv.spi.PluginRegistry;
 import org.jline.reader.impl.DefaultParser;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The commands of {@code docs/guide/operations.md}: all of them are parsed by the real command line, and those with a
  * prompt run on a directory, one after the other. Where the page shows an output, it must be the real one.
  */
+@Tag("extended")
 final class OperationsPageTest {
   private static final Pattern COMMAND = Pattern.compile("(?m)^(?:\\$ )?nokv-launcher (.*?)(?: +# .*)?$");
   private static final Pattern EXAMPLE = Pattern

@@ -16,10 +16,12 @@ import nokv.api.Codec;
 import nokv.launcher.InProcessLauncher;
 import nokv.launcher.RunningNode;
 import org.jline.reader.impl.DefaultParser;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the examples of {@code docs/reference/shell.md} on a running node. */
+@Tag("extended")
 final class ShellPageTest {
   private static final Pattern BLOCK = Pattern.compile("(?s)```console\n(.*?)```");
   /** A command, the lines that it reads, and its output. */
