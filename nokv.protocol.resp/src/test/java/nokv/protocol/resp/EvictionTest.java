@@ -142,8 +142,8 @@ final class EvictionTest {
     try (var served = TestServer.inMemory("maxmemory", 10 * LIMIT + "B"); var client = served.client()) {
       client.pipeline(500, i -> "SET kept" + i + " " + VALUE);
       for (int round = 0; round < 5; round++) {
-        client.pipeline(30, i -> "SET key" + i + " " + VALUE.repeat(30));
-        client.pipeline(30, i -> removal.replace("#", "key" + i));
+        client.pipeline(200, i -> "SET key" + i + " " + VALUE.repeat(20));
+        client.pipeline(200, i -> removal.replace("#", "key" + i));
         Await.result("the estimate", () -> client.info("used_memory_dataset"),
             bytes -> Math.abs(bytes - 500_000) < 0.4 * LIMIT);
       }

@@ -121,6 +121,24 @@ final class SharedEvictionTest {
       Await.until("all gateways know the new size", () -> client.info("used_memory_dataset") <= LIMIT / 2);
   }
 
+  /** A measurement of the data would find commits that their gateways report later. */
+  @Test
+  void noNewKeyIsCountedTwice() throws IOException, InterruptedException {
+    limit("noeviction");
+    for (RawClient client : clients) Await.until("the data are measured", () -> client.info("dataset_measured") == 1);
+    write(clients.getFirst(), 1, "key1000:", "");
+    long keyBytes = Await.result("a report", () -> clients.getLast().info("used_memory_dataset"), bytes -> bytes > 0);
+    for (int keys = 2; keys < 900; keys++) {
+      RawClient client = clients.get(keys / 100 % 3);
+      write(client, 1, "key" + (1000 + keys) + ":", "");
+      long surplus = client.info("used_memory_dataset") - keys * keyBytes;
+      // A report may arrive while the gateway counts this one write.
+      assertTrue(surplus <= keyBytes, surplus + " bytes too many for " + keys + " keys");
+      time.pass(Duration.ofMillis(1));
+      Thread.sleep(3); // The checks run each second of real time.
+    }
+  }
+
   @Test
   void volatileTtlEvictsTheKeysThatExpireFirst() throws IOException {
     limit("volatile-ttl");

@@ -77,7 +77,7 @@ public final class KeyEvictor {
   private volatile long pausedUntilNanos;
   /** True if other processes may have written without a report since the last round began. */
   private volatile boolean unreported;
-  /** The sum of the squares of all growth since then, which bounds the variance of the estimate. */
+  /** The sum of the squares of all decreases since then: about the variance that samples have added. */
   private final DoubleAdder variance = new DoubleAdder();
   /** True while one of these requires another round. */
   private volatile boolean outdated;
@@ -129,6 +129,8 @@ public final class KeyEvictor {
 
   private void addGrowth(long bytes) {
     limit.correct(bytes);
+    // New keys are counted exactly. A round would only count those twice that a gateway has yet to report.
+    if (bytes >= 0) return;
     variance.add((double) bytes * bytes);
     if (!links.isActive() && mayHaveDrifted()) checks.wake();
   }
