@@ -123,8 +123,16 @@ final class BitField {
     if (!below && wanted.compareTo(max) <= 0) return wanted;
     return switch (step.overflow) {
       case FAIL -> null;
-      case SAT -> below ? min : max;
+      case SAT -> below && !wrapsInRedis(step, max) ? min : max;
       case WRAP -> wanted.subtract(min).mod(span).add(min);
     };
+  }
+
+  /**
+   * Redis takes a value for too large if its distance to the maximum exceeds 64 bits. Replication sends the command,
+   * so both must store the same.
+   */
+  private static boolean wrapsInRedis(Step step, BigInteger max) {
+    return step.action == Action.SET && step.amount < max.longValue() - Long.MAX_VALUE;
   }
 }
