@@ -3,6 +3,7 @@ package nokv.protocol.resp.server.gateways;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.ArrayDeque;
@@ -103,6 +104,8 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
       if (!open) ctx.close();
     }, HANDSHAKE_SECONDS, TimeUnit.SECONDS);
     if (outgoing) return;
+    // The socket was accepted as that of a client, which stays open after the end of its input.
+    ctx.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
     write(ctx, new LinkMessage(new byte[][] {bytes(CHALLENGE), acceptorNonce, proof(false, acceptorNonce)}));
   }
 
@@ -300,6 +303,11 @@ final class GatewayLink extends ChannelInboundHandlerAdapter {
 
   void close() {
     context().close();
+  }
+
+  /** Blocks until the socket is closed, at most for {@link #STALL_MILLIS}. */
+  void awaitClosed() {
+    var _ = context().channel().closeFuture().awaitUninterruptibly(STALL_MILLIS);
   }
 
   @Override

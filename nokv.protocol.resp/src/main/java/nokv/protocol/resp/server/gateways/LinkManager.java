@@ -396,6 +396,9 @@ final class LinkManager {
   void close() {
     closed = true;
     checks.close();
-    links().forEach(GatewayLink::close);
+    List<GatewayLink> open = links();
+    open.forEach(GatewayLink::close);
+    // With io_uring, an event loop that ends while it closes a socket leaves that open.
+    open.forEach(GatewayLink::awaitClosed);
   }
 }
