@@ -7,6 +7,12 @@
   <name>nokv.spi</name>
   <description>API for applications (nokv.api) and SPI for plugins (nokv.spi)</description>
 
+  <properties>
+    <!-- Every other module waits for these tests. -->
+    <test.classes>concurrent</test.classes>
+    <test.parallelism>3</test.parallelism>
+  </properties>
+
   <dependencies>
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>

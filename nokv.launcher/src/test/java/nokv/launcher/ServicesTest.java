@@ -32,6 +32,7 @@ import nokv.spi.PluginRegistry;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -117,6 +118,7 @@ final class ServicesTest {
   }
 
   @Test
+  @Tag("extended")
   void anExclusiveServiceMovesToAnotherGateway() throws IOException {
     NodeConfig cluster = config("""
         stores = [{ store_id = 1, listen_addr = "127.0.0.1:%d" }]

@@ -12,12 +12,15 @@ import nokv.tso.SimulatedServers.Variant;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Goal: a timestamp is greater than all timestamps received before its request, regardless of the faults of servers,
  * clocks and register operations.
  */
 @Timeout(120)
+@Execution(ExecutionMode.CONCURRENT)
 final class TimestampServerTest {
   @Test
   void timestampsNeverDecreaseUnderPausesKillsClockJumpsAndLostResponses() {
@@ -133,6 +136,7 @@ final class TimestampServerTest {
   }
 
   @Test
+  @Tag("extended")
   void pausesAndLateResponsesAreNotReportedAsDifferencesOfTheClocks() {
     for (long seed = 1; seed <= 100; seed++) {
       var world = new SimulatedServers(seed, 2 + (int) (seed % 3), seed % 2 == 0 ? 20 : 150, true);

@@ -10,6 +10,7 @@ import nokv.api.ConfigException;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -150,6 +151,7 @@ final class PubSubTest {
   }
 
   @Test
+  @Tag("extended")
   void expiredEventsArePublishedAfterARestart() throws IOException {
     try (var writer = served.client()) {
       writer.call("SET k v PX 3000");

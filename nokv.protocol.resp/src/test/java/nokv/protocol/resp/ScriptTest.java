@@ -70,6 +70,7 @@ final class ScriptTest {
    * form that Lua converts to a number; the next script must run as if nothing had happened.
    */
   @Test
+  @Tag("extended")
   void aScriptBeyondALimitIsRefusedAtOnce() throws IOException {
     try (var served = TestServer.inMemory(); var client = served.client()) {
       for (String range : new String[] {"1, 8002", "1, 2^31", "-2^31, 2^31 - 1", "'1', '1e300'", "0/0, 1", "-1/0, 1"}) {

@@ -14,6 +14,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.NodeConfig;
 import nokv.testkit.ManualClock;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,6 +43,7 @@ final class CertificateMonitorTest {
   }
 
   @Test
+  @Tag("extended")
   void aCertificateIsReportedBeforeAndWhenItExpires(@TempDir Path directory) throws IOException {
     Path file = Files.writeString(directory.resolve("node.pem"), CERTIFICATE);
     var config = NodeConfig.embedded("data").with("security", "tls_cert", file.toString()).with("resp", "tls_ca",
