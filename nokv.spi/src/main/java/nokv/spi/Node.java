@@ -80,7 +80,8 @@ public final class Node implements AutoCloseable {
   public synchronized Vfs vfs() {
     if (vfs == null) {
       var provider = plugins.get(VfsProvider.class, config.plugins().vfs());
-      vfs = closeWithNode(new SlowDisk(provider.openForNode(environment, config, plugins), environment));
+      Vfs files = requireOpened(provider, provider.openForNode(environment, config, plugins));
+      vfs = closeWithNode(new SlowDisk(files, environment));
       for (var each : plugins.all(StorageEngineProvider.class)) each.upgradeDirectory(vfs, config.directory());
     }
     return vfs;
@@ -113,10 +114,10 @@ public final class Node implements AutoCloseable {
       var checked = new PluginGuard(this);
       checked.requireForOpening(forReplicator);
       gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> files.freeBytes(config.directory())));
-      var valueStore = closeWithNode(
+      var valueStore = closeWithNode(valueProvider,
           valueProvider.open(environment, valueOptions, files, config.directory(), config.readOnly()));
       values = valueStore;
-      engine = closeWithNode(visitor == null
+      engine = closeWithNode(engineProvider, visitor == null
           ? engineProvider.open(environment, engineOptions, files, valueStore, config.directory(), config.readOnly())
           : engineProvider.openAndReplay(environment, engineOptions, files, valueStore, config.directory(), visitor));
       checked.record(false);
@@ -201,14 +202,15 @@ public final class Node implements AutoCloseable {
       var replicatorProvider = plugins.get(ReplicatorProvider.class, config.plugins().replicator());
       var oracleProvider = plugins.get(OracleProvider.class, config.plugins().oracle());
       if (PluginGuard.contradiction(config) instanceof String warning) PluginGuard.warn(this, warning);
-      var opened = closeWithNode(
+      var opened = closeWithNode(replicatorProvider,
           replicatorProvider.open(environment, config.options(replicatorProvider), config, new EngineOpener()));
       replicator = opened;
       for (String name : config.storeId() == null ? List.<String>of() : plugins.names(RegionHookProvider.class)) {
         var hookProvider = plugins.get(RegionHookProvider.class, name);
-        opened.watch(closeWithNode(hookProvider.open(environment, config.options(hookProvider), config)));
+        opened.watch(closeWithNode(hookProvider, hookProvider.open(environment, config.options(hookProvider), config)));
       }
-      var clock = closeWithNode(oracleProvider.open(environment, config.options(oracleProvider), config, opened));
+      var clock = closeWithNode(oracleProvider,
+          oracleProvider.open(environment, config.options(oracleProvider), config, opened));
       oracle = clock;
       PluginGuard.checkTime(this, clock);
       KvStore served = closeWithNode(opened.store(clock));
@@ -376,7 +378,8 @@ public final class Node implements AutoCloseable {
    */
   public synchronized ProtocolFrontend frontend(String name) {
     var provider = plugins.get(ProtocolFrontendProvider.class, name);
-    return closeWithNode(provider.open(environment, config.options(provider), config, store(), this::stats, this::vfs));
+    return closeWithNode(provider,
+        provider.open(environment, config.options(provider), config, store(), this::stats, this::vfs));
   }
 
   /**
@@ -421,6 +424,16 @@ public final class Node implements AutoCloseable {
     stats.put("memory", budget);
     for (AutoCloseable part : opened) if (part instanceof ProtocolFrontend frontend) stats.putAll(frontend.stats());
     return stats;
+  }
+
+  private static <T> T requireOpened(Provider provider, @Nullable T plugin) {
+    if (plugin != null) return plugin;
+    throw new ConfigException("plugin " + provider.name() + ": " + provider.getClass().getName()
+        + ".open returned null; it must return the plugin or throw");
+  }
+
+  private <T extends AutoCloseable> T closeWithNode(Provider provider, T plugin) {
+    return closeWithNode(requireOpened(provider, plugin));
   }
 
   private <T extends AutoCloseable> T closeWithNode(T part) {
