@@ -132,7 +132,7 @@ final class UnusedOptionsTest {
       fault.seed = 1                  | plugins.vfs = fault           | false
       raft.replicas = 3               | plugins.replicator = raft     | false
       blobs.key = k                   | plugins.value_store = blobs   | false
-      plugins.value_store = blobs; vlog.threshold = 1KiB | plugins.value_store = inline | false
+      plugins.value_store = blobs; vlog.threshold = 1KiB | plugins.value_store = vlog | false
       probe.background_threads = 2    | plugins.engine = probe        | false
       plugins.engine = probe; engine.sync = none | plugins.engine = lsm | false
       audit.key = k                   | stores = [...]                | false

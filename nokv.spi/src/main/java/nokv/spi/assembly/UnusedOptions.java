@@ -132,7 +132,10 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
         String setting = missingSetting(provider);
         if (setting == null) return null;
         boolean protects = provider.protectingOptions().stream().anyMatch(name -> keys.contains(block + "." + name));
-        if (unused == null || protects) unused = new UnusedOptions(keys, reason(provider, setting), protects);
+        // The plugin that a block is named after reads all of it.
+        if (unused == null || protects || !unused.protectsData && provider.name().equals(block)) {
+          unused = new UnusedOptions(keys, reason(provider, setting), protects);
+        }
       }
       return unused;
     }
