@@ -145,7 +145,7 @@ function disk(checkpointBytes) {
       checkpointBytes !== undefined && h('div', {}, h('dt', {}, 'Checkpoints'), h('dd', {}, bytes(checkpointBytes))),
       free !== undefined && h('div', {}, h('dt', {}, 'Free'), h('dd', {}, bytes(free))),
       free !== undefined &&
-        h('div', {}, h('dt', {}, 'Disk used'), h('dd', {}, `${bytes(total - free)} of ${bytes(total)}`)),
+        h('div', {}, h('dt', {}, 'Used or reserved'), h('dd', {}, `${bytes(total - free)} of ${bytes(total)}`)),
       free !== undefined &&
         h('meter', {
           min: 0,
@@ -153,7 +153,7 @@ function disk(checkpointBytes) {
           high: total * 0.9,
           optimum: 0,
           value: total - free,
-          'aria-label': 'Disk used'
+          'aria-label': 'Disk used or reserved'
         })
     )
   );
