@@ -208,9 +208,11 @@ class ApiMistakesTest {
       assertEquals(List.of(), warnings);
       options.set("backup_series.directory", "series").open().close();
       options.services().open().close();
+      NoKV.options().vfs("mem").set("metrics.listen_addr", "127.0.0.1:0").open().close();
+      NoKV.options().vfs("mem").set("metrics.password", "secret").open().close();
       assertEquals(
           List.of("backup_series.directory [metrics, backup-series]", "backup_series.directory [backup-series]",
-              "metrics.log_interval [admin]"),
+              "metrics.log_interval [metrics]", "metrics.listen_addr [admin]", "metrics.password [admin]"),
           warnings.stream().map(line -> line.replaceFirst("options: (\\S+) .* plugins.services =", "$1")).toList());
     } finally {
       log.setFilter(null);

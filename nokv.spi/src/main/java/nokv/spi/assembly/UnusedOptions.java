@@ -132,12 +132,16 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
         String setting = missingSetting(provider);
         if (setting == null) return null;
         boolean protects = provider.protectingOptions().stream().anyMatch(name -> keys.contains(block + "." + name));
-        // The plugin that a block is named after reads all of it.
-        if (unused == null || protects || !unused.protectsData && provider.name().equals(block)) {
+        if (unused == null || protects || !unused.protectsData && provider.name().equals(advisedPlugin(block))) {
           unused = new UnusedOptions(keys, reason(provider, setting), protects);
         }
       }
       return unused;
+    }
+
+    /** Chooses among plugins that share a block: the one of its name, except for the options of the admin endpoint. */
+    private String advisedPlugin(String block) {
+      return block.equals("metrics") && (isSet(block, "listen_addr") || isSet(block, "password")) ? "admin" : block;
     }
 
     /** The stores decide on the replicator, so an option of the other one is mostly in the wrong block. */
