@@ -59,7 +59,7 @@ final class ObservedServers implements AutoCloseable {
   }
 
   String logs() {
-    return servers.stream().map(ServerProcess::errors).collect(Collectors.joining("\n"));
+    return servers.stream().map(ServerProcess::log).collect(Collectors.joining("\n"));
   }
 
   long processorMillis() throws IOException {

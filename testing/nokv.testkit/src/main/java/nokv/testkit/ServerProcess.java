@@ -236,6 +236,13 @@ public final class ServerProcess implements AutoCloseable {
     return process.isAlive();
   }
 
+  /** Returns the log since the "ready" line or the last awaited one, followed by the {@link #errors}. */
+  public String log() {
+    synchronized (lines) {
+      return String.join("\n", lines) + "\n" + errors();
+    }
+  }
+
   /** Returns all that the process has written to standard error. */
   public String errors() {
     try {
