@@ -236,7 +236,7 @@ public final class ServerProcess implements AutoCloseable {
     return process.isAlive();
   }
 
-  /** Returns the log since the "ready" line or the last awaited one, followed by the {@link #errors}. */
+  /** Returns the log since the "ready" line or the last awaited one, followed by the {@link #errors}. Preview. */
   public String log() {
     synchronized (lines) {
       return String.join("\n", lines) + "\n" + errors();
