@@ -198,6 +198,24 @@ class ApiMistakesTest {
   }
 
   @Test
+  void aServiceDoesNotHideTheUnusedOptionsOfAnotherInItsBlock() {
+    var warnings = new ArrayList<String>();
+    Logger log = Logger.getLogger("nokv.events");
+    log.setFilter(line -> !warnings.add(line.getMessage()));
+    try {
+      var options = NoKV.options().vfs("mem").set("metrics.listen_addr", "127.0.0.1:0")
+          .set("metrics.log_interval", "1h");
+      options.services("metrics", "admin").open().close();
+      options.services("metrics").open().close();
+      options.services("admin").open().close();
+      assertEquals(List.of("metrics.listen_addr [metrics, admin]", "metrics.log_interval [admin, metrics]"),
+          warnings.stream().map(line -> line.replaceFirst("options: (\\S+) .* plugins.services =", "$1")).toList());
+    } finally {
+      log.setFilter(null);
+    }
+  }
+
+  @Test
   void optionsOfAServiceThatIsNotNamedCauseOneWarning() {
     var warnings = new ArrayList<String>();
     Logger log = Logger.getLogger("nokv.events");

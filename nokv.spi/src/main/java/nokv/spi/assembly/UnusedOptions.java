@@ -169,6 +169,8 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
           case "engine.sync_interval" -> String.valueOf(options(block).get("sync")).equalsIgnoreCase("interval")
               ? null
               : "engine.sync is not interval";
+          case "metrics.listen_addr", "metrics.password" -> unlessRuns("admin");
+          case "metrics.csv_dir", "metrics.jmx", "metrics.log_interval", "metrics.reporters" -> unlessRuns("metrics");
           case "metrics.csv_interval" -> unlessSet(block, "csv_dir");
           case "metrics.report_interval" -> unlessSet(block, "reporters");
           case "standby.password" -> unlessSet(block, "source");
@@ -177,6 +179,12 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
         if (reason != null && isSet(block, name)) found.add(new UnusedOptions(List.of(key), reason, false));
       }
       return found;
+    }
+
+    private @Nullable String unlessRuns(String service) {
+      return among("plugins.services", services, service) instanceof String setting
+          ? notRunning(service, setting)
+          : null;
     }
 
     private @Nullable String unlessSet(String block, String name) {
