@@ -9,6 +9,8 @@ import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.function.BiFunction;
 import nokv.api.ConfigException;
+import nokv.service.ServiceProvider;
+import nokv.service.host.ServiceHost;
 import nokv.spi.Environment;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -36,6 +38,20 @@ final class NullPluginTest {
         Node node = Node.assemble(config, threads.environment(), PluginRegistry.installed().with(kind, stub(kind)))) {
       String frontend = name.apply(ProtocolFrontendProvider.class, "resp");
       String message = assertThrows(ConfigException.class, () -> node.frontend(frontend)).getMessage();
+      assertTrue(message.startsWith("plugin stub: ") && message.contains("open returned null"), message);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {ServiceProvider.class, ProtocolFrontendProvider.class})
+  <P extends Provider> void aServerNamesAProviderThatOpensNothing(Class<P> kind) {
+    var config = NodeConfig.embedded("db")
+        .withPlugins(new NodeConfig.Plugins("mem", "vlog", "lsm", "local", "local", List.of()));
+    var plugins = PluginRegistry.installed().with(kind, stub(kind));
+    try (var threads = Environment.system(2, 64 << 20, new MetricRegistry());
+        var host = new ServiceHost(Node.assemble(config, threads.environment(), plugins),
+            kind == ServiceProvider.class ? List.of("stub") : List.of())) {
+      String message = assertThrows(ConfigException.class, () -> host.openNode(List.of("stub"), _ -> {})).getMessage();
       assertTrue(message.startsWith("plugin stub: ") && message.contains("open returned null"), message);
     }
   }

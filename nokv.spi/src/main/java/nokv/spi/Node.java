@@ -15,6 +15,7 @@ import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.spi.assembly.OpenedPlugin;
 import nokv.spi.assembly.PluginGuard;
 import nokv.spi.assembly.UnusedOptions;
 import nokv.spi.history.UnfinishedImports;
@@ -80,7 +81,7 @@ public final class Node implements AutoCloseable {
   public synchronized Vfs vfs() {
     if (vfs == null) {
       var provider = plugins.get(VfsProvider.class, config.plugins().vfs());
-      Vfs files = requireOpened(provider, provider.openForNode(environment, config, plugins));
+      Vfs files = OpenedPlugin.require(provider, provider.openForNode(environment, config, plugins));
       vfs = closeWithNode(new SlowDisk(files, environment));
       for (var each : plugins.all(StorageEngineProvider.class)) each.upgradeDirectory(vfs, config.directory());
     }
@@ -426,14 +427,8 @@ public final class Node implements AutoCloseable {
     return stats;
   }
 
-  private static <T> T requireOpened(Provider provider, @Nullable T plugin) {
-    if (plugin != null) return plugin;
-    throw new ConfigException("plugin " + provider.name() + ": " + provider.getClass().getName()
-        + ".open returned null; it must return the plugin or throw");
-  }
-
   private <T extends AutoCloseable> T closeWithNode(Provider provider, T plugin) {
-    return closeWithNode(requireOpened(provider, plugin));
+    return closeWithNode(OpenedPlugin.require(provider, plugin));
   }
 
   private <T extends AutoCloseable> T closeWithNode(T part) {

@@ -37,6 +37,7 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Role;
+import nokv.spi.assembly.OpenedPlugin;
 import nokv.spi.assembly.ServiceStarter;
 import nokv.spi.assembly.UnusedOptions;
 import nokv.spi.standby.StandbyStore;
@@ -216,8 +217,8 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
       var context = new HostedContext(this, provider, store);
       Service service = provider.exclusive() && isCluster()
           ? new ExclusiveService(provider.name(), node.register("service " + provider.name()), node.environment(),
-              () -> provider.open(context))
-          : provider.open(context);
+              () -> OpenedPlugin.require(provider, provider.open(context)))
+          : OpenedPlugin.require(provider, provider.open(context));
       add(service);
       services = with(services, provider.name(), service);
       if (store != null && !provider.exclusive()) store = service.wrap(store());
@@ -229,7 +230,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
     var provider = node.plugins().get(ProtocolFrontendProvider.class, name);
     ProtocolFrontend frontend = provider.open(node.environment(), node.config().options(provider), node.config(),
         store(), this::nodeStats, node::vfs);
-    add(frontend);
+    add(OpenedPlugin.require(provider, frontend));
     frontends = with(frontends, name, frontend);
   }
 
