@@ -94,10 +94,11 @@ public final class MultiState {
   }
 
   /**
-   * The access that EXEC needs: a write batch if nothing is read, otherwise a serializable transaction. Watched keys
-   * are reads.
+   * The access that EXEC needs: a snapshot if nothing is written or watched, a write batch if nothing is read,
+   * otherwise a serializable transaction.
    */
   public Access access() {
+    if (!isWatching() && has(Flag.READONLY) && requests.stream().allMatch(Request::onlyReads)) return Access.READ;
     Access most = isWatching() ? Access.SCRIPT : Access.BLIND;
     for (Request request : requests) {
       Access each = request.access();

@@ -38,10 +38,11 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
 
   /**
    * Returns true if the request is short as long as it reads few elements, see {@link Flag#SHORT}. This depends on the
-   * queued commands for EXEC, and on earlier runs for a script.
+   * queued commands for EXEC, and on earlier runs for a script that may write.
    */
   public boolean isShort() {
     return command != null && command.has(Flag.SHORT) && access != Access.SCRIPT
+        && !(access == Access.READ && command.has(Flag.SCRIPTING))
         && (transaction == null || transaction.isPrompt());
   }
 
@@ -77,6 +78,16 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     return !command.has(Flag.SCRIPTING) && (command.mayStepAside() || access == Access.READ);
   }
 
+  /** Returns true if the request has no effect besides its reply. */
+  boolean onlyReads() {
+    return command == null || access == Access.READ && command.has(Flag.READONLY) && !command.has(Flag.MAY_REPLICATE);
+  }
+
+  /** Returns true for a script or an EXEC that only reads. */
+  public boolean combinesReads() {
+    return access == Access.READ && command != null && (command.has(Flag.EXECUTES_QUEUE) || runsScript());
+  }
+
   /** Returns true for a read that declares no keys and may take long, such as KEYS. */
   public boolean readsAnyKeys() {
     return access == Access.READ && command != null && !command.mayStepAside();
@@ -100,6 +111,11 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
 
   public Request asMuted() {
     return new Request(command, args, access, db, resp3, prepared, transaction, isTracked, true);
+  }
+
+  /** Returns a copy that runs in a batch of writes. */
+  public Request asWrite() {
+    return new Request(command, args, Access.UPDATE, db, resp3, prepared, transaction, isTracked, isMuted);
   }
 
   /** Returns a copy with other arguments. */

@@ -7,7 +7,6 @@ import java.util.List;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
-import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.rdb.RdbReader;
 import nokv.protocol.resp.commands.rdb.RdbWriter;
@@ -22,7 +21,8 @@ record FunctionCommands(ScriptExecutor scripts) {
   private static final int LIBRARY = 245;
 
   void bind(CommandTableBuilder commands) {
-    commands.add("fcall fcall_ro", this::fcall, this::access);
+    commands.add("fcall", this::fcall, this::access);
+    commands.add("fcall_ro", this::fcall, args -> Access.READ);
     commands.add("function|delete", this::delete);
     commands.add("function|dump", this::dump);
     commands.add("function|flush", this::flush);
@@ -38,22 +38,20 @@ record FunctionCommands(ScriptExecutor scripts) {
   }
 
   void fcall(Call call) {
-    synchronized (scripts) {
-      var libraries = scripts.libraries(call);
-      var function = libraries.function(call.text(1));
+    scripts.runLocked(call, () -> {
+      var function = scripts.libraries(call).function(call.text(1));
       if (function == null) throw new RedisError("ERR Function not found");
       int firstArgument = ScriptCommands.firstArgument(call, new RedisError("ERR Bad number of keys provided"));
-      scripts.run(call, function, libraries.sandbox(), firstArgument, call.command().has(Flag.READONLY));
-    }
+      scripts.run(call, function, firstArgument);
+    });
   }
 
   void load(Call call) {
-    boolean replace = false;
     for (int i = 2; i < call.count() - 1; i++) {
       if (!call.is(i, "REPLACE")) throw new RedisError("ERR Unknown option given: " + call.text(i));
-      replace = true;
     }
-    synchronized (scripts) {
+    boolean replace = call.count() > 3;
+    scripts.runLocked(call, () -> {
       var libraries = scripts.libraries(call);
       byte[] code = call.arg(call.count() - 1);
       String name = Shebang.parseLibrary(code).name();
@@ -72,7 +70,7 @@ record FunctionCommands(ScriptExecutor scripts) {
         throw e;
       }
       call.reply().bulk(name);
-    }
+    });
   }
 
   /** Cluster clients send a library to every node, but all gateways have the same libraries. */
@@ -81,12 +79,12 @@ record FunctionCommands(ScriptExecutor scripts) {
   }
 
   void delete(Call call) {
-    synchronized (scripts) {
+    scripts.runLocked(call, () -> {
       var libraries = scripts.libraries(call);
       var library = libraries.library(call.text(2));
       if (library != null) libraries.remove(call, library);
       else if (!call.context.settings().isClusterNode()) throw new RedisError("ERR Library not found");
-    }
+    });
     call.reply().ok();
   }
 
@@ -95,9 +93,7 @@ record FunctionCommands(ScriptExecutor scripts) {
     if (call.count() == 3 && !call.is(2, "SYNC") && !call.is(2, "ASYNC")) {
       throw new RedisError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     }
-    synchronized (scripts) {
-      scripts.cachedLibraries().removeAll(call);
-    }
+    scripts.runLocked(call, () -> scripts.cachedLibraries().removeAll(call));
     call.reply().ok();
   }
 
@@ -115,7 +111,12 @@ record FunctionCommands(ScriptExecutor scripts) {
         throw new RedisError("ERR Unknown argument " + call.text(i));
       }
     }
-    synchronized (scripts) {
+    list(call, pattern, code);
+  }
+
+  /** @param pattern null = all libraries */
+  private void list(Call call, @Nullable Glob pattern, boolean code) {
+    scripts.runLocked(call, () -> {
       var shown = new ArrayList<FunctionLibraries.Library>();
       for (var library : scripts.libraries(call).all()) {
         if (pattern == null || pattern.matches(library.name().toLowerCase(java.util.Locale.ROOT)
@@ -125,7 +126,7 @@ record FunctionCommands(ScriptExecutor scripts) {
       }
       call.reply().array(shown.size());
       for (var library : shown) show(call.reply(), library, code);
-    }
+    });
   }
 
   private static void show(ReplyWriter reply, FunctionLibraries.Library library, boolean code) {
@@ -147,12 +148,12 @@ record FunctionCommands(ScriptExecutor scripts) {
 
   void dump(Call call) {
     var out = new RdbWriter();
-    synchronized (scripts) {
+    scripts.runLocked(call, () -> {
       for (var library : scripts.libraries(call).all()) {
         out.writeType(LIBRARY);
         out.writeString(library.code());
       }
-    }
+    });
     call.reply().bulk(out.finish(RdbWriter.VERSION));
   }
 
@@ -164,7 +165,7 @@ record FunctionCommands(ScriptExecutor scripts) {
       throw new RedisError("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
     }
     var in = RdbReader.of(call.arg(2));
-    synchronized (scripts) {
+    scripts.runLocked(call, () -> {
       var libraries = scripts.libraries(call);
       var restored = new ArrayList<FunctionLibraries.Library>();
       try {
@@ -190,7 +191,7 @@ record FunctionCommands(ScriptExecutor scripts) {
         restored.forEach(libraries::release);
         throw e;
       }
-    }
+    });
     call.reply().ok();
   }
 

@@ -51,7 +51,7 @@ final class FunctionLibraries {
   /** Memory of a library or a function, besides its texts. */
   private static final long ENTRY_BYTES = 300;
 
-  private final ScriptExecutor scripts;
+  private final ScriptRunner runner;
   private final LuaSandbox sandbox;
   private final Map<String, Library> libraries = new TreeMap<>();
   private final Map<String, LibraryFunction> functions = new ConcurrentHashMap<>();
@@ -61,9 +61,9 @@ final class FunctionLibraries {
   private volatile int functionCount;
   private volatile long codeBytes;
 
-  FunctionLibraries(ScriptExecutor scripts, LuaSandbox machine) {
-    this.scripts = scripts;
-    this.sandbox = machine;
+  FunctionLibraries(ScriptRunner runner) {
+    this.runner = runner;
+    this.sandbox = runner.newSandbox();
   }
 
   int libraryCount() {
@@ -137,7 +137,7 @@ final class FunctionLibraries {
   Library compile(Call call, byte[] code) {
     call.keys.heap.count(code.length);
     Shebang.LibraryHeader header = Shebang.parseLibrary(code);
-    List<LuaSandbox.RegisteredFunction> registered = scripts.load(call, sandbox, code, header.codeStart());
+    List<LuaSandbox.RegisteredFunction> registered = runner.load(call, sandbox, code, header.codeStart());
     if (registered.isEmpty()) throw new RedisError("ERR No functions registered");
     var found = new LinkedHashMap<String, LibraryFunction>();
     for (LuaSandbox.RegisteredFunction each : registered) {

@@ -83,7 +83,7 @@ public final class LuaSandbox implements AutoCloseable {
    */
   public record RegisteredFunction(String name, @Nullable String description, List<String> flags, int callback) {}
 
-  private final ScriptExecutor scripts;
+  private final ScriptRunner scripts;
   /** Not an automatic one: its functions refer to this object, so that it would never be freed. */
   private final Arena arena = Arena.ofShared();
   private final Lua lua;
@@ -100,7 +100,7 @@ public final class LuaSandbox implements AutoCloseable {
   private volatile long usedBytes;
   private @Nullable RuntimeException failure;
 
-  public LuaSandbox(ScriptExecutor scripts, long seed) {
+  LuaSandbox(ScriptRunner scripts, long seed) {
     this.scripts = scripts;
     lua = LuaNativeLoader.createState();
     natives = lua.getLuaNatives();

@@ -2,9 +2,9 @@ package nokv.protocol.resp.commands.script;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
+import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
-import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.SharedCache;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
@@ -24,13 +24,15 @@ public final class ScriptCommands {
   /** Adds the commands on scripts and functions. */
   public void bind(CommandTableBuilder commands) {
     new FunctionCommands(scripts).bind(commands);
-    commands.add("eval eval_ro", this::eval, args -> scripts.access(scripts.digest(args[1])));
-    commands.add("evalsha evalsha_ro", this::evalsha, args -> scripts.access(digest(args)));
+    commands.add("eval", this::eval, args -> scripts.access(scripts.digest(args[1])));
+    commands.add("evalsha", this::evalsha, args -> scripts.access(digest(args)));
+    commands.add("eval_ro", this::eval, args -> Access.READ);
+    commands.add("evalsha_ro", this::evalsha, args -> Access.READ);
     commands.add("script|debug", this::debug);
     commands.add("script|exists", this::exists);
     commands.add("script|flush", this::flush);
     commands.add("script|kill", this::kill);
-    commands.add("script|load", call -> call.reply().bulk(shared.load(call, call.arg(2), true)));
+    commands.add("script|load", this::load);
   }
 
   /** Returns the index of the first argument after the keys. */
@@ -47,17 +49,20 @@ public final class ScriptCommands {
 
   void eval(Call call) {
     int firstArgument = firstArgument(call, RedisError.NOT_INTEGER);
-    synchronized (scripts) { // no flush may come between the two
-      String sha = shared.load(call, call.arg(1), false);
-      scripts.run(call, sha, firstArgument, call.command().has(Flag.READONLY));
-    }
+    scripts.runLocked(call, () -> scripts.run(call, shared.load(call, call.arg(1), false), firstArgument));
   }
 
   void evalsha(Call call) {
     int firstArgument = firstArgument(call, RedisError.NOT_INTEGER);
     String sha = digest(call.args());
-    shared.compile(sha);
-    scripts.run(call, sha, firstArgument, call.command().has(Flag.READONLY));
+    scripts.runLocked(call, () -> {
+      shared.compile(sha);
+      scripts.run(call, sha, firstArgument);
+    });
+  }
+
+  void load(Call call) {
+    scripts.runLocked(call, () -> call.reply().bulk(shared.load(call, call.arg(2), true)));
   }
 
   void exists(Call call) {
@@ -71,7 +76,7 @@ public final class ScriptCommands {
     if (call.count() > 3 || call.count() == 3 && !call.is(2, "SYNC") && !call.is(2, "ASYNC")) {
       throw new RedisError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    shared.flush(call);
+    scripts.runLocked(call, () -> shared.flush(call));
     call.reply().ok();
   }
 

@@ -6,7 +6,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the script caches of all gateways act as one. Gateways exchange the source code. The event loop that receives
- * it cannot wait for a running script, so the next command that needs the Lua state compiles or flushes. Thread-safe.
+ * it cannot wait for a running script, so the next command that needs the Lua state compiles or flushes. All
+ * methods but {@link #exists} need {@link ScriptExecutor#runLocked}.
  */
 final class SharedScripts {
   private final ScriptExecutor compiled;
@@ -54,10 +55,8 @@ final class SharedScripts {
 
   private void flushIfStale() {
     if (sources == null || !isStale()) return;
-    synchronized (compiled) {
-      long current = sources.generation();
-      if (current != generation) compiled.flush();
-      generation = current;
-    }
+    long current = sources.generation();
+    compiled.flush();
+    generation = current;
   }
 }

@@ -96,6 +96,12 @@ public final class Pipeline {
     waitsOnCluster |= request.isTracked() || prompt && request.isShort() && request.runsScript();
   }
 
+  /** Makes the next request a write, because it has to block or to store a result. The rest runs with it. */
+  public void continueAsWrite() {
+    requests.set(next, requests.get(next).asWrite());
+    access = Access.UPDATE;
+  }
+
   // Messages that the commands cause
 
   public void beginCommand(Request request) {

@@ -29,6 +29,14 @@ public record ClientSubscriptions(PubSub pubSub, TrackingTable tracking, Monitor
     }
   }
 
+  /** Remembers the keys of a script, or of all commands of an EXEC. */
+  public void rememberAllKeys(Call call) {
+    Request whole = call.request();
+    rememberKeys(call, whole);
+    for (Request each : whole.queued()) if (each.isTracked()) rememberKeys(call.begin(each, call.reply()), each);
+    call.begin(whole, call.reply());
+  }
+
   /** Remembers the keys that a tracking client is about to read. */
   public void rememberKeys(Call call, Request request) {
     RedisCommand command = request.command();

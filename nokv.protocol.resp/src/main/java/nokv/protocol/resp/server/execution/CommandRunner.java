@@ -28,6 +28,7 @@ import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.protocol.resp.wire.RequestParser;
 import nokv.spi.Clock;
+import nokv.spi.internal.fetch.FetchWaits;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import org.slf4j.Logger;
@@ -44,6 +45,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
 
   /** A script that has run for so long costs other clients less by waiting for a read than by running again. */
   private static final long MAX_REPEATED_NANOS = 100_000_000;
+  private static final int MAX_SCRIPT_MISSES = 64;
   private static final String NO_MEMORY = "OOM the reply exceeds the memory left for clients. Request less at a "
       + "time, or raise the heap (-Xmx)";
 
@@ -182,7 +184,8 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     if (context.sketch().isOpen()) noteAccesses(call, command);
     try {
       try {
-        if (mustWait(call, command, start)) runWaiting(call, command);
+        if (!call.changes.isOpen() && call.request().combinesReads()) runCombinedReads(call, command, start);
+        else if (mustWait(call, command, start)) runWaiting(call, command);
         else command.handler().run(call);
       } catch (RedisError e) {
         notifier.afterCommand(call, events); // the error does not undo what was written before it
@@ -201,6 +204,32 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
         record(call, command, context.clock().nanos() - start, call.reply().mark() - mark, failed);
       }
     }
+  }
+
+  /** Runs a script or an EXEC that only reads, outside a batch. */
+  private void runCombinedReads(Call call, RedisCommand command, long startNanos) {
+    Request request = call.request();
+    ReplyWriter reply = call.reply();
+    long mark = reply.mark();
+    // A write between the snapshot and the first read of a key must reach a tracking client.
+    if (request.isTracked()) subscriptions.rememberAllKeys(call);
+    Runnable reads = () -> call.keys.readAtomically(() -> command.handler().run(call));
+    // A script holds the Lua state, so it waits for its data outside, as long as running it again is cheap.
+    for (int misses = 0; request.runsScript() && misses < MAX_SCRIPT_MISSES
+        && context.clock().nanos() - startNanos < MAX_REPEATED_NANOS; misses++) {
+      try {
+        MemoryOnly.run(reads);
+        return;
+      } catch (RerunException e) {
+        if (!e.isMiss()) throw e;
+        reply.rewind(mark);
+        call.begin(request, reply);
+        long waitNanos = -context.clock().nanos();
+        FetchWaits.await(e.fetch().handle((data, failure) -> true));
+        startNanos += waitNanos + context.clock().nanos();
+      }
+    }
+    reads.run();
   }
 
   /** Returns true if the command waits for its reads even in a shared batch, because it should not run twice. */

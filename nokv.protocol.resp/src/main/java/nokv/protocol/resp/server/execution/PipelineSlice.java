@@ -69,7 +69,7 @@ final class PipelineSlice {
       if (request.access().compareTo(Access.READ) < 0) continue;
       int before = encoded.size();
       request.forEachKey((key, database) -> encoded.add(RedisKey.metadata(key, database)));
-      if (request.transaction() != null || encoded.size() != before + 1
+      if (request.transaction() != null || request.runsScript() || encoded.size() != before + 1
           || !Arrays.equals(encoded.getFirst(), encoded.getLast()))
         return false;
     }

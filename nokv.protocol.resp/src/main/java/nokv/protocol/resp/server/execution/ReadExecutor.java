@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server.execution;
 
 import nokv.api.NoKVException;
+import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.limit.TimeSlice;
@@ -15,8 +16,8 @@ import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes pipelines that write nothing, up to the point where the client has to read its replies first, and hands them
- * back to their connection. Thread-safe; a {@link Call} belongs to one thread.
+ * Executes pipelines that write nothing, and hands them back to their connection. It stops where the client has to read
+ * its replies first, or where a request turns out to need a batch of writes. Thread-safe; a {@link Call} belongs to one thread.
  */
 public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
   /**
@@ -62,7 +63,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     RerunException obstacle = null;
     int together = first;
     TimeSlice slice = Thread.currentThread().isVirtual() ? new TimeSlice() : null;
-    while (obstacle == null && !pipeline.isStopped()) {
+    while (obstacle == null && !pipeline.isStopped() && pipeline.access().compareTo(Access.READ) <= 0) {
       if (slice != null) slice.check();
       if (prefetches && pipeline.next >= together) {
         together = Math.min(pipeline.next + pipeline.prefetchCount, pipeline.requests.size());
@@ -122,7 +123,8 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
       runner.replyFailure(pipeline.reply, runner.toFailure(e));
     }
     values.endRequest();
-    if (pipeline.missingReplyBytes == 0) pipeline.next++;
+    if (call.takeWait() != null) pipeline.continueAsWrite();
+    else if (pipeline.missingReplyBytes == 0) pipeline.next++;
     return null;
   }
 }

@@ -242,6 +242,28 @@ public final class Keyspace {
     changes.begin();
   }
 
+  /**
+   * Runs commands that only read as one, without a transaction. What they would do after a commit follows them, unless
+   * they throw. The snapshot stays until {@link StoreView#unpinSnapshot}, so that a repetition finds what was fetched.
+   */
+  public void readAtomically(Runnable commands) {
+    begin();
+    try {
+      view.readAtomically(commands);
+    } catch (RedisError e) {
+      endReads();
+      throw e;
+    } finally {
+      changes.end();
+    }
+    endReads();
+  }
+
+  private void endReads() {
+    changes.end();
+    changes.committed();
+  }
+
   /** Makes all reads see the state at a version of the store, until the returned transaction is closed. */
   public Transaction holdState(long version) {
     Transaction state = view.store.begin(TransactionOptions.managed(version));
@@ -383,7 +405,7 @@ public final class Keyspace {
   public long beginHistory() {
     if (view.store.unwrap(KeyHistory.class).isEmpty()) return 0;
     view.pinSnapshot();
-    return view.readVersion();
+    return view.startVersion();
   }
 
   /** Returns true if an encoded key may have changed between {@link #beginHistory} and this transaction. Blocks. */

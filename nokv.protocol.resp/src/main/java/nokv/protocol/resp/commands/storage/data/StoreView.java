@@ -37,7 +37,7 @@ public final class StoreView {
   long writeCount;
   private @Nullable Snapshot snapshot;
   private boolean snapshotHeld;
-  /** Current time in the transaction, in milliseconds; 0 = not read yet. */
+  /** The time of the transaction or of {@link #readAtomically}, in milliseconds; 0 = none is fixed. */
   private long currentMillis;
 
   StoreView(KvStore store, Clock clock) {
@@ -146,13 +146,26 @@ public final class StoreView {
     unpinSnapshot();
   }
 
+  /** Runs the reads of several commands with one snapshot and one time, as a transaction would. */
+  void readAtomically(Runnable commands) {
+    boolean wasHeld = snapshotHeld;
+    holdSnapshot();
+    try {
+      currentMillis = Math.max(readMillis(), store.now());
+      commands.run();
+    } finally {
+      currentMillis = 0;
+      snapshotHeld = wasHeld;
+    }
+  }
+
   /**
    * Returns the store's time in milliseconds, which decides about expiry. It is constant within a transaction, and at
    * least its start time, which can be ahead of the store's clock: a key that is given a time to live then keeps all of
    * it.
    */
   public long now() {
-    if (transaction == null) return store.now();
+    if (transaction == null) return currentMillis == 0 ? store.now() : currentMillis;
     if (currentMillis == 0) currentMillis = Math.max(readMillis(), store.now());
     return currentMillis;
   }
@@ -177,14 +190,9 @@ public final class StoreView {
     return millis == 0 ? 0 : Math.max(1, millis + clockOffsetMillis());
   }
 
-  /** Returns the timestamp of the transaction or snapshot that all reads use. */
-  long readVersion() {
-    return transaction != null ? transaction.startTimestamp() : Objects.requireNonNull(snapshot).timestamp();
-  }
-
-  /** Returns the version up to which the transaction sees all commits. */
+  /** Returns the version up to which the transaction or snapshot sees all commits. */
   public long startVersion() {
-    return Objects.requireNonNull(transaction).startTimestamp();
+    return transaction != null ? transaction.startTimestamp() : Objects.requireNonNull(snapshot).timestamp();
   }
 
   /**

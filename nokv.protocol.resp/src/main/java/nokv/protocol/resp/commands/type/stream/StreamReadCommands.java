@@ -282,9 +282,7 @@ final class StreamReadCommands {
   private static Access access(byte[][] args, Access least) {
     Access access = least;
     int i = 1;
-    for (; i < args.length && !ByteString.isWord(args[i], "STREAMS"); i++) {
-      if (ByteString.isWord(args[i], "BLOCK")) access = Access.UPDATE;
-    }
+    while (i < args.length && !ByteString.isWord(args[i], "STREAMS")) i++;
     // In a transaction of its own, it sees the changes by the client's commands before it
     for (i++; i < args.length; i++) if (ChangesName.isOne(args[i])) access = Access.ALONE;
     return access;
