@@ -30,7 +30,6 @@ import nokv.protocol.resp.commands.call.ScanCursors;
 import nokv.protocol.resp.commands.changes.KeyChanges;
 import nokv.protocol.resp.commands.script.ScriptExecutor;
 import nokv.protocol.resp.commands.script.ScriptWatchdog;
-import nokv.protocol.resp.commands.storage.cache.ElementCache;
 import nokv.protocol.resp.commands.storage.cache.RankIndexCache;
 import nokv.protocol.resp.commands.storage.data.ChangeSet;
 import nokv.protocol.resp.commands.storage.data.CommitListener;
@@ -248,8 +247,7 @@ public final class RespFrontend implements ProtocolFrontend {
         environment);
     final GarbageCollector collector = new GarbageCollector(store, environment, this::newWritingKeyspace,
         betweenCommands, metrics.collectionsReclaimed, metrics.collectionsLazilyFreed);
-    final @Nullable ElementCache elements = sharedStore ? new ElementCache() : null;
-    final StoreLocation location = new StoreLocation(store, unguarded(), sharedStore);
+    final StoreLocation location = StoreLocation.of(store, unguarded(), sharedStore);
     final WriteExecutor writes = new WriteExecutor(location, runner, blocked, links.turns(), this::newBatch,
         evictor::lags);
     final ClientPause pause = new ClientPause(scripts, writes, sharedStore ? links.pause() : null, environment,
@@ -258,7 +256,7 @@ public final class RespFrontend implements ProtocolFrontend {
         pause, new ReadExecutor(runner, clients.memory), writes);
 
     private CommandBatch newBatch() {
-      return new CommandBatch(location, newWritingKeyspace(), elements, blocked, runner, clients.memory);
+      return new CommandBatch(location, newWritingKeyspace(), blocked, runner, clients.memory);
     }
 
     private Keyspace newWritingKeyspace() {
@@ -284,8 +282,10 @@ public final class RespFrontend implements ProtocolFrontend {
   }
 
   private Keyspace newKeyspace(CommitListener listener) {
-    return new Keyspace(store, environment.clock(), environment.random(), modules, rankIndexes, primaryExpiry,
-        new ChangeSet(dataSize, listener)).atLevel(formatLevel::get);
+    var keys = new Keyspace(store, environment.clock(), environment.random(), modules, rankIndexes, primaryExpiry,
+        new ChangeSet(dataSize, listener));
+    keys.view.sharedStore = sharedStore;
+    return keys.atLevel(formatLevel::get);
   }
 
   private CommandContext newContext(Supplier<Map<String, Object>> nodeStats) {

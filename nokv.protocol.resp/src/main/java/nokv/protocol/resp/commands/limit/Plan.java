@@ -1,15 +1,14 @@
 package nokv.protocol.resp.commands.limit;
 
+
 /** Where a request runs, and which other writers wait for it. The {@code Planner} chooses. */
 public enum Plan {
   /** In a shared batch on an event loop: it waits for nothing, and works on few elements. */
   LOOP,
   /** In a batch on a task: it does not wait for the disk of this process, and works on more elements. */
   BATCH,
-  /** On a task without limits. Only the writers of its keys wait, also at other gateways. */
+  /** On a task without limits. The writers of its keys wait, also at other gateways. */
   ALONE,
-  /** Without limits, as the writer of a node, because it may write keys that it does not declare. */
-  WRITER,
   /** Without limits, while no other writer of this process runs. */
   EXCLUSIVE;
 

@@ -220,7 +220,7 @@ final class ChangeApplier {
 
   private void write(Consumer<Keyspace> change) {
     var batch = new WriteBatch();
-    keys.useBatch(batch, context.sharedStore());
+    keys.useBatch(batch);
     try {
       change.accept(keys);
       keys.changes.complete(keys);

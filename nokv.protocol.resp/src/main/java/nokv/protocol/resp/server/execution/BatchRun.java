@@ -22,8 +22,8 @@ import nokv.protocol.resp.server.gateways.KeyTurns;
 import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.internal.fetch.FetchWaits;
-import nokv.spi.internal.fetch.RerunException.Reason;
 import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.fetch.RerunException.Reason;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -167,9 +167,8 @@ final class BatchRun {
     var _ = done.whenComplete((result, failure) -> loop.add(failure == null ? next : () -> recoverOnTask(failure)));
   }
 
-  /** Only the calls of a cluster have a time limit. */
   private <T> T inTime(Supplier<T> work) {
-    return location.isCluster ? deadline.call(work) : work.get();
+    return location.inTime(deadline, work);
   }
 
   private void recoverOnTask(Throwable failure) {
@@ -186,7 +185,7 @@ final class BatchRun {
   /** Runs the batch to its end, and returns the batches that start then. Blocks. */
   List<Batch> runOnTask() {
     return finish(inTime(() -> {
-      try (KeyTurns.Turn turn = executor.turns.begin(keys(), location.isCluster && batch.first().plan == Plan.ALONE)) {
+      try (KeyTurns.Turn turn = executor.turns.begin(keys(), batch.first().plan == Plan.ALONE)) {
         // The next wave must not wait for the claims of other gateways.
         if (!isQuiet(batch.first())) executor.queue.fill(batch, job -> false);
         turn.await();
@@ -202,7 +201,7 @@ final class BatchRun {
 
   /** Makes one attempt, and returns its failure after undoing it; null = it has succeeded. */
   private @Nullable Throwable attempt(List<PipelineSlice> part, int conflicts) {
-    boolean besideWriter = !location.isCluster && batch.first().plan == Plan.ALONE;
+    boolean besideWriter = location.hasWriter() && batch.keys != null;
     try {
       if (!besideWriter) {
         execute(part);
@@ -238,7 +237,7 @@ final class BatchRun {
 
   private void commit() {
     enter(Stage.COMMIT);
-    Stages.await(commands.commit(location.store::writeAsync));
+    Stages.await(commands.commit(location.store()::writeAsync));
     commands.settle();
     RequestDeadline.nextRequest();
   }
@@ -289,7 +288,8 @@ final class BatchRun {
   private void afterConflict(Throwable conflict, int conflicts, KeyTurns.Turn turn) {
     runner.metrics().conflicts.inc();
     if (conflict instanceof ConflictException) turn.onAttemptLost();
-    if (location.isCluster) turn.onConflict(commands.usedKeys());
+    // A long request that keeps losing against the writer takes its place, and needs no turn.
+    if (!location.hasWriter()) turn.onConflict(commands.usedKeys());
     else if (conflict instanceof ConflictException) return;
     long limit = Math.min(MIN_BACKOFF_MICROS << Math.min(conflicts, 10), MAX_BACKOFF_MICROS);
     Stages.await(runner.context().environment().timer()

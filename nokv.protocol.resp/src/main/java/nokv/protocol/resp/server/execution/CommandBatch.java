@@ -20,13 +20,11 @@ import nokv.protocol.resp.commands.call.Prefetch;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.commands.module.ServerCall;
-import nokv.protocol.resp.commands.storage.cache.ElementCache;
 import nokv.protocol.resp.commands.storage.cache.ElementReader;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.wire.ByteString;
-import nokv.spi.internal.commit.BatchWriter;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.spi.txn.BatchReader;
@@ -58,17 +56,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CommandBatch {
   private static final CompletionStage<Long> DONE = CompletableFuture.completedStage(0L);
-  /**
-   * A batch with scripts or transactions starts no further request after this time, so that the first replies are not
-   * delayed by all others.
-   */
-  private static final long MAX_NANOS = 10_000_000;
-  /** On a cluster, that time includes round trips for reads, and each further batch costs three more. */
-  private static final long MAX_CLUSTER_NANOS = 50_000_000;
   /** After so many new beginnings, the requests that were not tried yet wait for the next batch. */
   private static final int MAX_RESTARTS = 3;
-  /** Leaves room for the last request. A commit in two phases would write each record three times. */
-  private static final int MAX_CLUSTER_RECORDS = BatchWriter.ONE_PHASE_KEYS / 2;
 
   final BatchWaiters waiters;
   private final CommandContext context;
@@ -78,7 +67,6 @@ public final class CommandBatch {
   private final KvStore store;
   private final Keyspace keys;
   private final BlockedClients blocked;
-  private final @Nullable ElementCache elements;
   private final Call call;
 
   private List<PipelineSlice> slices = List.of();
@@ -96,7 +84,7 @@ public final class CommandBatch {
   private @Nullable WriteBatch blindWrites;
   /** Completes with the version of the last commit. */
   private CompletionStage<Long> committing = DONE;
-  /** Of the transaction, on a cluster. */
+  /** Of the transaction; null = it has none to show. */
   private @Nullable WriteSet written;
   /** The reader of the last transaction on a cluster. */
   private @Nullable ElementReader reader;
@@ -105,17 +93,15 @@ public final class CommandBatch {
   /** How long a script may wait for a read. Doubles when that has ended it, so that it succeeds on a slow cluster. */
   private long patienceMillis = 500;
 
-  /** @param elements for a store to which other gateways write too; null = it belongs to this frontend alone */
-  public CommandBatch(StoreLocation location, Keyspace keys, @Nullable ElementCache elements, BlockedClients blocked,
-      CommandRunner runner, ClientMemoryLimiter memory) {
+  public CommandBatch(StoreLocation location, Keyspace keys, BlockedClients blocked, CommandRunner runner,
+      ClientMemoryLimiter memory) {
     this.context = runner.context();
     this.runner = runner;
     this.memory = memory;
     this.location = location;
-    this.store = location.store;
+    this.store = location.store();
     this.keys = keys;
     this.blocked = blocked;
-    this.elements = elements;
     this.call = new ServerCall(context, keys);
     this.waiters = new BatchWaiters(blocked, runner, call);
   }
@@ -134,11 +120,11 @@ public final class CommandBatch {
     TransactionOptions options = transactionOptions();
     if (options == null) {
       blindWrites = new WriteBatch();
-      keys.useBatch(blindWrites, location.isCluster);
-    } else if (location.isCluster && plan == Plan.LOOP) {
-      return store.beginAsync(options).thenAccept(this::use);
+      keys.useBatch(blindWrites);
+    } else if (plan == Plan.LOOP) {
+      return location.begin(options).thenAccept(this::use);
     } else {
-      use(plan == Plan.LOOP ? store.begin(options) : keys.staging(store.begin(options)));
+      use(keys.staging(store.begin(options)));
     }
     return DONE;
   }
@@ -156,18 +142,17 @@ public final class CommandBatch {
     }
     sweeps = access == Access.SWEEP;
     limitsTime = access.compareTo(Access.SERIAL) >= 0;
-    serves = !blocked.isEmpty()
-        && (!location.isCluster || limitsTime || slices.stream().anyMatch(waiters::hasAwaitedKey));
+    serves = !blocked.isEmpty() && (limitsTime || slices.stream().anyMatch(waiters::hasAwaitedKey));
     if (access.compareTo(Access.BLIND) <= 0 && !reads && !serves || sweeps) return null;
     boolean serializable = access.compareTo(Access.SERIAL) >= 0
-        || location.isCluster && (serves || !slices.stream().allMatch(PipelineSlice::hasOneKey));
+        || !location.hasWriter() && (serves || !slices.stream().allMatch(PipelineSlice::hasOneKey));
     return serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE;
   }
 
   private void use(Transaction begun) {
     transaction = begun;
-    written = location.isCluster ? begun.unwrap(WriteSet.class).orElse(null) : null;
-    reader = keys.useTransaction(begun, elements);
+    written = begun.unwrap(WriteSet.class).orElse(null);
+    reader = keys.useTransaction(begun, location.elements());
     if (reader != null && readsHere) reader.keepNoElements();
   }
 
@@ -227,7 +212,7 @@ public final class CommandBatch {
    */
   boolean execute() {
     keys.changes.recordKeys(serves && transaction != null);
-    if (plan == Plan.ALONE && !location.isCluster) keys.changes.recordAllCommands();
+    if (plan == Plan.ALONE) keys.changes.recordAllCommands();
     keys.limit.begin(plan);
     keys.heap.begin(memory.headroomBytes());
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
@@ -265,8 +250,8 @@ public final class CommandBatch {
 
   /** Returns true if the batch has done so much that its first replies should not wait for further requests. */
   private boolean isFull() {
-    return keys.limit.isBatchFull() || written != null && written.size() > MAX_CLUSTER_RECORDS
-        || limitsTime && context.clock().nanos() - startNanos > (location.isCluster ? MAX_CLUSTER_NANOS : MAX_NANOS);
+    return keys.limit.isBatchFull() || written != null && written.size() > location.limits().records()
+        || limitsTime && context.clock().nanos() - startNanos > location.limits().nanos();
   }
 
   /** Returns false if the request has left the batch after a write. */
@@ -282,8 +267,7 @@ public final class CommandBatch {
       return true;
     } catch (RerunException e) {
       // A new transaction would miss again: in a region that another store leads, or on a key that others keep writing.
-      waitsForLeader |= location.isCluster && e.isMiss() && !e.fillsCache() && slice.deferral != null
-          && !slice.deferral.hasFailed();
+      waitsForLeader |= e.isMiss() && location.needsLeader(e) && slice.deferral != null && !slice.deferral.hasFailed();
       if (e.isMiss() && readsHere && !waitsForLeader) {
         long nanos = keys.limit.sharedNanos(context.clock().nanos());
         slice.defer(Deferral.afterMiss(slice.deferral, index, e.fetch(), nanos));

@@ -29,8 +29,7 @@ final class EventLoopReader {
   private final Supplier<Call> calls;
   private final Executor io;
   private final Call call;
-  /** False on a cluster, where a task that waits needs a time limit. */
-  private final boolean hasHelper;
+  private final StoreLocation location;
   private final BiConsumer<Pipeline, RerunException> elsewhere;
   private final Queue<Pipeline> waiting = new ConcurrentLinkedQueue<>();
   /** True if the loop will execute the waiting pipelines. */
@@ -41,13 +40,13 @@ final class EventLoopReader {
    * @param calls create calls that see the newest state
    * @param elsewhere executes the rest of a pipeline whose next request cannot run here, for the given reason
    */
-  EventLoopReader(ReadExecutor reads, Supplier<Call> calls, Executor io, boolean hasHelper,
+  EventLoopReader(ReadExecutor reads, Supplier<Call> calls, Executor io, StoreLocation location,
       BiConsumer<Pipeline, RerunException> elsewhere) {
     this.reads = reads;
     this.calls = calls;
     this.io = io;
     this.call = calls.get();
-    this.hasHelper = hasHelper;
+    this.location = location;
     this.elsewhere = elsewhere;
     call.keys.limit.begin(Plan.LOOP);
   }
@@ -64,10 +63,10 @@ final class EventLoopReader {
         scheduled = false;
         MemoryOnly.run(this::executeWaiting);
       });
-    } else if (hasHelper && helperRunning.compareAndSet(false, true)) {
+    } else if (helperRunning.compareAndSet(false, true)) {
       io.execute(() -> {
         Call own = calls.get();
-        for (Pipeline next; (next = waiting.poll()) != null;) reads.executeWaiting(next, own, true);
+        for (Pipeline next; (next = waiting.poll()) != null;) location.read(reads, next, own);
         helperRunning.set(false);
       });
     }

@@ -17,7 +17,6 @@ import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fetch.RerunException;
-import nokv.spi.txn.RequestDeadline;
 
 /**
  * Chooses the thread that executes a pipeline. Those without access to the store run on the calling thread, and so do
@@ -35,7 +34,7 @@ public final class PipelineExecutor {
   private final FastThreadLocal<EventLoopReader> eventLoopReaders = new FastThreadLocal<>() {
     @Override
     protected EventLoopReader initialValue() {
-      return new EventLoopReader(reads, calls, io, !location.isCluster, PipelineExecutor.this::continueAfter);
+      return new EventLoopReader(reads, calls, io, location, PipelineExecutor.this::continueAfter);
     }
   };
   private final FastThreadLocal<GetBatcher> getBatchers = new FastThreadLocal<>() {
@@ -62,7 +61,7 @@ public final class PipelineExecutor {
     this.reads = reads;
     this.writes = writes;
     this.io = context.environment().io();
-    this.newSnapshotBatcher = loop -> new SnapshotBatcher(reads, location.store, calls.get(), loop,
+    this.newSnapshotBatcher = loop -> new SnapshotBatcher(reads, location.store(), calls.get(), loop,
         this::readAlone);
   }
 
@@ -85,7 +84,7 @@ public final class PipelineExecutor {
   /** While the disk lags, a heavy writer waits here, where it holds neither a batch nor a key. */
   private void write(Pipeline pipeline) {
     boolean heavy = pipeline.next == 0 && pipeline.bytes() >= WriteThrottle.HEAVY_BYTES;
-    Duration delay = heavy ? location.throttle.reserve(pipeline.bytes()) : Duration.ZERO;
+    Duration delay = heavy ? location.throttle().reserve(pipeline.bytes()) : Duration.ZERO;
     if (delay.isZero()) writes.submit(pipeline);
     else context.environment().timer().schedule(delay, () -> writes.submit(pipeline));
   }
@@ -99,7 +98,7 @@ public final class PipelineExecutor {
     }
     reads.enter(pipeline, Stage.FETCH);
     if (location.isPrompt(pipeline) && location.isHere()) snapshotBatcher(pipeline).readHere(pipeline);
-    else if (!location.allowsLoops || !snapshotBatcher(pipeline).offer(pipeline)) readAlone(pipeline);
+    else if (!location.allowsLoops() || !snapshotBatcher(pipeline).offer(pipeline)) readAlone(pipeline);
     return true;
   }
 
@@ -120,7 +119,6 @@ public final class PipelineExecutor {
   }
 
   private void executeOnTask(Pipeline pipeline) {
-    if (!location.isCluster) io.execute(() -> reads.executeWaiting(pipeline, calls.get(), true));
-    else io.execute(() -> RequestDeadline.run(context.clock(), () -> reads.executeRemotely(pipeline, calls.get())));
+    io.execute(() -> location.read(reads, pipeline, calls.get()));
   }
 }

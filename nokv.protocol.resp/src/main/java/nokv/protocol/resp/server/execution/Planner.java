@@ -2,12 +2,10 @@ package nokv.protocol.resp.server.execution;
 
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.limit.Plan;
-import nokv.spi.internal.commit.BatchWriter;
 import org.jspecify.annotations.Nullable;
 
 /** Chooses the {@link Plan} of a request in a pipeline that writes. Its functions are pure. */
 final class Planner {
-  static final long NODE_BATCH_BYTES = 4 << 20;
   /** A request with more arguments takes milliseconds. */
   private static final int MAX_SHARED_ARGUMENTS = 8192;
   /** Enough for index, block and value of both a key and one of its elements. */
@@ -22,18 +20,16 @@ final class Planner {
    *
    * @param deferral why its last attempt has ended; null = this is the first
    * @param isPrompt true if its whole pipeline is short enough for an event loop
+   * @param batchBytes the size of a batch
    */
-  static Plan plan(Request request, @Nullable Deferral deferral, boolean isPrompt, boolean isCluster) {
+  static Plan plan(Request request, @Nullable Deferral deferral, boolean isPrompt, long batchBytes) {
     if (!request.sharesCommit() && request.sweeps()) return Plan.EXCLUSIVE;
-    if (looksLong(request, isCluster) || deferral != null && provedLong(request, deferral)) {
-      return isCluster || request.isConfined() ? Plan.ALONE : Plan.WRITER;
-    }
+    if (looksLong(request, batchBytes) || deferral != null && provedLong(request, deferral)) return Plan.ALONE;
     return isPrompt && request.sharesCommit() ? Plan.LOOP : Plan.BATCH;
   }
 
-  private static boolean looksLong(Request request, boolean isCluster) {
-    return request.args().length > MAX_SHARED_ARGUMENTS || request.bytes() > batchBytes(isCluster)
-        || request.readsAnyKeys();
+  private static boolean looksLong(Request request, long batchBytes) {
+    return request.args().length > MAX_SHARED_ARGUMENTS || request.bytes() > batchBytes || request.readsAnyKeys();
   }
 
   /** A request that keeps missing must wait for its reads, so that it ends with a cache of any size. */
@@ -46,10 +42,5 @@ final class Planner {
   static boolean needsSlot(Request request, @Nullable Deferral deferral) {
     return (request.args().length > MAX_SHARED_ARGUMENTS
         || deferral != null && deferral.cause() == Deferral.Cause.MANY_ELEMENTS) && request.isConfined();
-  }
-
-  /** Returns the size beyond which a batch takes no further jobs. */
-  static long batchBytes(boolean isCluster) {
-    return isCluster ? BatchWriter.SMALL_COMMIT_BYTES : NODE_BATCH_BYTES;
   }
 }

@@ -16,8 +16,8 @@ import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.server.execution.WriteQueue.Batch;
 import nokv.protocol.resp.server.gateways.KeyTurns;
-import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.server.statistics.RequestTimes;
+import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
@@ -38,12 +38,9 @@ import org.slf4j.LoggerFactory;
  * A request that misses the memory leaves its batch, and joins the queue again when its data have come. A request that
  * takes long runs alone, and owns only the keys that it declares (`Planner`, docs/internals/pipeline.md).
  *
- * On a cluster, batches on different keys run at the same time, each for its own regions, so that a region without a
- * leader stalls no other. The store's transactions make them atomic. Owning the declared keys only avoids conflicts
- * within this gateway, and `KeyTurns` those with others: a command that uses further keys may be repeated.
- *
- * A node has one batch at a time, the writer, so that replicas and subscribers get all changes in one order, as from
- * Redis. A long request executes beside the writer, and takes its place only to commit.
+ * Where batches run at the same time (`StoreLocation`), the store's transactions make them atomic. Owning the declared
+ * keys only avoids conflicts within this gateway, and `KeyTurns` those with others: a command that uses further keys
+ * may be repeated. On a node, a long request executes beside the writer, and takes its place only to commit.
  *
  * Scripts and EXEC may take long, so they are batched only with each other or with commands on their keys, unless a
  * script was short so far or a transaction has few commands. FLUSHALL runs alone. Pipelines that only read
@@ -86,9 +83,8 @@ public final class WriteExecutor {
     this.clock = environment.clock();
     this.batches = batches;
     this.writer = batches.get();
-    this.newLoop = loop -> new LoopSteps(loop, location.store);
-    this.queue = new WriteQueue(environment, mustWait, Planner.batchBytes(location.isCluster),
-        started -> start(started, null));
+    this.newLoop = loop -> new LoopSteps(loop, location.store());
+    this.queue = new WriteQueue(environment, mustWait, location.limits().bytes(), started -> start(started, null));
   }
 
   /**
@@ -111,7 +107,7 @@ public final class WriteExecutor {
     List<ByteString> keys = key.bytes().length == 0
         ? List.of()
         : List.of(new ByteString(RedisKey.userKey(key.bytes())));
-    var job = new WriteJob(null, Plan.BATCH, keys, location.isCluster);
+    var job = new WriteJob(null, Plan.BATCH, keys, location);
     job.awaitedKey = key;
     job.sinceNanos = clock.nanos();
     add(job);
@@ -124,12 +120,12 @@ public final class WriteExecutor {
    * @param keys as clients name them
    */
   public void runBetweenCommands(List<ByteString> keys, Runnable task) {
-    add(new WriteJob(task, Plan.BATCH, keys, location.isCluster));
+    add(new WriteJob(task, Plan.BATCH, keys, location));
   }
 
   /** Runs a short task while no command at all is being executed or waits for its commit. */
   public void runAlone(Runnable task) {
-    add(new WriteJob(task, Plan.EXCLUSIVE, List.of(), location.isCluster));
+    add(new WriteJob(task, Plan.EXCLUSIVE, List.of(), location));
   }
 
   /** Waits until the commands that are being executed now have been committed. Not for threads that execute some. */

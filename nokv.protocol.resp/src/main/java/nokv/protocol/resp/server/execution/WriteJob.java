@@ -12,17 +12,16 @@ import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.protocol.resp.wire.ByteString;
-import nokv.spi.txn.RegionLookup;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
 
 /** What waits in a {@link WriteQueue}: a task, or the next requests of a pipeline that may share a commit. */
 final class WriteJob {
-  /** On a cluster, larger parts of a pipeline cost more in conflicts than they save in commits. */
-  private static final int MAX_CLUSTER_REQUESTS = 256;
+  /** A job takes no further requests of its pipeline beyond this size. */
+  static final long MAX_BYTES = 4 << 20;
 
   /**
-   * Jobs of a cluster that may share a batch.
+   * Jobs with keys of their own that may share a batch.
    *
    * @param kind {@link Access#BLIND}, which has no conflicts as long as it is not mixed with reads,
    *     {@link Access#SERIAL} or {@link Access#SCRIPT}
@@ -62,12 +61,12 @@ final class WriteJob {
   RequestDeadline shortenedDeadline;
 
   /** Creates a job without requests that runs between the commands on some keys. */
-  WriteJob(@Nullable Runnable task, Plan plan, Collection<ByteString> keys, boolean isCluster) {
+  WriteJob(@Nullable Runnable task, Plan plan, Collection<ByteString> keys, StoreLocation location) {
     this.pipeline = null;
     this.task = task;
     this.plan = plan;
     this.declared = new HashSet<>(keys);
-    if (ownsKeys(isCluster)) this.keys = declared;
+    if (location.ownsKeys(plan, true)) this.keys = declared;
   }
 
   /** @param deferral the last one of the pipeline; null = it has had none */
@@ -78,22 +77,18 @@ final class WriteJob {
     this.sinceNanos = sinceNanos;
     Request first = pipeline.requests.get(pipeline.next);
     Deferral own = deferralOf(pipeline.next);
-    plan = Planner.plan(first, own, location.isPrompt(pipeline), location.isCluster);
+    plan = Planner.plan(first, own, location.isPrompt(pipeline), location.limits().bytes());
     end = pipeline.next + 1;
     if (plan.isShared() && first.sharesCommit()) {
       group = first.access() == Access.SCRIPT ? Access.SCRIPT : Access.SERIAL;
       bytes = first.bytes();
-      addFollowingRequests(pipeline, location.isCluster);
+      addFollowingRequests(pipeline, location.limits());
     } else if (Planner.needsSlot(first, own)) {
       slots = 1;
     }
-    if (!ownsKeys(location.isCluster)) return;
-    if (location.isCluster) groupByRegions(pipeline, location.regions);
+    if (!location.ownsKeys(plan, first.isConfined())) return;
+    if (group != null) groupByRegions(pipeline, location);
     keys = declaredKeys();
-  }
-
-  private boolean ownsKeys(boolean isCluster) {
-    return isCluster ? plan != Plan.EXCLUSIVE : plan == Plan.ALONE;
   }
 
   /** Returns true if it runs as the writer of a node, which owns all keys except those of long requests. */
@@ -109,13 +104,12 @@ final class WriteJob {
   @Nullable
   CompletionStage<?> fetch() {
     Deferral own = deferralOf(Objects.requireNonNull(pipeline).next);
-    return own == null || plan == Plan.ALONE || plan == Plan.WRITER ? null : own.fetch();
+    return own == null || plan == Plan.ALONE ? null : own.fetch();
   }
 
   /** Adds the requests that may share a commit with the first one. */
-  private void addFollowingRequests(Pipeline from, boolean isCluster) {
-    int limit = isCluster ? Math.min(from.requests.size(), from.next + MAX_CLUSTER_REQUESTS) : from.requests.size();
-    for (; end < limit && bytes < Planner.NODE_BATCH_BYTES; end++) {
+  private void addFollowingRequests(Pipeline from, StoreLocation.BatchLimits limits) {
+    for (; end < from.requests.size() && end - from.next < limits.jobRequests() && bytes < MAX_BYTES; end++) {
       Request request = from.requests.get(end);
       if (!request.sharesCommit()) return;
       // A script joins only a job that begins with one, so that a pipeline of scripts is one commit.
@@ -123,19 +117,20 @@ final class WriteJob {
       // WATCH needs the versions of the pipeline's earlier writes, which they get only with their commit.
       if (request.command() != null && request.command().has(Flag.WATCHES)) return;
       Deferral own = deferralOf(end);
-      if (own != null && own.isFetching() || Planner.plan(request, own, plan == Plan.LOOP, isCluster) != plan) return;
+      if (own != null && own.isFetching()) return;
+      if (Planner.plan(request, own, plan == Plan.LOOP, limits.bytes()) != plan) return;
       bytes += request.bytes();
     }
   }
 
-  private void groupByRegions(Pipeline from, RegionLookup regions) {
+  private void groupByRegions(Pipeline from, StoreLocation location) {
     var own = new HashSet<ByteString>();
     var touched = new HashSet<Long>();
     boolean blind = true;
     for (Request request : from.requests.subList(from.next, end)) {
       blind &= request.access() == Access.BLIND || request.access().compareTo(Access.READ) < 0;
       request.forEachKey((key, database) -> {
-        if (own.add(new ByteString(key))) touched.add(regions.regionOf(RedisKey.metadata(key, database)));
+        if (own.add(new ByteString(key))) touched.add(location.regionOf(RedisKey.metadata(key, database)));
       });
     }
     declared = own;

@@ -20,8 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * The plans of requests. In the table, {@code *n} stands for n arguments and n after a number sign for one of n KiB.
- * The commands
- * after EXEC are those that it executes.
+ * The commands after EXEC are those that it executes.
  */
 final class PlannerTest {
   private static final TestServer SERVER = TestServer.inMemory();
@@ -52,8 +51,8 @@ final class PlannerTest {
       KEYS k                  |                  | ALONE     | ALONE     | false
       EVAL return 1 k         |                  | BATCH     | BATCH     | false
       EVAL return 1 k         | 64               | BATCH     | BATCH     | false
-      EVAL return 1 k         | 65               | WRITER    | ALONE     | false
-      EVAL return 1 k *9000   |                  | WRITER    | ALONE     | false
+      EVAL return 1 k         | 65               | ALONE     | ALONE     | false
+      EVAL return 1 k *9000   |                  | ALONE     | ALONE     | false
       WATCH k                 |                  | LOOP      | LOOP      | false
       WAIT 0 0                |                  | BATCH     | BATCH     | false
       WATCH k                 | 9                | ALONE     | ALONE     | false
@@ -61,7 +60,7 @@ final class PlannerTest {
       EXEC;SORT k STORE to    |                  | BATCH     | BATCH     | false
       EXEC;SORT k STORE to    | MANY_ELEMENTS    | ALONE     | ALONE     | true
       EXEC;EVAL return 0      | 64               | BATCH     | BATCH     | false
-      EXEC;EVAL return 0      | 65               | WRITER    | ALONE     | false
+      EXEC;EVAL return 0      | 65               | ALONE     | ALONE     | false
       EXEC;FLUSHDB;SET k v    |                  | EXCLUSIVE | EXCLUSIVE | false
       EXEC;FLUSHDB;SET k #200 |                  | EXCLUSIVE | EXCLUSIVE | false
       FLUSHALL                |                  | EXCLUSIVE | EXCLUSIVE | false
@@ -70,9 +69,16 @@ final class PlannerTest {
       boolean slot) {
     Request request = request(text);
     Deferral deferral = before == null ? null : deferral(before);
-    assertEquals(node, Planner.plan(request, deferral, request.isPrompt(), false));
-    assertEquals(cluster, Planner.plan(request, deferral, request.isPrompt(), true));
+    assertEquals(node, Planner.plan(request, deferral, request.isPrompt(), NodeLocation.LIMITS.bytes()));
+    assertEquals(cluster, Planner.plan(request, deferral, request.isPrompt(), ClusterLocation.LIMITS.bytes()));
     assertEquals(slot, Planner.needsSlot(request, deferral));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"RENAME k to,true", "EXEC;SORT k STORE to,true", "EVAL return 1 k,false", "EXEC;EVAL return 0,false"})
+  void onANodeALongRequestRunsBesideTheWriterUnlessItMayWriteUndeclaredKeys(String text, boolean beside) {
+    var node = StoreLocation.of(SERVER.store(), SERVER.store(), false);
+    assertEquals(beside, node.ownsKeys(Plan.ALONE, request(text).isConfined()));
   }
 
   private static @Nullable Deferral deferral(String text) {

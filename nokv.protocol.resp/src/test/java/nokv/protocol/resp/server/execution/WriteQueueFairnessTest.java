@@ -92,7 +92,7 @@ final class WriteQueueFairnessTest {
     }
 
     private void send(Client client) {
-      var job = new WriteJob(null, client.plan, client.keys, isCluster);
+      var job = new WriteJob(null, client.plan, client.keys, isCluster ? Locations.CLUSTER : Locations.NODE);
       if (client.plan.isShared()) job.group = client.group;
       job.slots = client.slots;
       unanswered.put(job, client);
@@ -123,7 +123,7 @@ final class WriteQueueFairnessTest {
 
     private void commit(Batch batch) {
       if (!isCluster && batch.first().plan == Plan.ALONE) {
-        var writer = new WriteJob(null, Plan.BATCH, List.of(), false);
+        var writer = new WriteJob(null, Plan.BATCH, List.of(), Locations.NODE);
         committing.put(writer, batch);
         start(queue.add(writer));
       } else if (committing.remove(batch.first()) instanceof Batch committed) {

@@ -30,7 +30,7 @@ final class WriteQueueTest {
   private WriteJob add(Object group, int... keys) {
     var named = new HashSet<ByteString>();
     for (int key : keys) named.add(new ByteString(new byte[] {(byte) key}));
-    var job = new WriteJob(() -> {}, keys.length == 0 ? Plan.EXCLUSIVE : Plan.BATCH, named, true);
+    var job = new WriteJob(() -> {}, keys.length == 0 ? Plan.EXCLUSIVE : Plan.BATCH, named, Locations.CLUSTER);
     job.group = group;
     running.addAll(queue.add(job));
     return job;
@@ -148,7 +148,7 @@ final class WriteQueueTest {
   @Test
   void largeRequestsTakeTheirSlotsInOrderAndHoldNoSmallOne() {
     for (int i = 0; i < WriteQueue.LARGE_SLOTS + 2; i++) {
-      var job = new WriteJob(() -> {}, Plan.ALONE, Set.of(), true);
+      var job = new WriteJob(() -> {}, Plan.ALONE, Set.of(), Locations.CLUSTER);
       job.slots = i == WriteQueue.LARGE_SLOTS ? WriteQueue.LARGE_SLOTS : 1;
       running.addAll(queue.add(job));
     }

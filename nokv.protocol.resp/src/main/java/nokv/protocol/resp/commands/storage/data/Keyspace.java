@@ -220,20 +220,14 @@ public final class Keyspace {
   public @Nullable ElementReader useTransaction(Transaction transaction, @Nullable ElementCache cache) {
     begin();
     validateKeysOnly(transaction);
-    view.sharedStore = cache != null;
     ElementReader reader = cache == null ? null : new ElementReader(transaction, cache);
     view.use(reader == null ? transaction : reader, transaction, null);
     return reader;
   }
 
-  /**
-   * Collects writes in a batch. Reads go to the store and do not see them.
-   *
-   * @param sharedStore true if other threads write to the store at the same time
-   */
-  public void useBatch(WriteBatch writes, boolean sharedStore) {
+  /** Collects writes in a batch. Reads go to the store and do not see them. */
+  public void useBatch(WriteBatch writes) {
     begin();
-    view.sharedStore = sharedStore;
     view.use(view.store, null, writes);
   }
 

@@ -32,7 +32,7 @@ public final class StoreView {
   public @Nullable Transaction transaction;
   /** Collects writes that reads do not see. */
   public @Nullable WriteBatch batch;
-  /** True if other threads write to the store while a batch is collected or a command's transaction runs. */
+  /** True if other processes write to the store too. Set before the first use. */
   public boolean sharedStore;
   long writeCount;
   private @Nullable Snapshot snapshot;
