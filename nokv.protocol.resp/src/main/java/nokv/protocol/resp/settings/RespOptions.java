@@ -11,8 +11,8 @@ import nokv.spi.Options;
 import org.jspecify.annotations.Nullable;
 
 /** The checked options of the config file's {@code resp} block. Each option is described at its declaration. */
-public record RespOptions(String host, int port, int ioThreads, long maxConnections, long maxBulkBytes,
-    long maxArguments, long maxRequestBytes, long inFlightBytes,
+public record RespOptions(String host, int port, int ioThreads, int writeLanes, long maxConnections,
+    long maxBulkBytes, long maxArguments, long maxRequestBytes, long inFlightBytes,
     long outputLimitBytes, Duration idleTimeout, Duration closeTimeout, String password, List<String> users,
     String keyEvents, long maxMemoryBytes, String maxMemoryPolicy, ClusterMode cluster, String advertisedAddress,
     String primaryUser, String primaryPassword, TlsOptions tlsOptions, boolean encryptsReplication,
@@ -28,6 +28,10 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
       Option.of("io_threads", Option.Type.INTEGER, "0",
           "Number of event loops, at most 64; connections are distributed over them. 0 = one for every two processors, "
               + "which leaves processors for clients on the same machine, syncs and compaction.")
+          .within("0", "64"),
+      Option.of("write_lanes", Option.Type.INTEGER, "0",
+          "Number of threads that may execute one batch of writes, at most 64. 0 = one for each processor. Lower it to "
+              + "leave processors to other programs; with 1, all writes of a batch execute one after another.")
           .within("0", "64"),
       Option.of("max_connections", Option.Type.INTEGER, "10000",
           "Maximum number of connections. Further ones get the error \"max number of clients reached\" and are closed. "
@@ -113,8 +117,8 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
     String address = options.text("listen_addr");
     int colon = address.lastIndexOf(':');
     String host = address.substring(0, colon).replaceAll("[\\[\\]]", "");
-    return new RespOptions(host, Integer.parseInt(address.substring(colon + 1)), ioThreads(options), integerWithin(
-        options, "max_connections", 1, 1_000_000),
+    return new RespOptions(host, Integer.parseInt(address.substring(colon + 1)), ioThreads(options),
+        writeLanes(options), integerWithin(options, "max_connections", 1, 1_000_000),
         sizeWithin(options, "max_bulk", 1024, 512L << 20),
         integerWithin(options, "max_arguments", 16, Integer.MAX_VALUE),
         sizeWithin(options, "max_request", 64 << 10, 4L << 30),
@@ -180,6 +184,11 @@ public record RespOptions(String host, int port, int ioThreads, long maxConnecti
   private static int ioThreads(Options options) {
     int given = (int) integerWithin(options, "io_threads", 0, 64);
     return given > 0 ? given : Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 64);
+  }
+
+  private static int writeLanes(Options options) {
+    int given = (int) integerWithin(options, "write_lanes", 0, 64);
+    return given > 0 ? given : Math.min(Runtime.getRuntime().availableProcessors(), 64);
   }
 
   private static long integerWithin(Options options, String name, long min, long max) {

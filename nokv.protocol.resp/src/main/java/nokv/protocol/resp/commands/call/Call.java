@@ -42,6 +42,7 @@ public abstract class Call implements RedisCall {
   private @Nullable ReplyWriter reply;
   private @Nullable Request request;
   private @Nullable Client client;
+  private @Nullable Origin origin;
   private boolean blockable;
   private @Nullable ByteString written;
   private @Nullable Wait awaited;
@@ -64,6 +65,12 @@ public abstract class Call implements RedisCall {
       long retryMillis, Consumer<ReplyWriter> timeoutReply,
       @Nullable Supplier<CompletionStage<Consumer<ReplyWriter>>> work, @Nullable Preparation preparation) {}
 
+  /** Where the current request comes from. */
+  public interface Origin {
+    /** Returns the request's place among the replies of its connection: a {@code ReplyPlace}. */
+    Object place();
+  }
+
   protected Call(CommandContext context, Keyspace keys) {
     this.context = context;
     this.keys = keys;
@@ -77,6 +84,7 @@ public abstract class Call implements RedisCall {
     request = origin.request;
     reply = origin.reply;
     client = origin.client;
+    this.origin = origin.origin;
     blockable = origin.blockable;
     written = origin.written;
     prepared = origin.prepared;
@@ -98,6 +106,16 @@ public abstract class Call implements RedisCall {
   public Call setClient(Client client) {
     this.client = client;
     return this;
+  }
+
+  /** Sets the origin of the next request; null = no connection waits for its reply. */
+  public void setOrigin(@Nullable Origin next) {
+    origin = next;
+  }
+
+  /** See {@link Origin#place}; null = the request has none. */
+  public @Nullable Object place() {
+    return origin == null ? null : origin.place();
   }
 
   /** Announces the next requests, so that the records of their keys are read together. */

@@ -113,6 +113,15 @@ public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec
     return !keySpecs.isEmpty() || has(Flag.PROMPT) || has(Flag.SHORT);
   }
 
+  /** Returns true if a call depends on nothing but its declared keys, and never waits for them. */
+  public boolean fitsLane(byte[][] args, Access given) {
+    if (keySpecs.isEmpty()) return given == Access.NONE && has(Flag.FAST);
+    // The streams of changes share their history.
+    for (byte[] argument : args) if (ChangesName.isOne(argument)) return false;
+    return given.compareTo(Access.ALONE) < 0 && !has(Flag.BLOCKING) && !has(Flag.WATCHES) && !has(Flag.BY_NAME)
+        && !has(Flag.FOLLOWS_PATTERNS);
+  }
+
   // Key positions as COMMAND shows them for clients without support for key specifications
 
   private boolean hasSingleRange() {

@@ -78,6 +78,13 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     return !command.has(Flag.SCRIPTING) && (command.mayStepAside() || access == Access.READ);
   }
 
+  /** Returns true if the request may run beside those of its batch on other keys. A script is checked as it runs. */
+  public boolean fitsLane() {
+    if (command == null) return true;
+    if (command.has(Flag.EXECUTES_QUEUE)) return queued().stream().allMatch(Request::fitsLane);
+    return prepared == null && !isTracked && command.fitsLane(args, access);
+  }
+
   /** Returns true if the request has no effect besides its reply. */
   boolean onlyReads() {
     return command == null || access == Access.READ && command.has(Flag.READONLY) && !command.has(Flag.MAY_REPLICATE);

@@ -1,6 +1,5 @@
 package nokv.protocol.resp.commands.limit;
 
-
 /** Where a request runs, and which other writers wait for it. The {@code Planner} chooses. */
 public enum Plan {
   /** In a shared batch on an event loop: it waits for nothing, and works on few elements. */

@@ -3,6 +3,7 @@ package nokv.protocol.resp.commands.script;
 import static nokv.protocol.resp.commands.script.LuaError.badArgument;
 
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.ToIntFunction;
@@ -16,6 +17,8 @@ final class JsonLibrary {
   enum InvalidNumbers {
     REFUSE, KEEP, NULL
   }
+
+  private static final byte[] DEFAULTS = new JsonLibrary(() -> {}).settings();
 
   private final Runnable progress;
   private final ByteBuilder builder = new ByteBuilder();
@@ -70,6 +73,10 @@ final class JsonLibrary {
     ByteBuffer bytes = ByteBuffer.allocate(all.length * Integer.BYTES);
     bytes.asIntBuffer().put(all);
     return bytes.array();
+  }
+
+  boolean hasDefaults() {
+    return Arrays.equals(settings(), DEFAULTS);
   }
 
   /** Takes over a result of {@link #settings()}. */

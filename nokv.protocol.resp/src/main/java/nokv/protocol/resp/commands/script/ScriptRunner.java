@@ -3,6 +3,7 @@ package nokv.protocol.resp.commands.script;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -19,6 +20,7 @@ import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.limit.ElementLimit;
 import nokv.protocol.resp.commands.limit.TimeSlice;
 import nokv.protocol.resp.commands.script.ScriptExecutor.CachedScript;
 import nokv.protocol.resp.commands.script.ScriptExecutor.ScriptHost;
@@ -44,9 +46,12 @@ final class ScriptRunner {
   private static final Logger LOG = LoggerFactory.getLogger(ScriptRunner.class);
   /** Time limit for loading a library, which only registers functions. */
   private static final long LOAD_MILLIS = 500;
+  private static final int FIRST_KEY = 3;
   private static final int MAX_RETAINED_BUFFER_BYTES = 1 << 20;
   /** Time limit for a script on an event loop. */
   private static final long MAX_LOOP_NANOS = 1_000_000;
+  /** Time limit in a lane on a task. The scripts of all lanes keep their carriers, and no client can kill them. */
+  private static final long MAX_LANE_NANOS = 10_000_000;
 
   /** As long as a Sentinel waits by default until it takes a busy Redis for down. */
   private static final long OVERDUE_MILLIS = 30_000;
@@ -64,6 +69,8 @@ final class ScriptRunner {
     final boolean readOnly;
     final long startMillis;
     final long startNanos;
+    /** The index of its first argument after the keys. */
+    int firstArgument;
     int db;
     boolean resp3;
     boolean hasRead;
@@ -103,9 +110,9 @@ final class ScriptRunner {
     this.outputLimitBytes = outputLimitBytes;
   }
 
-  /** Creates a Lua state whose scripts this object runs. */
-  LuaSandbox newSandbox() {
-    return new LuaSandbox(this, context.random());
+  /** Creates a Lua state whose scripts this object runs, with at most so much memory. */
+  LuaSandbox newSandbox(long maxBytes) {
+    return new LuaSandbox(this, context.random(), maxBytes);
   }
 
   /**
@@ -151,9 +158,10 @@ final class ScriptRunner {
     ReplyWriter reply = call.reply();
     var run = new RunningScript(call, request, name, function, readOnly, context.clock());
     run.rejectsDenyOom = refusesData;
+    run.firstArgument = firstArgument;
     running = run;
     try {
-      on.run(number, function, name, request.args(), 3, firstArgument, reply, () -> {
+      on.run(number, function, name, request.args(), FIRST_KEY, firstArgument, reply, () -> {
         reply.setResp3(request.resp3());
         return run.resp3;
       });
@@ -169,7 +177,7 @@ final class ScriptRunner {
     } finally {
       running = null;
       boolean givenUp = call.keys.limit.isExceeded();
-      if (!run.missed) runs.add(context.clock().nanos() - run.startNanos, givenUp);
+      if (!run.missed && !call.keys.limit.isInLane()) runs.add(context.clock().nanos() - run.startNanos, givenUp);
       if (!givenUp) call.begin(request, reply);
     }
   }
@@ -179,10 +187,23 @@ final class ScriptRunner {
     return context.clock().nanos() / 1e9;
   }
 
-  /** Makes the write executor run the script again on another thread if it takes too long for an event loop. */
-  private void checkLoopTime(RunningScript run) {
-    if (run.call.keys.limit.isOnLoop() && context.clock().nanos() - run.startNanos > MAX_LOOP_NANOS)
-      run.call.keys.limit.exceed();
+  /** Makes the write executor run the script again elsewhere if it takes too long for an event loop or a lane. */
+  private void checkTime(RunningScript run) {
+    ElementLimit limit = run.call.keys.limit;
+    if (!limit.isOnLoop() && !limit.isInLane()) return;
+    if (context.clock().nanos() - run.startNanos > (limit.isOnLoop() ? MAX_LOOP_NANOS : MAX_LANE_NANOS)) limit.exceed();
+  }
+
+  /** Returns true if a command of the script uses no key that another lane may have. */
+  private static boolean staysInLane(RunningScript run, RedisCommand command, byte[][] args) {
+    if (!command.fitsLane(args, command.access().apply(args))) return false;
+    byte[][] declared = Objects.requireNonNull(run.request).args();
+    for (int position : command.keys(args)) {
+      int found = FIRST_KEY;
+      while (found < run.firstArgument && !Arrays.equals(declared[found], args[position])) found++;
+      if (found == run.firstArgument) return false;
+    }
+    return true;
   }
 
   /** Runs a library's code, which registers its functions. */
@@ -226,7 +247,8 @@ final class ScriptRunner {
     if (command.has(Flag.SELECTS)) return select(run, command, args[1]);
     var request = new Request(command, args, Access.ALONE, run.db, run.resp3, null, null);
     if (run.call.keys.limit.isOnLoop() && !request.isPrompt()) run.call.keys.limit.exceed();
-    checkLoopTime(run);
+    if (run.call.keys.limit.isInLane() && !staysInLane(run, command, args)) run.call.keys.limit.exceed();
+    checkTime(run);
     var reply = new ReplyWriter(replies.clear(), outputLimitBytes);
     Call call = run.call.begin(request, reply);
     TimeSlice.runPinned(() -> server.executeCall(call));
@@ -307,7 +329,7 @@ final class ScriptRunner {
     if (run == null) return null;
     run.endedByStop = scripts.isStopping();
     if (run.endedByStop) return "The server is stopping.";
-    checkLoopTime(run);
+    checkTime(run);
     long millis = context.clock().millis() - run.startMillis;
     if (run.request == null) return millis > LOAD_MILLIS ? "FUNCTION LOAD timeout" : null;
     long threshold = context.settings().busyReplyThresholdMillis();

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -203,14 +202,13 @@ public final class PubSub {
    * place of the command.
    */
   void publish(Call call, boolean shard, byte[] channel, byte[] message) {
-    Pipeline pipeline = call.client() instanceof Session session ? session.executing : null;
-    List<Consumer<ReplyWriter>> own = pipeline == null
+    ReplyPlace place = call.place() instanceof ReplyPlace given ? given : null;
+    List<Consumer<ReplyWriter>> own = place == null
         ? List.of()
-        : messages(subscriptions.getOrDefault(pipeline.connection, Set.of()), shard, channel, message);
-    ReplyPlace place = own.isEmpty() ? null : Objects.requireNonNull(pipeline).place();
+        : messages(subscriptions.getOrDefault(place.connection(), Set.of()), shard, channel, message);
     call.changes.afterCommit(() -> {
       if (place != null) for (Consumer<ReplyWriter> each : own) place.send(false, each);
-      publish(shard, channel, message, pipeline);
+      publish(shard, channel, message, place == null ? null : place.pipeline());
     });
   }
 

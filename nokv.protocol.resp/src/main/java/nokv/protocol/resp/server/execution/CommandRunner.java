@@ -62,7 +62,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     session.executing = pipeline;
     pipeline.beginCommand(request);
     try {
-      call.setClient(session);
+      call.setClient(session).setOrigin(pipeline);
       execute(call.beginBlockable(request, pipeline.reply, null));
       if (request.isMuted()) pipeline.reply.rewind(mark);
     } catch (ReplyWriter.OutputLimitException e) {
@@ -79,6 +79,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
       pipeline.reply.error(NO_MEMORY);
     } finally {
       pipeline.endCommand();
+      call.setOrigin(null);
       session.executing = null;
     }
   }
@@ -95,7 +96,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     session.executing = pipeline;
     pipeline.beginCommand(request);
     try {
-      call.setClient(session);
+      call.setClient(session).setOrigin(pipeline);
       run(call.beginBlockable(request, pipeline.reply, written));
     } catch (RedisError e) {
       if (e == RedisError.WRONG_TYPE) return false;
@@ -107,6 +108,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     } finally {
       call.view.unpinSnapshot();
       pipeline.endCommand();
+      call.setOrigin(null);
       session.executing = null;
     }
     return !call.isBlocked();

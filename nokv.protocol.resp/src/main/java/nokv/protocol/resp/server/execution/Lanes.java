@@ -1,0 +1,197 @@
+package nokv.protocol.resp.server.execution;
+
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Phaser;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
+import nokv.protocol.resp.commands.limit.Plan;
+import nokv.protocol.resp.commands.storage.data.Keyspace;
+import nokv.protocol.resp.server.connection.ClientMemoryLimiter;
+import nokv.protocol.resp.wire.ReplyWriter;
+import nokv.spi.Clock;
+import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.txn.Footprint;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/*
+ * How one batch uses several processors
+ *
+ * The requests of a batch are divided into groups that share no key (`RequestGroups`). The thread of the batch and some
+ * tasks each take one group after another, and execute its requests in order, in a transaction of their own on the
+ * batch's snapshot (`Lane`). The batch then takes over their writes, and their replies and events in the order of the
+ * requests. Requests on different keys commute, so the result is that of executing them one by one, in one commit.
+ *
+ * The lanes leave the batch untouched until all have succeeded. So every obstacle has the same answer: after a miss, a
+ * long command or a script's undeclared key, the batch executes the requests itself, and lanes pause for some batches.
+ *
+ * Batches that run at the same time, each with its own commit, would not serve pipelines. A few pipelines of some dozen
+ * keys nearly always share one, and their parts would have to commit in order, each with its own sync.
+ */
+/** Executes the requests of a batch on several threads, if that saves time. Thread-safe. */
+public final class Lanes {
+  private static final Logger LOG = LoggerFactory.getLogger(Lanes.class);
+  /** Dividing and merging take about half a microsecond for each request. */
+  private static final long MIN_REQUEST_NANOS = 2_000;
+  /** Several times what it takes to wake a thread. */
+  private static final long MIN_LANE_NANOS = 200_000;
+  /** Lanes give up when they have taken so many times as long as a batch may. */
+  private static final int PATIENCE = 5;
+  private static final int MAX_PAUSE_BATCHES = 255;
+
+  private final int maxLanes;
+  private final StoreLocation location;
+  private final Supplier<Keyspace> keyspaces;
+  private final CommandRunner runner;
+  private final ClientMemoryLimiter memory;
+  private final Clock clock;
+
+  // Estimates from the last batches. Those of a cluster may overwrite each other's.
+  private volatile double requestNanos;
+  private volatile double requestRecords;
+  private volatile int pauseBatches;
+  private volatile int pausedBatches;
+
+  /** @param keyspaces create keyspaces without listeners */
+  public Lanes(int maxLanes, StoreLocation location, Supplier<Keyspace> keyspaces, CommandRunner runner,
+      ClientMemoryLimiter memory) {
+    this.maxLanes = maxLanes;
+    this.location = location;
+    this.keyspaces = keyspaces;
+    this.runner = runner;
+    this.memory = memory;
+    this.clock = runner.context().clock();
+  }
+
+  /** Notes the cost of requests that were executed, in the time of one thread and in written records. */
+  void onExecuted(int requests, long nanos, int records) {
+    if (requests == 0) return;
+    requestNanos = (3 * requestNanos + (double) nanos / requests) / 4;
+    requestRecords = (3 * requestRecords + (double) records / requests) / 4;
+  }
+
+  /** Returns the number of lanes to try for a batch with so many requests; 1 = the batch executes them itself. */
+  int countFor(int requests) {
+    double nanos = requestNanos;
+    int count = Math.clamp((long) (requests * nanos / MIN_LANE_NANOS), 1, maxLanes);
+    if (count == 1 || nanos < MIN_REQUEST_NANOS || !location.isCurrent()) return 1;
+    if (pausedBatches >= pauseBatches) return count;
+    pausedBatches = pausedBatches + 1;
+    return 1;
+  }
+
+  /**
+   * Executes the first requests of the slices, or all, and updates the progress of each slice.
+   *
+   * @param batch has a transaction without writes
+   * @return false if the batch must execute them itself; nothing has changed then
+   */
+  boolean execute(List<PipelineSlice> slices, int count, Plan plan, Keyspace batch) {
+    StoreLocation.BatchLimits limits = location.limits();
+    double fitting = Math.min(count * limits.nanos() / requestNanos, limits.records() / requestRecords);
+    RequestGroups groups = RequestGroups.of(slices, (int) Math.max(count, fitting));
+    boolean executed = groups != null && groups.size() > 1 && new Attempt(groups, plan, batch).run(count, slices);
+    pauseBatches = executed ? pauseBatches / 2 : Math.min(2 * pauseBatches + 1, MAX_PAUSE_BATCHES);
+    pausedBatches = executed ? pauseBatches : 0;
+    if (executed) runner.metrics().parallelBatches.inc();
+    return executed;
+  }
+
+  /** The lanes of one batch. */
+  private final class Attempt {
+    private final RequestGroups groups;
+    private final Plan plan;
+    private final Keyspace batch;
+    private final long batchMillis;
+    private final long endNanos = clock.nanos() + PATIENCE * location.limits().nanos();
+    private final AtomicInteger taken = new AtomicInteger();
+    /** The threads that may have taken a group. A task that has not begun yet delays no batch. */
+    private final Phaser working = new Phaser(1);
+    private final Queue<Lane> lanes = new ConcurrentLinkedQueue<>();
+    private final LongAdder busyNanos = new LongAdder();
+    private volatile boolean failed;
+
+    Attempt(RequestGroups groups, Plan plan, Keyspace batch) {
+      this.groups = groups;
+      this.plan = plan;
+      this.batch = batch;
+      this.batchMillis = batch.view.now();
+    }
+
+    boolean run(int count, List<PipelineSlice> slices) {
+      try {
+        try {
+          for (int i = 1; i < Math.min(count, groups.size()); i++) {
+            runner.context().environment().io().execute(this::help);
+          }
+          work();
+        } catch (RejectedExecutionException e) { // the server has stopped
+          failed = true;
+        } finally {
+          working.arriveAndAwaitAdvance();
+        }
+        return !failed && merge(slices);
+      } finally {
+        lanes.forEach(Lane::close);
+      }
+    }
+
+    private void help() {
+      if (working.register() == 0) work();
+      working.arriveAndDeregister();
+    }
+
+    private void work() {
+      int group = taken.getAndIncrement();
+      if (group >= groups.size() || failed) return;
+      long startNanos = clock.nanos();
+      ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
+      values.begin();
+      try {
+        var lane = new Lane(runner, keyspaces.get(), batch);
+        lanes.add(lane);
+        if (lane.isWrapped()) failed = true;
+        lane.begin(batch, batchMillis, plan, memory.headroomBytes());
+        MemoryOnly.run(() -> executeGroups(lane, group));
+      } catch (RuntimeException | Error e) {
+        // The batch meets the same obstacle, and knows what to do.
+        LOG.debug("a lane has given up: {}", e.toString());
+        failed = true;
+      } finally {
+        values.end();
+        busyNanos.add(clock.nanos() - startNanos);
+      }
+    }
+
+    private void executeGroups(Lane lane, int first) {
+      for (int group = first; group < groups.size(); group = taken.getAndIncrement()) {
+        for (LaneRequest each = groups.first(group); each != null; each = each.next) {
+          long now = clock.nanos();
+          if (now - endNanos > 0) failed = true;
+          if (failed) return;
+          lane.execute(each, now);
+        }
+      }
+    }
+
+    private boolean merge(List<PipelineSlice> slices) {
+      Footprint commit = Lane.footprintOf(batch);
+      if (lanes.stream().mapToLong(Lane::bytes).sum() > commit.freeBytes()) return false;
+      try {
+        for (LaneRequest each : groups.requests) each.copyReply();
+      } catch (ReplyWriter.OutputLimitException e) {
+        slices.forEach(PipelineSlice::rewind);
+        return false;
+      }
+      for (PipelineSlice slice : slices) slice.to = slice.from;
+      for (LaneRequest each : groups.requests) each.addTo(batch.changes);
+      for (Lane lane : lanes) lane.addTo(batch.changes, commit);
+      onExecuted(groups.requests.size(), busyNanos.sum(), commit.writes().size());
+      return true;
+    }
+  }
+}
