@@ -81,6 +81,7 @@ final class Compactor {
   private final GarbageState garbage;
   private final MemtableWriter memtableWriter;
   private final CompactionRateLimiter rateLimiter;
+  private final CompactionRoom room;
   private final Counter compactions;
   private final Counter moves;
   private final Counter collections;
@@ -105,6 +106,7 @@ final class Compactor {
     this.rounds = new CollectionRounds(values);
     this.state = state;
     this.space = space;
+    this.room = space.compactions;
     this.tables = tables;
     this.queue = queue;
     this.retention = retention;
@@ -129,13 +131,22 @@ final class Compactor {
   Runnable next() {
     // Every job rewrites tables, also one that collects values.
     if (versions.current().levels.all().isEmpty()) return null;
-    var purge = space.isShort() && !purgeFailed ? queue.nextPurge(garbage.tablesToPurge()) : null;
+    var purge = space.needsFreeing() && !purgeFailed ? queue.nextPurge(garbage.tablesToPurge()) : null;
     if (purge != null) return claimedTask(purge, this::purge);
     purgeFailed = false;
-    boolean freeing = space.isShort() && garbageFirst;
-    return claimedTask(queue.next(this::garbageTables, this::segmentsToCollect, freeing), job -> {
+    boolean freeing = space.needsFreeing() && garbageFirst;
+    CompactionQueue.ClaimedPlan claimed = queue.next(this::garbageTables, this::segmentsToCollect, freeing);
+    if (claimed != null && !room.admits(claimed.plan())) {
+      queue.release(claimed.claim());
+      garbageFirst = !freeing;
+      return null;
+    }
+    return claimedTask(claimed, job -> {
       try {
-        run(job);
+        run(job, room.newCheck(job));
+      } catch (CompactionRoom.ExhaustedException e) {
+        garbageFirst = !freeing;
+        room.onGivenUp();
       } catch (VfsException | DiskFullException e) {
         garbageFirst = !freeing;
         throw e;
@@ -145,7 +156,7 @@ final class Compactor {
 
   private void purge(CompactionPlan job) {
     try {
-      replace(job);
+      replace(job, () -> {});
     } catch (VfsException | DiskFullException e) {
       purgeFailed = true;
       throw e;
@@ -171,9 +182,14 @@ final class Compactor {
   }
 
   private void run(CompactionPlan job) {
+    run(job, () -> {});
+  }
+
+  /** @param check runs regularly while the job writes, and may end it */
+  private void run(CompactionPlan job, Runnable check) {
     boolean holdsGarbage = garbage.tablesToCompact().contains(job.inputs().getFirst().table().number());
     if (job.isTrivialMove() && !changesCompression(job) && !holdsGarbage) move(job);
-    else replace(job);
+    else replace(job, check);
   }
 
   /** True if the levels use different compressions: the table must then be rewritten instead of moved. */
@@ -209,7 +225,7 @@ final class Compactor {
       for (TableFile table : superVersion.levels.level(level)) {
         TableMeta meta = table.meta;
         if (garbage.tablesToCompact().contains(meta.number())
-            || table.isMostlyGarbage(watermarks.minWatermark(meta.span()), space.isShort())) {
+            || table.isMostlyGarbage(watermarks.minWatermark(meta.span()), space.needsFreeing())) {
           found.add(outOfOrder.stream().filter(above -> above.span().overlaps(meta.span())).findFirst().orElse(meta)
               .number());
         }
@@ -225,7 +241,7 @@ final class Compactor {
 
   /** Empty while writers are throttled: a collection's writes would throttle them further. */
   private Set<SegmentId> segmentsToCollect() {
-    if (space.isShort()) return rounds.urgent();
+    if (space.needsFreeing()) return rounds.urgent();
     return memtableWriter.isThrottled() ? Set.of() : rounds.next(versions.layout(), space.spareBytes());
   }
 
@@ -242,7 +258,7 @@ final class Compactor {
     }
   }
 
-  private void replace(CompactionPlan job) {
+  private void replace(CompactionPlan job, Runnable check) {
     long start = environment.clock().nanos();
     // Sampled before the super version is entered: every later write has a version above it.
     RetentionWatermarks watermarks = retention.get();
@@ -250,7 +266,7 @@ final class Compactor {
     SuperVersion superVersion = versions.enter(stripe);
     try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
       List<TableAtLevel> inputs = inputs(superVersion, job);
-      CompactionRunner runner = runner(job, superVersion, inputs, watermarks, edit);
+      CompactionRunner runner = runner(job, superVersion, inputs, watermarks, edit, check);
       List<TableFile> outputs;
       List<TableAtLevel> read = withoutDeletedTables(inputs, watermarks);
       try (InternalIterator input = inputIterator(superVersion, read)) {
@@ -305,7 +321,7 @@ final class Compactor {
   }
 
   private CompactionRunner runner(CompactionPlan job, SuperVersion superVersion, List<TableAtLevel> inputs,
-      RetentionWatermarks watermarks, TableEditor.Edit edit) {
+      RetentionWatermarks watermarks, TableEditor.Edit edit, Runnable check) {
     List<TableFile> older = olderTables(job, superVersion);
     boolean olderInMemory = hasMemtableOutOfOrder(superVersion);
     var elision = new TombstoneElision(
@@ -333,7 +349,10 @@ final class Compactor {
     var target = new CompactionRunner.OutputOptions(tableBytes, inputs.getFirst().table().meta.order(), outOfOrder,
         options.compression(job.outputLevel()), List.copyOf(cuts));
     return edit.runner(survivors, surviving, target, separation.forCompaction(job.relocatedSegments()),
-        bytes -> rateLimiter.acquire(bytes, state::isClosed));
+        bytes -> {
+          check.run();
+          rateLimiter.acquire(bytes, state::isClosed);
+        });
   }
 
   /**

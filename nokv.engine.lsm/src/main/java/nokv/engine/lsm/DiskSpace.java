@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import nokv.api.DiskFullException;
 import nokv.engine.lsm.level.StoreDirectory;
+import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
 import nokv.spi.EventLog;
@@ -60,6 +61,7 @@ final class DiskSpace {
   /** Maximum size of a batch that also writes, as the deletion of an element from a collection does. */
   private static final int MAX_DELETING_BATCH_BYTES = 4096;
 
+  final CompactionRoom compactions;
   private final Vfs vfs;
   private final StoreDirectory directory;
   private final String path;
@@ -100,7 +102,8 @@ final class DiskSpace {
    * @param releases counts how often the reserve was released
    */
   DiskSpace(StoreDirectory directory, long maxBytes, LongSupplier storeBytes, LongSupplier unflushedBytes,
-      EventLog events, Counter releases) {
+      Clock clock, EventLog events, Counter releases) {
+    this.compactions = new CompactionRoom(clock, this);
     this.unflushedBytes = unflushedBytes;
     this.events = events;
     this.releases = releases;
@@ -158,6 +161,16 @@ final class DiskSpace {
   /** True if freeing disk space has priority over everything else. */
   boolean isShort() {
     return refusedBefore || flushFailure != null || releasedFailure != null;
+  }
+
+  /** True if the disk is full, or too full for a compaction. */
+  boolean needsFreeing() {
+    return isShort() || compactions.isLacking();
+  }
+
+  /** The space that a compaction leaves free: if possible, enough that a replicator is not warned. */
+  long marginBytes() {
+    return isScarce() ? Math.min(lastFreeBytes / 3, wantedBytes * 5 / 2) : 0;
   }
 
   /** True if the disk is full or nearly so. */
@@ -302,8 +315,8 @@ final class DiskSpace {
       events.problem("disk", EventLog.Level.ERROR, "disk-full", path + ": the disk is full; the reserve of " + bytes
           + " bytes was released for deletes, flushes and compactions. Other writes are refused until it is restored");
       releasedFailure = new DiskFullException(
-          "the disk is full; only deletes are accepted, until deletes, compaction or "
-              + "you have freed enough for the reserve of " + fullBytes + " bytes (" + path + "). "
+          "the disk is full; only deletes are accepted, until there is "
+              + "space again for the reserve of " + fullBytes + " bytes (" + path + "). "
               + cause.getMessage(),
           cause);
       bytesForDeletes = bytes / PART_FOR_DELETES;

@@ -127,7 +127,7 @@ final class GarbageTracker {
       // Not by Duration.multipliedBy: it initializes BigDecimal, which takes 40 ms in the first second of a process.
       long pause = Math.clamp(SHARE_OF_TIME * (clock.nanos() - start), GarbageState.INTERVAL.toNanos(),
           LONGEST_PAUSE.toNanos());
-      boolean soon = space.isShort() || (flushing && isQuiet());
+      boolean soon = space.needsFreeing() || (flushing && isQuiet());
       garbage.endScan(soon ? GarbageState.INTERVAL : Duration.ofNanos(pause), repeat, awaitedWatermark);
     }
   }
@@ -138,9 +138,10 @@ final class GarbageTracker {
     awaitedWatermark = GarbageForecast.NEVER;
     flushing = false;
     space.forgetOldRefusals();
-    boolean urgent = space.isShort();
+    boolean full = space.isShort();
+    boolean urgent = space.needsFreeing();
     space.restore();
-    if (urgent) freeLog();
+    if (full) freeLog();
     boolean repeat = log.shrinkIfQuiet(manualFlush::sealActive) || urgent || !isIdle();
     boolean hasValues = referencedValueBytes() > 0;
     var due = new HashSet<Long>();

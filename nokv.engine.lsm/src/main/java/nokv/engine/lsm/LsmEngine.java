@@ -144,7 +144,8 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     this.ownedResources = ownedResources;
     state = new StoreState(wal);
     space = new DiskSpace(tableFiles.directory(), wal == null ? 0 : options.reserveBytes(),
-        () -> bytesOnDisk(versions, values), () -> unflushedBytes(versions.current()), environment.events(),
+        () -> bytesOnDisk(versions, values), () -> unflushedBytes(versions.current()), environment.clock(),
+        environment.events(),
         environment.metrics().counter("write.reserve_spent"));
     scheduler = new JobScheduler(environment, options.parallelJobs(), state, space);
     backlog = new Backlog(options, memory, versions, space);

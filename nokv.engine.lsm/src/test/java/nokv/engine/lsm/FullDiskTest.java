@@ -215,7 +215,7 @@ class FullDiskTest {
     disk.createDirectories("db");
     var storeBytes = new AtomicLong(1L << 30);
     var reserve = new DiskSpace(new StoreDirectory(disk, "db"), 64 << 20, storeBytes::get, () -> 0,
-        new EventLog(Clock.SYSTEM), new Counter());
+        Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter());
     reserve.restore();
     assertEquals(16 << 20, StoredFiles.read(disk, "db/RESERVE").length);
     storeBytes.set(64 << 20);
@@ -511,7 +511,7 @@ class FullDiskTest {
     disk.capacity(8 << 20);
     var unflushed = new AtomicLong();
     var space = new DiskSpace(new StoreDirectory(disk, "db"), 1 << 20, () -> 1L << 30, unflushed::get,
-        new EventLog(Clock.SYSTEM), new Counter());
+        Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter());
     space.restore();
     long others = (8 << 20) - disk.freeBytes("db");
     disk.capacity(others);
@@ -534,7 +534,7 @@ class FullDiskTest {
     var disk = MemVfs.plain();
     disk.createDirectories("db");
     var reserve = new DiskSpace(new StoreDirectory(disk, "db"), 1 << 20, () -> 1L << 30, () -> 0,
-        new EventLog(Clock.SYSTEM), new Counter());
+        Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter());
     assertFalse(reserve.release(new DiskFullException("full")), "there is none yet");
     reserve.restore();
     assertEquals(1 << 20, StoredFiles.read(disk, "db/RESERVE").length);
@@ -561,7 +561,7 @@ class FullDiskTest {
     assertEquals(1 << 20, StoredFiles.read(disk, "db/RESERVE").length);
     assertTrue(
         new DiskSpace(new StoreDirectory(disk, "db"), 1 << 20, () -> 1L << 30, () -> 0,
-            new EventLog(Clock.SYSTEM), new Counter()).release(new DiskFullException("full")),
+            Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter()).release(new DiskFullException("full")),
         "it is found again at the next opening");
   }
 

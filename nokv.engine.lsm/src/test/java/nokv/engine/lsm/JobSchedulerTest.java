@@ -15,6 +15,7 @@ import nokv.api.ClosedException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
 import nokv.engine.lsm.level.StoreDirectory;
+import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.testkit.ManualClock;
 import nokv.vfs.MemVfs;
@@ -27,7 +28,7 @@ class JobSchedulerTest {
   private final Environment environment = clock.environment(background::add, background::add, 1);
   private final StoreState state = new StoreState(null);
   private final DiskSpace space = new DiskSpace(new StoreDirectory(MemVfs.plain(), "db"), 0, () -> 0, () -> 0,
-      environment.events(), new Counter());
+      Clock.SYSTEM, environment.events(), new Counter());
   private final JobScheduler scheduler = new JobScheduler(environment, 1, state, space);
   private final Queue<Runnable> flushes = new ArrayDeque<>();
 

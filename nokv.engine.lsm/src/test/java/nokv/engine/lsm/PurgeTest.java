@@ -95,6 +95,37 @@ final class PurgeTest {
     }
   }
 
+  /** A log that fails beside it would make a cluster change its leaders, and so keep its safe point. */
+  @Test
+  void aCompactionThatDoesNotFitLeavesSpaceForWritesAndPurgesMakeRoom() {
+    disk.capacity(24 << 20);
+    int batches = 5900;
+    try (var node = open(1)) {
+      for (int batch = 0; batch < batches; batch++) {
+        int number = batch;
+        assertTrue(write(node, 1, () -> add(number)));
+      }
+    }
+    long free = disk.freeBytes("db");
+    assertTrue(free < 10 << 20 && free > 4 << 20, free + " bytes are free");
+    try (var node = new SingleThreadedNode(disk, 1, Map.of("memtable_size", "1MiB", "level_size", "8MiB"))) {
+      reader = version;
+      for (int second = 0; second < 40; second++) {
+        assertTrue(write(node, 1, EngineBatch::new), "second " + second);
+        node.fireTimers();
+      }
+      reader = Long.MAX_VALUE;
+      for (int batch = 0; batch < batches; batch++) {
+        int number = batch;
+        assertTrue(write(node, 1, () -> remove(number, Removal.AT_RANDOM)), "batch " + batch);
+        if (batch % 100 == 0) node.fireTimers();
+      }
+      for (int second = 0; second < 40; second++) node.fireTimers();
+      assertTrue(disk.freeBytes("db") > 16 << 20, disk.freeBytes("db") + " bytes are free");
+      assertEquals(0, node.count("write.reserve_spent"));
+    }
+  }
+
   private SingleThreadedNode open(long seed) {
     return new SingleThreadedNode(disk, seed, Map.of("memtable_size", "1MiB", "level_size", "8MiB", "table_size",
         "64MiB", "manifest_size", "64KiB", "level0_compaction_trigger", "100", "level0_slowdown_trigger", "1000"));

@@ -571,7 +571,9 @@ public final class Router {
       overloaded = true;
       waits.log(cause);
     }
-    String tried = (attempts == 0 ? ": " : " after " + attempts + " attempts; last: ") + cause;
+    String tried = (attempts == 0
+        ? ": "
+        : attempts == 1 ? " after 1 attempt: " : " after " + attempts + " attempts; last: ") + cause;
     if (trial.outcomeUnknown) return new OutcomeUnknownException("the write was not confirmed" + tried);
     return switch (trial.failure) {
       case UNAVAILABLE, LATE, BUSY -> overloaded

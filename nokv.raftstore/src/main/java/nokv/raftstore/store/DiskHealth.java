@@ -110,12 +110,17 @@ final class DiskHealth {
     return null;
   }
 
+  private static String describe(DiskFullException cause) {
+    String text = String.valueOf(cause.getMessage());
+    return text.startsWith("the disk is full") ? text : "the disk is full: " + text;
+  }
+
   /** Called at each tick. */
   void check() {
     diskFull = findDiskFull();
     reserve.check(diskFull != null);
     String now = diskFull != null
-        ? "the disk is full: " + diskFull.getMessage()
+        ? describe(diskFull)
         : logWriter.isHanging()
             ? "the disk hangs: a log write has not completed after "
                 + Duration.ofNanos(logWriter.appendingTicks() * options.tick().toNanos()).toSeconds() + " s"

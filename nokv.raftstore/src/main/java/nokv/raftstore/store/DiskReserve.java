@@ -152,9 +152,9 @@ final class DiskReserve {
         .sorted().toList();
     String text = "region " + region.getId() + " has no majority with disk space (full stores: " + full
         + (absent.isEmpty() ? "" : ", absent stores: " + absent) + "); " + (removes
-            ? "these deletes take " + bytes + " bytes of log, and " + left + " are left for them. "
-                + "Delete less at a time, or try again in half a minute"
-            : "only deletes are accepted, until they or you have freed space");
+            ? "this removal takes " + bytes + " bytes of log, and " + left + " are left for removals. "
+                + "Try again in half a minute, or remove less at a time"
+            : "only deletes are accepted until there is space again");
     lastRefusal = new Refusal(text, loop.ticks());
     return RegionErrors.diskFull(text);
   }
