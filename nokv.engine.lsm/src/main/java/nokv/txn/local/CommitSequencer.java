@@ -10,6 +10,7 @@ import nokv.api.ClosedException;
 import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
@@ -135,6 +136,17 @@ final class CommitSequencer {
     long fresh = oracle.tryNext();
     if (fresh == 0) return NO_TIMESTAMP;
     return started == startedBefore ? Math.max(visibleNow, fresh) : visibleNow;
+  }
+
+  /**
+   * Like {@link #safeTimestamp} while the oracle has none: just before the present, which later commits will not be.
+   * The oracle has not stored it.
+   */
+  long unstoredTimestamp() {
+    long startedBefore = started;
+    long millis = oracle.tryNow();
+    if (millis == 0) return NO_TIMESTAMP;
+    return inFlight.isEmpty() && started == startedBefore ? Math.max(visible, Timestamp.of(millis, 0) - 1) : visible;
   }
 
   /** The store's time in milliseconds; 0 = currently unknown to the oracle. */

@@ -43,6 +43,7 @@ import nokv.spi.Timer;
 import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.fetch.PromptSnapshots;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.txn.KeyGroups;
@@ -56,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  * version and not before the oracle's present, so they miss no commit and expiry is exact. Only the engine decides
  * which versions are visible.
  */
-final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups.Sampler {
+final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups.Sampler, PromptSnapshots {
   /**
    * Interval for ending old snapshots and updating the engine's retention bound. Both also happen after a certain
    * amount of writes.
@@ -145,7 +146,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
-    try (Snapshot snapshot = snapshot()) {
+    try (Snapshot snapshot = promptSnapshot()) {
       return snapshot.multiGet(family, keys);
     }
   }
@@ -342,6 +343,14 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   @Override
   public Snapshot snapshot() {
     return new LocalSnapshot(this, openReadPoint());
+  }
+
+  @Override
+  public Snapshot promptSnapshot() {
+    check();
+    return snapshots.openPromptly() instanceof SnapshotList.ReadPoint point
+        ? new LocalSnapshot(this, point)
+        : snapshot();
   }
 
   @Override

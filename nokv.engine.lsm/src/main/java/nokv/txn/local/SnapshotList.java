@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 /*
  * Which old versions are kept
  *
- * Open read points are in a list ordered by timestamp, oldest first. A new one is never below the last, so it is
- * appended. `advance` runs regularly. It ends read points past their maximum age, then reports to the engine the
+ * Open read points are in a list ordered by timestamp, oldest first. A new one is rarely below the last, so it is
+ * soon placed. `advance` runs regularly. It ends read points past their maximum age, then reports to the engine the
  * version below which nothing is read: the oldest open read point, or the newest visible version, or the configured
  * retention, or what a feed still needs. It first publishes that bound in `retentionBound`. Reads without a read point
  * (plain gets, reads at a version) check `retentionBound` afterwards: if it is still at or below their timestamp, no
@@ -97,15 +97,20 @@ final class SnapshotList {
     long timestamp = versions.safeTimestamp();
     if (timestamp == CommitSequencer.NO_TIMESTAMP) return null;
     lastTimestamp = Math.max(lastTimestamp, timestamp);
-    return add(lastTimestamp, list.older);
+    return add(lastTimestamp);
+  }
+
+  /** Like {@link #open}, but takes the time of the clock if the oracle has no timestamp. Null = it knows no time. */
+  synchronized @Nullable ReadPoint openPromptly() {
+    if (open() instanceof ReadPoint point) return point;
+    long timestamp = versions.unstoredTimestamp();
+    return timestamp == CommitSequencer.NO_TIMESTAMP ? null : add(Math.max(lastTimestamp, timestamp));
   }
 
   /** Opens a read point at the caller's timestamp. */
   synchronized ReadPoint openAt(long timestamp) {
     checkRetained(timestamp);
-    ReadPoint before = list.older;
-    while (before != list && before.timestamp > timestamp) before = before.older;
-    return add(timestamp, before);
+    return add(timestamp);
   }
 
   /** Like {@link #openAt}, for a read point that keeps no more history than a feed may. */
@@ -121,7 +126,9 @@ final class SnapshotList {
     return limitedCount > 0;
   }
 
-  private ReadPoint add(long timestamp, ReadPoint before) {
+  private ReadPoint add(long timestamp) {
+    ReadPoint before = list.older;
+    while (before != list && before.timestamp > timestamp) before = before.older;
     var point = new ReadPoint(timestamp, clock.nanos());
     point.older = before;
     point.newer = before.newer;

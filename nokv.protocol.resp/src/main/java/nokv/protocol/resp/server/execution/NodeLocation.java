@@ -11,6 +11,7 @@ import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.commands.storage.cache.ElementCache;
 import nokv.protocol.resp.server.connection.Pipeline;
 import nokv.spi.internal.commit.WriteThrottle;
+import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.spi.txn.RequestDeadline;
 import org.jspecify.annotations.Nullable;
@@ -85,6 +86,7 @@ record NodeLocation(KvStore store, WriteThrottle throttle) implements StoreLocat
 
   @Override
   public CompletionStage<Transaction> begin(TransactionOptions options) {
-    return CompletableFuture.completedFuture(store.begin(options));
+    // If the oracle has to store a new ceiling first, the batch moves to a task.
+    return CompletableFuture.completedFuture(MemoryOnly.call(() -> store.begin(options)));
   }
 }

@@ -14,6 +14,7 @@ import nokv.protocol.resp.commands.storage.cache.SearchedLeaves;
 import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
 import nokv.spi.Clock;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.internal.fetch.PromptSnapshots;
 import nokv.spi.txn.KeyGroups;
 import org.jspecify.annotations.Nullable;
 
@@ -104,7 +105,7 @@ public final class StoreView {
   /** Makes all reads until the end of the call use one snapshot. A transaction has one already. */
   public void pinSnapshot() {
     if (hasSnapshot()) return;
-    snapshot = store.snapshot();
+    snapshot = store instanceof PromptSnapshots node ? node.promptSnapshot() : store.snapshot();
     reader = snapshot;
   }
 
