@@ -140,6 +140,29 @@ final class ReadsBesideWritesTest {
   }
 
   @Test
+  void aScriptThatWaitsForACommitHoldsNoOtherScript() throws IOException {
+    try (TestServer server = serve(true); RawClient reader = server.client(); RawClient other = server.client()) {
+      var waits = new AtomicInteger();
+      var held = new CompletableFuture<Boolean>();
+      interceptor = (target, method, family, key) -> {
+        if (key.length == 0 || key[0] != 'w' || released.isDone()) return;
+        CompletableFuture<Boolean> wait = waits.incrementAndGet() < 70
+            ? CompletableFuture.completedFuture(true)
+            : released;
+        if (!wait.isDone()) held.complete(true);
+        if (MemoryOnly.isActive()) throw new RerunException(RerunException.Reason.PENDING_COMMIT, wait);
+        held.complete(true);
+        released.join();
+      };
+      reader.send("EVAL_RO \"return redis.call('get', 'w')\" 0\r\n");
+      held.join();
+      assertEquals(":1\r\n", other.call("EVAL_RO \"return 1\" 0"));
+      released.complete(true);
+      assertEquals("$-1\r\n", reader.reply());
+    }
+  }
+
+  @Test
   void aWriteAfterTheSnapshotReachesATrackingClient() throws IOException {
     try (TestServer server = serve(false); RawClient reader = server.client(); RawClient writer = server.client()) {
       lastReply(reader, "HELLO 3;CLIENT TRACKING ON");

@@ -46,6 +46,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
   /** A script that has run for so long costs other clients less by waiting for a read than by running again. */
   private static final long MAX_REPEATED_NANOS = 100_000_000;
   private static final int MAX_SCRIPT_MISSES = 64;
+  private static final long MAX_SCRIPT_WAIT_NANOS = 10_000_000_000L;
   private static final String NO_MEMORY = "OOM the reply exceeds the memory left for clients. Request less at a "
       + "time, or raise the heap (-Xmx)";
 
@@ -217,18 +218,22 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     if (request.isTracked()) subscriptions.rememberAllKeys(call);
     Runnable reads = () -> call.keys.readAtomically(() -> command.handler().run(call));
     // A script holds the Lua state, so it waits for its data outside, as long as running it again is cheap.
-    for (int misses = 0; request.runsScript() && misses < MAX_SCRIPT_MISSES
-        && context.clock().nanos() - startNanos < MAX_REPEATED_NANOS; misses++) {
+    Clock clock = context.clock();
+    long waitedNanos = 0;
+    for (int misses = 0; request.runsScript() && misses < MAX_SCRIPT_MISSES && waitedNanos < MAX_SCRIPT_WAIT_NANOS
+        && clock.nanos() - startNanos - waitedNanos < MAX_REPEATED_NANOS;) {
       try {
         MemoryOnly.run(reads);
         return;
       } catch (RerunException e) {
         if (!e.isMiss()) throw e;
+        // The wait for a commit is short, and is repeated until that has ended.
+        if (e.reason() != RerunException.Reason.PENDING_COMMIT) misses++;
         reply.rewind(mark);
         call.begin(request, reply);
-        long waitNanos = -context.clock().nanos();
+        waitedNanos -= clock.nanos();
         FetchWaits.await(e.fetch().handle((data, failure) -> true));
-        startNanos += waitNanos + context.clock().nanos();
+        waitedNanos += clock.nanos();
       }
     }
     reads.run();
