@@ -57,7 +57,8 @@ final class LanesTest {
       "INCR k@", "DEL k@ k@", "SADD k@ #", "RENAME k@ k@", "COPY s@ k@ REPLACE", "MOVE k@ 1", "MSETNX k@ # k@ #",
       "HSET h@ f# #", "HINCRBY h@ f# #", "HDEL h@ f#", "HPEXPIREAT h@ " + FAR + " FIELDS 1 f#", "HLEN h@",
       "RPUSH l@ # # #", "LMOVE l@ l@ LEFT RIGHT", "LPOP l@", "LRANGE l@ 0 3", "SADD s@ # # # #", "SMOVE s@ s@ #",
-      "SUNIONSTORE s@ s@ s@", "ZINCRBY z@ # m#", "ZADD z@ # m# # m# # m#", "ZPOPMIN z@", "ZRANK z@ m#",
+      "SUNIONSTORE s@ s@ s@", "SINTERSTORE u@ s@ s0", "SCARD s0", "ZUNIONSTORE u@ 2 z@ s@",
+      "ZINCRBY z@ # m#", "ZADD z@ # m# # m# # m#", "ZPOPMIN z@", "ZRANK z@ m#",
       "XADD x@ #-# f #", "XTRIM x@ MAXLEN 2", "PFADD p@ #", "PFCOUNT p@", "PEXPIREAT h@ " + FAR, "PERSIST h@",
       "note.put n@ a# #", "note.show n@", "PING", "PUBLISH channel #", "NOTHING", "INCR", "SELECT 0", "SELECT 1",
       "MULTI;INCR k@;RPUSH l@ #;PUBLISH channel #;EXEC", "CLIENT REPLY SKIP;INCR k@",
@@ -92,7 +93,7 @@ final class LanesTest {
   private final class SlowModule extends NotesModule {
     @Override
     public String commandTable() {
-      return super.commandTable() + "note.wait key: Waits\n  1.0.0 2 UPDATE write | 1 RW update\n";
+      return super.commandTable() + "note.wait key source: Waits\n  1.0.0 3 SERIAL write | 1 RW update, 2 RO access\n";
     }
 
     @Override
@@ -196,11 +197,11 @@ final class LanesTest {
   }
 
   @Test
-  void requestsOnDifferentKeysOverlap() throws IOException {
+  void requestsThatWriteDifferentKeysOverlap() throws IOException {
     try (TestServer server = serve(newStore(), LANES); RawClient client = server.client()) {
-      for (int i = 0; i < 4; i++) client.call("note.wait warm");
+      for (int i = 0; i < 4; i++) client.call("note.wait warm read");
       meeting = new Phaser(LANES);
-      assertEquals(Collections.nCopies(LANES, "+OK\r\n"), client.pipeline(LANES, i -> "note.wait k" + i));
+      assertEquals(Collections.nCopies(LANES, "+OK\r\n"), client.pipeline(LANES, i -> "note.wait k" + i + " read"));
     }
   }
 

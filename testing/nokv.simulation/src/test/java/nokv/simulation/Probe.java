@@ -96,6 +96,10 @@ public enum Probe {
   DISK_ERROR,
   DISK_LOST,
 
+  // The Redis front
+  LANES_MERGED("protocol.resp.server.execution.Lane#addTo"),
+  SCRIPT_IN_LANE("protocol.resp.commands.script.LaneScripts#run"),
+
   // The end of a history
   SERVES_BESIDE_ILL_STORE,
   SERVES_WITH_SLOW_DISKS,

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.call;
 
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
 import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,15 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     if (transaction == null || !command.has(Flag.EXECUTES_QUEUE)) return;
     for (MultiState.Watch each : transaction.watched.values()) action.accept(each.key(), each.database());
     for (Request each : transaction.requests) each.forEachKey(action);
+  }
+
+  /** Passes each declared key that the request may write to an action. */
+  public void forEachWrittenKey(Consumer<byte[]> action) {
+    if (command == null) return;
+    for (KeySpec spec : command.keySpecs()) {
+      if (!spec.isReadOnly()) spec.forEachKey(args, position -> action.accept(args[position]));
+    }
+    for (Request each : queued()) each.forEachWrittenKey(action);
   }
 
   /** Returns the requests of EXEC. WATCH has none: the event loop may still be adding to its transaction. */

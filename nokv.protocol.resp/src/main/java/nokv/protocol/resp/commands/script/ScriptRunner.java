@@ -50,7 +50,7 @@ final class ScriptRunner {
   private static final int MAX_RETAINED_BUFFER_BYTES = 1 << 20;
   /** Time limit for a script on an event loop. */
   private static final long MAX_LOOP_NANOS = 1_000_000;
-  /** Time limit in a lane on a task. The scripts of all lanes keep their carriers, and no client can kill them. */
+  /** Time limit in a lane on a task. No client can kill a script there, and it causes no BUSY. */
   private static final long MAX_LANE_NANOS = 10_000_000;
 
   /** As long as a Sentinel waits by default until it takes a busy Redis for down. */

@@ -233,7 +233,7 @@ public final class CommandBatch {
   }
 
   private boolean executeInLanes() {
-    int count = suitsLanes() ? lanes.countFor(requestCount()) : 1;
+    int count = suitsLanes() && location.isCurrent() ? lanes.planner.lanesFor(requestCount()) : 1;
     return count > 1 && !(serves && slices.stream().anyMatch(waiters::hasAwaitedKey))
         && lanes.execute(slices, count, plan, keys);
   }
@@ -254,7 +254,7 @@ public final class CommandBatch {
       values.end();
     }
     if (suitsLanes() && written != null) {
-      lanes.onExecuted(requestCount(), context.clock().nanos() - startNanos, written.size());
+      lanes.planner.onExecuted(requestCount(), context.clock().nanos() - startNanos, written.size());
     }
     return true;
   }

@@ -16,6 +16,7 @@ import nokv.spi.ForwardingTransaction;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.ReadSet;
+import nokv.spi.txn.WriteSet;
 
 /** Executes some requests of a batch in a transaction that is never committed, see {@link Lanes}. Not thread-safe. */
 final class Lane {
@@ -71,6 +72,10 @@ final class Lane {
 
   byte[] reply(int from, int to) {
     return ByteBufUtil.getBytes(encoded, from, to - from);
+  }
+
+  WriteSet writes() {
+    return footprintOf(keys).writes();
   }
 
   /** Returns what the lane adds to the size of its batch's transaction. */

@@ -2,8 +2,9 @@ package nokv.protocol.resp.server.execution;
 
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Phaser;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
@@ -21,13 +22,13 @@ import org.slf4j.LoggerFactory;
 /*
  * How one batch uses several processors
  *
- * The requests of a batch are divided into groups that share no key (`RequestGroups`). The thread of the batch and some
- * tasks each take one group after another, and execute its requests in order, in a transaction of their own on the
+ * The requests of a batch are divided into groups that share no written key (`RequestGroups`). The thread of the batch and some
+ * others each take one group after another, and execute its requests in order, in a transaction of their own on the
  * batch's snapshot (`Lane`). The batch then takes over their writes, and their replies and events in the order of the
  * requests. Requests on different keys commute, so the result is that of executing them one by one, in one commit.
  *
  * The lanes leave the batch untouched until all have succeeded. So every obstacle has the same answer: after a miss, a
- * long command or a script's undeclared key, the batch executes the requests itself, and lanes pause for some batches.
+ * long command or a script's undeclared key, the batch executes the requests itself, and lanes pause (`LanePlanner`).
  *
  * Batches that run at the same time, each with its own commit, would not serve pipelines. A few pipelines of some dozen
  * keys nearly always share one, and their parts would have to commit in order, each with its own sync.
@@ -35,53 +36,25 @@ import org.slf4j.LoggerFactory;
 /** Executes the requests of a batch on several threads, if that saves time. Thread-safe. */
 public final class Lanes {
   private static final Logger LOG = LoggerFactory.getLogger(Lanes.class);
-  /** Dividing and merging take about half a microsecond for each request. */
-  private static final long MIN_REQUEST_NANOS = 2_000;
-  /** Several times what it takes to wake a thread. */
-  private static final long MIN_LANE_NANOS = 200_000;
   /** Lanes give up when they have taken so many times as long as a batch may. */
   private static final int PATIENCE = 5;
-  private static final int MAX_PAUSE_BATCHES = 255;
 
-  private final int maxLanes;
+  final LanePlanner planner;
   private final StoreLocation location;
   private final Supplier<Keyspace> keyspaces;
   private final CommandRunner runner;
   private final ClientMemoryLimiter memory;
   private final Clock clock;
 
-  // Estimates from the last batches. Those of a cluster may overwrite each other's.
-  private volatile double requestNanos;
-  private volatile double requestRecords;
-  private volatile int pauseBatches;
-  private volatile int pausedBatches;
-
   /** @param keyspaces create keyspaces without listeners */
   public Lanes(int maxLanes, StoreLocation location, Supplier<Keyspace> keyspaces, CommandRunner runner,
       ClientMemoryLimiter memory) {
-    this.maxLanes = maxLanes;
+    this.planner = new LanePlanner(maxLanes, location.limits());
     this.location = location;
     this.keyspaces = keyspaces;
     this.runner = runner;
     this.memory = memory;
     this.clock = runner.context().clock();
-  }
-
-  /** Notes the cost of requests that were executed, in the time of one thread and in written records. */
-  void onExecuted(int requests, long nanos, int records) {
-    if (requests == 0) return;
-    requestNanos = (3 * requestNanos + (double) nanos / requests) / 4;
-    requestRecords = (3 * requestRecords + (double) records / requests) / 4;
-  }
-
-  /** Returns the number of lanes to try for a batch with so many requests; 1 = the batch executes them itself. */
-  int countFor(int requests) {
-    double nanos = requestNanos;
-    int count = Math.clamp((long) (requests * nanos / MIN_LANE_NANOS), 1, maxLanes);
-    if (count == 1 || nanos < MIN_REQUEST_NANOS || !location.isCurrent()) return 1;
-    if (pausedBatches >= pauseBatches) return count;
-    pausedBatches = pausedBatches + 1;
-    return 1;
   }
 
   /**
@@ -91,12 +64,9 @@ public final class Lanes {
    * @return false if the batch must execute them itself; nothing has changed then
    */
   boolean execute(List<PipelineSlice> slices, int count, Plan plan, Keyspace batch) {
-    StoreLocation.BatchLimits limits = location.limits();
-    double fitting = Math.min(count * limits.nanos() / requestNanos, limits.records() / requestRecords);
-    RequestGroups groups = RequestGroups.of(slices, (int) Math.max(count, fitting));
+    RequestGroups groups = RequestGroups.of(slices, planner.requestsFor(count));
     boolean executed = groups != null && groups.size() > 1 && new Attempt(groups, plan, batch).run(count, slices);
-    pauseBatches = executed ? pauseBatches / 2 : Math.min(2 * pauseBatches + 1, MAX_PAUSE_BATCHES);
-    pausedBatches = executed ? pauseBatches : 0;
+    planner.onAttempt(executed);
     if (executed) runner.metrics().parallelBatches.inc();
     return executed;
   }
@@ -109,8 +79,9 @@ public final class Lanes {
     private final long batchMillis;
     private final long endNanos = clock.nanos() + PATIENCE * location.limits().nanos();
     private final AtomicInteger taken = new AtomicInteger();
-    /** The threads that may have taken a group. A task that has not begun yet delays no batch. */
-    private final Phaser working = new Phaser(1);
+    /** The threads that may have taken a group; 0 = the attempt is over. One that has not begun delays no batch. */
+    private final AtomicInteger working = new AtomicInteger(1);
+    private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
     private final Queue<Lane> lanes = new ConcurrentLinkedQueue<>();
     private final LongAdder busyNanos = new LongAdder();
     private volatile boolean failed;
@@ -125,14 +96,15 @@ public final class Lanes {
     boolean run(int count, List<PipelineSlice> slices) {
       try {
         try {
-          for (int i = 1; i < Math.min(count, groups.size()); i++) {
-            runner.context().environment().io().execute(this::help);
-          }
+          // Not on virtual threads: an event loop may wait for them, and scripts would occupy all carriers.
+          Executor threads = runner.context().environment().syncs();
+          for (int i = 1; i < Math.min(count, groups.size()); i++) threads.execute(this::help);
           work();
         } catch (RejectedExecutionException e) { // the server has stopped
           failed = true;
         } finally {
-          working.arriveAndAwaitAdvance();
+          leave();
+          ended.join();
         }
         return !failed && merge(slices);
       } finally {
@@ -141,8 +113,16 @@ public final class Lanes {
     }
 
     private void help() {
-      if (working.register() == 0) work();
-      working.arriveAndDeregister();
+      if (working.getAndUpdate(threads -> threads == 0 ? 0 : threads + 1) == 0) return;
+      try {
+        work();
+      } finally {
+        leave();
+      }
+    }
+
+    private void leave() {
+      if (working.decrementAndGet() == 0) ended.complete(true);
     }
 
     private void work() {
@@ -157,6 +137,7 @@ public final class Lanes {
         if (lane.isWrapped()) failed = true;
         lane.begin(batch, batchMillis, plan, memory.headroomBytes());
         MemoryOnly.run(() -> executeGroups(lane, group));
+        if (groups.isViolatedBy(lane.writes())) failed = true;
       } catch (RuntimeException | Error e) {
         // The batch meets the same obstacle, and knows what to do.
         LOG.debug("a lane has given up: {}", e.toString());
@@ -190,7 +171,7 @@ public final class Lanes {
       for (PipelineSlice slice : slices) slice.to = slice.from;
       for (LaneRequest each : groups.requests) each.addTo(batch.changes);
       for (Lane lane : lanes) lane.addTo(batch.changes, commit);
-      onExecuted(groups.requests.size(), busyNanos.sum(), commit.writes().size());
+      planner.onExecuted(groups.requests.size(), busyNanos.sum(), commit.writes().size());
       return true;
     }
   }

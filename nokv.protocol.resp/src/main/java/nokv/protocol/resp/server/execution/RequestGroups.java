@@ -3,12 +3,15 @@ package nokv.protocol.resp.server.execution;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.storage.record.RedisKey;
+import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides the requests of a batch into groups that share no key. Keys count by their hashes, in any database: a
- * collision only joins two groups.
+ * Divides the requests of a batch into groups that share no key, except those that no request writes. Keys count by
+ * their hashes, in any database: a collision only joins two groups.
  */
 final class RequestGroups {
   /** Makes collisions rare among a few long requests, where each would cost a lane. */
@@ -19,8 +22,9 @@ final class RequestGroups {
   private final List<LaneRequest> firsts = new ArrayList<>();
   /** Of each request, an earlier one of its group, or itself if it is the first. */
   private int[] earlier = {};
-  /** By the hash of a key, a request that uses it, plus one; 0 = none does. */
-  private int[] users = {};
+  /** By the hash of a key, a request that writes it, plus one; 0 = none does. */
+  private int[] writers = {};
+  private boolean hasUnwrittenKeys;
 
   private RequestGroups() {}
 
@@ -41,11 +45,15 @@ final class RequestGroups {
   private void divide() {
     int count = requests.size();
     earlier = new int[count];
-    users = new int[Math.max(MIN_BUCKETS, 8 * Integer.highestOneBit(count))];
+    writers = new int[Math.max(MIN_BUCKETS, 8 * Integer.highestOneBit(count))];
     for (int i = 0; i < count; i++) {
       int request = i;
       earlier[i] = i;
-      requests.get(i).request.forEachKey((key, _) -> use(request, key));
+      requests.get(i).request.forEachWrittenKey(key -> writers[bucketOf(key)] = request + 1);
+    }
+    for (int i = 0; i < count; i++) {
+      int request = i;
+      requests.get(i).request.forEachKey((key, _) -> joinWriter(request, key));
     }
     var lasts = new LaneRequest[count];
     for (int i = 0; i < count; i++) {
@@ -56,14 +64,33 @@ final class RequestGroups {
     }
   }
 
-  private void use(int request, byte[] key) {
-    int bucket = Arrays.hashCode(key) * 0x9E3779B1 >>> Integer.numberOfLeadingZeros(users.length - 1);
-    if (users[bucket] != 0) {
-      int one = firstOf(request);
-      int other = firstOf(users[bucket] - 1);
-      earlier[Math.max(one, other)] = Math.min(one, other);
+  private int bucketOf(byte[] key) {
+    return Arrays.hashCode(key) * 0x9E3779B1 >>> Integer.numberOfLeadingZeros(writers.length - 1);
+  }
+
+  private void joinWriter(int request, byte[] key) {
+    int writer = writers[bucketOf(key)] - 1;
+    if (writer < 0) {
+      hasUnwrittenKeys = true;
+      return;
     }
-    users[bucket] = request + 1;
+    int one = firstOf(request);
+    int other = firstOf(writer);
+    earlier[Math.max(one, other)] = Math.min(one, other);
+  }
+
+  /**
+   * Returns true if a lane has written a key that all requests had declared to read only. A read may repair a value, or
+   * remove its expired fields. Thread-safe.
+   */
+  boolean isViolatedBy(WriteSet lane) {
+    var violated = new AtomicBoolean();
+    if (hasUnwrittenKeys) {
+      lane.forEach((record, _) -> {
+        if (writers[bucketOf(RedisKey.userKey(record.key()))] == 0) violated.set(true);
+      });
+    }
+    return violated.get();
   }
 
   private int firstOf(int request) {
