@@ -59,6 +59,10 @@ final class SlowSyncsIT {
       machines.setSlowSyncs(true);
       var writers = new ArrayList<Future<List<String>>>();
       for (String front : machines.gateways) writers.add(threads.submit(() -> write(machines, front)));
+      // A script that waits for the writes of its key must not hold the others.
+      if (machines.inStores) {
+        for (String front : machines.gateways) writers.add(threads.submit(() -> readWrittenKey(machines, front)));
+      }
       var problems = new ArrayList<String>();
       while (!writers.stream().allMatch(Future::isDone)) {
         for (RawClient each : readers) problems.addAll(read(each, expected));
@@ -99,6 +103,17 @@ final class SlowSyncsIT {
       }
     }
     return problems;
+  }
+
+  private static List<String> readWrittenKey(TestCluster machines, String front) throws IOException {
+    try (var client = connect(machines, front)) {
+      String read = "EVAL_RO return(redis.call('GET',KEYS[1])) 1 c:" + front;
+      for (String reply = "$-1"; reply.startsWith("$-1");) {
+        reply = client.call(read);
+        if (reply.startsWith("-")) return List.of(read + ": " + reply.strip());
+      }
+    }
+    return List.of();
   }
 
   /** Writes in one region and in both. Returns the writes that have failed. */

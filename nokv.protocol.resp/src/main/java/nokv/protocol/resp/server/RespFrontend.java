@@ -314,7 +314,8 @@ public final class RespFrontend implements ProtocolFrontend {
   private ConnectionContext newConnectionContext() {
     var cutOff = new CutOffGuard(gateways, links, clients.connections, environment);
     var intake = new CommandPreprocessor(commands, acl, execution.scripts, context, execution.direct, execution.runner,
-        events.monitors, events.watches, links.turns(), cutOff, clients.memory.capacity(), options.outputLimitBytes());
+        events.monitors, events.watches, links.turns(), execution.location, cutOff, clients.memory.capacity(),
+        options.outputLimitBytes());
     return new ConnectionContext(options, clients.settings, environment.clock(), metrics, acl, clients.memory,
         clients.connections, intake, this::executeWhenLinked, events.subscriptions);
   }

@@ -40,6 +40,8 @@ final class ReadsBesideWritesTest {
 
   private final TestServer direct = TestServer.inMemory();
   private final CompletableFuture<Boolean> released = new CompletableFuture<>();
+  private final AtomicInteger abandonedSnapshots = new AtomicInteger();
+  private volatile boolean snapshotsMiss;
   private volatile InterceptedStore.Interceptor interceptor = (target, method, family, key) -> {};
 
   @AfterEach
@@ -56,6 +58,11 @@ final class ReadsBesideWritesTest {
 
     @Override
     public Snapshot snapshot() {
+      // As at a follower, which asks the primary for each.
+      if (snapshotsMiss && MemoryOnly.isActive()) {
+        abandonedSnapshots.incrementAndGet();
+        throw new RerunException(RerunException.Reason.REMOTE_MISS);
+      }
       return new InterceptedSnapshot(inner.snapshot());
     }
 
@@ -97,6 +104,8 @@ final class ReadsBesideWritesTest {
     try (TestServer server = serve(shared); RawClient reader = server.client(); RawClient writer = server.client()) {
       var reads = new ArrayList<>(READS_OF_BOTH);
       reads.addAll(OTHER_READS);
+      // A gateway runs scripts in batches.
+      if (shared) reads.removeIf(read -> read.contains("EVAL") || read.contains("FCALL"));
       var expected = new ArrayList<String>();
       for (String read : reads) expected.add(lastReply(reader, read));
       assertTrue(expected.stream().noneMatch(reply -> reply.contains("ERR")), expected::toString);
@@ -140,8 +149,17 @@ final class ReadsBesideWritesTest {
   }
 
   @Test
+  void aScriptWaitsForItsSnapshotOnce() throws IOException {
+    try (TestServer server = serve(false); RawClient reader = server.client()) {
+      snapshotsMiss = true;
+      assertEquals(":1\r\n", reader.call("EVAL_RO \"return 1\" 0"));
+      assertEquals(0, abandonedSnapshots.get());
+    }
+  }
+
+  @Test
   void aScriptThatWaitsForACommitHoldsNoOtherScript() throws IOException {
-    try (TestServer server = serve(true); RawClient reader = server.client(); RawClient other = server.client()) {
+    try (TestServer server = serve(false); RawClient reader = server.client(); RawClient other = server.client()) {
       var waits = new AtomicInteger();
       var held = new CompletableFuture<Boolean>();
       interceptor = (target, method, family, key) -> {

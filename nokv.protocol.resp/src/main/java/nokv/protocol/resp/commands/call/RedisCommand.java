@@ -113,6 +113,11 @@ public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec
     return !keySpecs.isEmpty() || has(Flag.PROMPT) || has(Flag.SHORT);
   }
 
+  /** Returns true if the command executes a script or a function. */
+  public boolean runsScript() {
+    return has(Flag.SCRIPTING) && !keySpecs.isEmpty();
+  }
+
   /** Returns true if a call depends on nothing but its declared keys, and never waits for them. */
   public boolean fitsLane(byte[][] args, Access given) {
     if (keySpecs.isEmpty()) return given == Access.NONE && has(Flag.FAST);

@@ -123,7 +123,7 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
   /** Returns true if the request executes a script or a function, also within a transaction. */
   public boolean runsScript() {
     if (transaction != null && queued().stream().anyMatch(Request::runsScript)) return true;
-    return command != null && command.has(Flag.SCRIPTING) && !command.keySpecs().isEmpty();
+    return command != null && command.runsScript();
   }
 
   public Request asMuted() {

@@ -55,6 +55,7 @@ public final class CommandPreprocessor implements RequestFactory {
   private final Monitors monitors;
   private final AbsentKeyWatches watches;
   private final KeyTurns turns;
+  private final StoreLocation location;
   private final CutOffGuard cutOff;
   private final long clientsBytes;
   private final long outputLimitBytes;
@@ -67,7 +68,7 @@ public final class CommandPreprocessor implements RequestFactory {
    */
   public CommandPreprocessor(CommandTable commands, Acl acl, ScriptExecutor scripts, CommandContext context,
       Keyspace direct, CommandRunner runner, Monitors monitors, AbsentKeyWatches watches, KeyTurns turns,
-      CutOffGuard cutOff, long clientsBytes, long outputLimitBytes) {
+      StoreLocation location, CutOffGuard cutOff, long clientsBytes, long outputLimitBytes) {
     this.commands = commands;
     this.acl = acl;
     this.scripts = scripts;
@@ -77,6 +78,7 @@ public final class CommandPreprocessor implements RequestFactory {
     this.monitors = monitors;
     this.watches = watches;
     this.turns = turns;
+    this.location = location;
     this.cutOff = cutOff;
     this.clientsBytes = clientsBytes;
     this.outputLimitBytes = outputLimitBytes;
@@ -150,10 +152,10 @@ public final class CommandPreprocessor implements RequestFactory {
     if (!session.resp3 && command.has(Flag.PONGS) && session.isSubscribed())
       return Request.prepared(subscribedPong(args));
     if (session.inMulti && !command.has(Flag.IMMEDIATE)) {
-      session.transaction().add(request(session, command, args, command.access().apply(args), null));
+      session.transaction().add(request(session, command, args, access(command, args), null));
       return Request.prepared(QUEUED_REPLY);
     }
-    Access access = command.access().apply(args);
+    Access access = access(command, args);
     if (access == Access.SESSION) return executeNow(connection, command, args);
     if (session.cameBySentinel && access != Access.NONE && connection.holdForFailover()) {
       return Request.prepared(NO_REPLY);
@@ -161,6 +163,12 @@ public final class CommandPreprocessor implements RequestFactory {
     if (command.has(Flag.WATCHES)) return watch(session, command, args);
     if (command.has(Flag.EXECUTES_QUEUE)) return exec(connection, command, args);
     return request(session, command, args, access, null);
+  }
+
+  /** Without a replica here, a read-only script is faster in a batch, which fetches its keys and caches elements. */
+  private Access access(RedisCommand command, byte[][] args) {
+    Access access = command.access().apply(args);
+    return access == Access.READ && command.runsScript() && !location.isHere() ? Access.SCRIPT : access;
   }
 
   @Override

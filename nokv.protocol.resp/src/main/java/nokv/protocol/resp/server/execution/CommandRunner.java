@@ -187,7 +187,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     if (context.sketch().isOpen()) noteAccesses(call, command);
     try {
       try {
-        if (!call.changes.isOpen() && call.request().combinesReads()) runCombinedReads(call, command, start);
+        if (!call.changes.isOpen() && call.request().combinesReads()) runCombinedReads(call, command);
         else if (mustWait(call, command, start)) runWaiting(call, command);
         else command.handler().run(call);
       } catch (RedisError e) {
@@ -210,7 +210,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
   }
 
   /** Runs a script or an EXEC that only reads, outside a batch. */
-  private void runCombinedReads(Call call, RedisCommand command, long startNanos) {
+  private void runCombinedReads(Call call, RedisCommand command) {
     Request request = call.request();
     ReplyWriter reply = call.reply();
     long mark = reply.mark();
@@ -219,6 +219,8 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     Runnable reads = () -> call.keys.readAtomically(() -> command.handler().run(call));
     // A script holds the Lua state, so it waits for its data outside, as long as running it again is cheap.
     Clock clock = context.clock();
+    if (request.runsScript()) call.view.pinSnapshot();
+    long startNanos = clock.nanos();
     long waitedNanos = 0;
     for (int misses = 0; request.runsScript() && misses < MAX_SCRIPT_MISSES && waitedNanos < MAX_SCRIPT_WAIT_NANOS
         && clock.nanos() - startNanos - waitedNanos < MAX_REPEATED_NANOS;) {
