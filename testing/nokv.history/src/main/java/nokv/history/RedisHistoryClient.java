@@ -150,9 +150,10 @@ public final class RedisHistoryClient {
   }
 
   private void compound(Pair pair) {
-    List<String> commands = List.of(command(pair), command(pair));
+    boolean onlyReads = random.nextInt(6) == 0;
+    List<String> commands = List.of(command(pair, onlyReads), command(pair, onlyReads));
     if (role == Role.SCRIPTER && random.nextBoolean()) {
-      send("EVAL \"" + SCRIPT + "\" 2 " + pair.key(true) + " " + pair.key(false) + " \""
+      send((onlyReads ? "EVAL_RO" : "EVAL") + " \"" + SCRIPT + "\" 2 " + pair.key(true) + " " + pair.key(false) + " \""
           + String.join("\" \"", commands) + "\"", reply -> record(pair, commands, reply));
     } else if (random.nextInt(10) == 0) {
       queue(commands);

@@ -87,6 +87,7 @@ public enum Probe {
   FLUSH("engine.lsm.Flusher#run"),
   COMPACTION("engine.lsm.Compactor#replace"),
   TABLE_PURGED("engine.lsm.Compactor#purge"),
+  COMPACTION_LACKS_ROOM("engine.lsm.CompactionRoom#onGivenUp"),
   WAL_ROTATES("engine.lsm.wal.Wal#rotate"),
   WAL_SEGMENT_RECYCLED("engine.lsm.wal.Wal#addSpare"),
   MANIFEST_REWRITTEN("engine.lsm.manifest.Manifest#rewrite"),
@@ -97,6 +98,7 @@ public enum Probe {
   DISK_LOST,
 
   // The Redis front
+  READS_COMBINED("protocol.resp.server.execution.CommandRunner#runCombinedReads"),
   LANES_MERGED("protocol.resp.server.execution.Lane#addTo"),
   SCRIPT_IN_LANE("protocol.resp.commands.script.LaneScripts#run"),
 
