@@ -199,6 +199,31 @@ final class ReadsBesideWritesTest {
   }
 
   @Test
+  void aReadOnlyScriptThatReadsNothingTracksNoKey() throws IOException {
+    try (TestServer server = serve(false); RawClient reader = server.client(); RawClient writer = server.client()) {
+      lastReply(reader,
+          "HELLO 3;CLIENT TRACKING ON;EVAL_RO \"return 1\" 1 a;EVAL_RO \"return redis.call('get', 'b')\" 1 b");
+      lastReply(writer, "SET a 2;SET b 2");
+      assertEquals(">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nb\r\n", reader.reply());
+    }
+  }
+
+  @Test
+  void aBlockingReadGetsTheEntriesThatCameBeforeItBlocked() throws IOException {
+    try (TestServer server = serve(false); RawClient reader = server.client(); RawClient writer = direct.client()) {
+      var added = new CompletableFuture<Boolean>();
+      interceptor = (target, method, family, key) -> {
+        try {
+          if (method.equals("begin") && added.complete(true)) writer.call("XADD x 2-2 f 1");
+        } catch (IOException e) {
+          throw new AssertionError(e);
+        }
+      };
+      assertTrue(reader.call("XREAD BLOCK 0 STREAMS x absent $ 0").contains("2-2"));
+    }
+  }
+
+  @Test
   void aLongReadOnlyScriptHoldsNoEventLoop() throws IOException {
     String count = "EVAL \"return redis.call('incr', 'n')\" 0";
     try (TestServer server = serve(false);

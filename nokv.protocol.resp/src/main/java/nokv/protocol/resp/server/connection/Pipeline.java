@@ -97,9 +97,14 @@ public final class Pipeline implements Call.Origin {
     waitsOnCluster |= request.isTracked() || prompt && request.isShort() && request.runsScript();
   }
 
-  /** Makes the next request a write, because it has to block or to store a result. The rest runs with it. */
-  public void continueAsWrite() {
-    requests.set(next, requests.get(next).asWrite());
+  /**
+   * Makes the next request a write, because it has to block or to store a result. The rest runs with it.
+   *
+   * @param changed its arguments from now on; null = the same
+   */
+  public void continueAsWrite(byte @Nullable [][] changed) {
+    Request write = requests.get(next).asWrite();
+    requests.set(next, changed == null ? write : write.withArguments(changed));
     access = Access.UPDATE;
   }
 

@@ -29,10 +29,9 @@ public record ClientSubscriptions(PubSub pubSub, TrackingTable tracking, Monitor
     }
   }
 
-  /** Remembers the keys of a script, or of all commands of an EXEC. */
-  public void rememberAllKeys(Call call) {
+  /** Remembers the keys of all commands of an EXEC. */
+  public void rememberQueuedKeys(Call call) {
     Request whole = call.request();
-    rememberKeys(call, whole);
     for (Request each : whole.queued()) if (each.isTracked()) rememberKeys(call.begin(each, call.reply()), each);
     call.begin(whole, call.reply());
   }

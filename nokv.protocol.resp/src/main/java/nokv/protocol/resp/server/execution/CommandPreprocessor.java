@@ -152,10 +152,10 @@ public final class CommandPreprocessor implements RequestFactory {
     if (!session.resp3 && command.has(Flag.PONGS) && session.isSubscribed())
       return Request.prepared(subscribedPong(args));
     if (session.inMulti && !command.has(Flag.IMMEDIATE)) {
-      session.transaction().add(request(session, command, args, access(command, args), null));
+      session.transaction().add(request(session, command, args, access(session, command, args), null));
       return Request.prepared(QUEUED_REPLY);
     }
-    Access access = access(command, args);
+    Access access = access(session, command, args);
     if (access == Access.SESSION) return executeNow(connection, command, args);
     if (session.cameBySentinel && access != Access.NONE && connection.holdForFailover()) {
       return Request.prepared(NO_REPLY);
@@ -165,10 +165,14 @@ public final class CommandPreprocessor implements RequestFactory {
     return request(session, command, args, access, null);
   }
 
-  /** Without a replica here, a read-only script is faster in a batch, which fetches its keys and caches elements. */
-  private Access access(RedisCommand command, byte[][] args) {
+  /**
+   * A read-only script runs in a batch if no replica is here, because that fetches its keys and caches elements. It also
+   * does for a tracking client, whose keys must not change between its snapshot and its first read.
+   */
+  private Access access(Session session, RedisCommand command, byte[][] args) {
     Access access = command.access().apply(args);
-    return access == Access.READ && command.runsScript() && !location.isHere() ? Access.SCRIPT : access;
+    if (access != Access.READ || !command.runsScript()) return access;
+    return location.isHere() && session.tracking == null ? access : Access.SCRIPT;
   }
 
   @Override

@@ -215,7 +215,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     ReplyWriter reply = call.reply();
     long mark = reply.mark();
     // A write between the snapshot and the first read of a key must reach a tracking client.
-    if (request.isTracked()) subscriptions.rememberAllKeys(call);
+    if (request.isTracked()) subscriptions.rememberQueuedKeys(call);
     Runnable reads = () -> call.keys.readAtomically(() -> command.handler().run(call));
     // A script holds the Lua state, so it waits for its data outside, as long as running it again is cheap.
     Clock clock = context.clock();

@@ -123,7 +123,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
       runner.replyFailure(pipeline.reply, runner.toFailure(e));
     }
     values.endRequest();
-    if (call.takeWait() != null) pipeline.continueAsWrite();
+    if (call.takeWait() instanceof Call.Wait wish) pipeline.continueAsWrite(wish.retryArguments());
     else if (pipeline.missingReplyBytes == 0) pipeline.next++;
     return null;
   }

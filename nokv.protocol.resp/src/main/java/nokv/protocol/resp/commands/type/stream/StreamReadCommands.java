@@ -281,8 +281,12 @@ final class StreamReadCommands {
 
   private static Access access(byte[][] args, Access least) {
     Access access = least;
+    boolean blocks = false;
     int i = 1;
-    while (i < args.length && !ByteString.isWord(args[i], "STREAMS")) i++;
+    for (; i < args.length && !ByteString.isWord(args[i], "STREAMS"); i++)
+      blocks |= ByteString.isWord(args[i], "BLOCK");
+    // It would find nothing as a read, and lose its place before the commands of other clients.
+    if (blocks && ByteString.isWord(args[args.length - 1], "$")) access = Access.UPDATE;
     // In a transaction of its own, it sees the changes by the client's commands before it
     for (i++; i < args.length; i++) if (ChangesName.isOne(args[i])) access = Access.ALONE;
     return access;
