@@ -59,7 +59,8 @@ final class LanesTest {
       "RPUSH l@ # # #", "LMOVE l@ l@ LEFT RIGHT", "LPOP l@", "LRANGE l@ 0 3", "SADD s@ # # # #", "SMOVE s@ s@ #",
       "SUNIONSTORE s@ s@ s@", "SINTERSTORE u@ s@ s0", "SCARD s0", "ZUNIONSTORE u@ 2 z@ s@",
       "ZINCRBY z@ # m#", "ZADD z@ # m# # m# # m#", "ZPOPMIN z@", "ZRANK z@ m#",
-      "XADD x@ #-# f #", "XTRIM x@ MAXLEN 2", "PFADD p@ #", "PFCOUNT p@", "PEXPIREAT h@ " + FAR, "PERSIST h@",
+      "XADD x@ #-# f #", "XTRIM x@ MAXLEN 2", "XGROUP CREATE x@ g 0 MKSTREAM",
+      "XREADGROUP GROUP g c COUNT 1 NOACK STREAMS x@ >", "PFADD p@ #", "PFCOUNT p@", "PEXPIREAT h@ " + FAR, "PERSIST h@",
       "note.put n@ a# #", "note.show n@", "PING", "PUBLISH channel #", "NOTHING", "INCR", "SELECT 0", "SELECT 1",
       "MULTI;INCR k@;RPUSH l@ #;PUBLISH channel #;EXEC", "CLIENT REPLY SKIP;INCR k@",
       "EVAL \"redis.call('incr',KEYS[1]) return redis.call('hincrby',KEYS[2],'n',1)\" 2 c@ h@",
@@ -151,22 +152,25 @@ final class LanesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"plain", "events", "first level", "misses"})
+  @ValueSource(strings = {"plain", "events", "tracking", "first level", "misses"})
   void repliesMessagesAndDataAreThoseOfOneLane(String form) throws IOException {
     UnaryOperator<KvStore> level = store -> form.equals("first level") ? TestServer.keepFirstLevel(store) : store;
     KvStore store = level.apply(newStore());
     try (TestServer model = serve(level.apply(newStore()), 1);
-        TestServer server = serve(form.equals("misses") ? RandomMisses.wrap(store, 1, 1000) : store, LANES);
+        TestServer server = serve(form.equals("misses") ? RandomMisses.wrap(store, 1, 4000) : store, LANES);
         RawClient expected = model.client();
         RawClient actual = server.client()) {
       for (RawClient each : List.of(expected, actual)) {
         each.call("HELLO 3");
         if (form.equals("events")) each.call("CONFIG SET notify-keyspace-events Kg$lshztdnm");
+        if (form.equals("tracking")) each.call("CLIENT TRACKING ON");
         each.call("PSUBSCRIBE *");
       }
       var random = new Random(form.hashCode());
       for (int round = 0; round < 60; round++) {
         List<String> commands = pipeline(random, round % 3 == 2);
+        // A timer reports the expiry.
+        if (form.equals("tracking")) commands.removeIf(command -> command.endsWith("PXAT 1"));
         assertIterableEquals(converse(expected, commands), converse(actual, commands), "round " + round);
       }
       assertEquals(expected.call("DEBUG DIGEST"), actual.call("DEBUG DIGEST"));
@@ -219,6 +223,21 @@ final class LanesTest {
       List<String> replies = client.pipeline(PIPELINE, i -> i == 7 ? "RPUSH l7 e" : "LPOP l" + i);
       assertTrue(replies.remove(7).startsWith("-MISCONF"));
       assertEquals(Set.of("$1\r\nd\r\n"), Set.copyOf(replies));
+    }
+  }
+
+  @Test
+  void aRefusalInAScriptIsLoggedOnce() throws IOException {
+    try (TestServer server = serve(newStore(), LANES); RawClient client = server.client()) {
+      String script = "EVAL \"return redis.call(ARGV[1], ARGV[2])\" 1 ";
+      client.call("ACL SETUSER default -decr");
+      for (int round = 0; round < 5; round++) {
+        client.pipeline(PIPELINE, i -> script + "k" + i + " incr k" + i);
+        client.pipeline(PIPELINE, i -> script + "k" + i + (i < 100 ? " decr k" + i : " incr undeclared"));
+      }
+      assertTrue(parallelBatches(server) > 0);
+      assertTrue(client.call("ACL LOG 1").contains("count\r\n:500\r\n"));
+      assertTrue(client.call("INFO commandstats").contains("rejected_calls=500,"));
     }
   }
 

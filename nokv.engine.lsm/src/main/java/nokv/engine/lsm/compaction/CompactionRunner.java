@@ -170,8 +170,10 @@ public final class CompactionRunner {
     userKey = entry.userKey();
     int family = entry.family();
     boolean cut = crossesBoundary(family);
-    if (currentTable != null && (cut || currentTable.bytes() >= outputOptions.tableBytes))
+    if (currentTable != null && (cut || currentTable.bytes() >= outputOptions.tableBytes)) {
       finishTable(new KeyBound(family, userKey));
+      reportProgress(); // a few large entries can fill a table
+    }
     versionFilter.startKey(family, userKey);
   }
 

@@ -92,7 +92,7 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
   public boolean fitsLane() {
     if (command == null) return true;
     if (command.has(Flag.EXECUTES_QUEUE)) return queued().stream().allMatch(Request::fitsLane);
-    return prepared == null && !isTracked && command.fitsLane(args, access);
+    return prepared == null && command.fitsLane(args, access);
   }
 
   /** Returns true if the request has no effect besides its reply. */

@@ -24,7 +24,6 @@ import nokv.protocol.resp.commands.limit.ElementLimit;
 import nokv.protocol.resp.commands.limit.TimeSlice;
 import nokv.protocol.resp.commands.script.ScriptExecutor.CachedScript;
 import nokv.protocol.resp.commands.script.ScriptExecutor.ScriptHost;
-import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
@@ -235,6 +234,7 @@ final class ScriptRunner {
       if (command == null) throw new RedisError("ERR Unknown Redis command called from script");
       check(run, command, args);
     } catch (RedisError e) {
+      leaveLane(run);
       server.onRejected(command, e.text());
       throw e;
     }
@@ -256,6 +256,11 @@ final class ScriptRunner {
     replies.readBytes(encoded);
     if (replies.capacity() > MAX_RETAINED_BUFFER_BYTES) replies = Unpooled.buffer(256);
     return encoded;
+  }
+
+  /** Call it before a refusal is logged or counted: the work of lanes may be dropped, and done again. */
+  private static void leaveLane(RunningScript run) {
+    if (run.call.keys.limit.isInLane()) run.call.keys.limit.exceed();
   }
 
   private byte[] select(RunningScript run, RedisCommand command, byte[] index) {
@@ -283,11 +288,12 @@ final class ScriptRunner {
       throw new RedisError("ERR This Redis command is not allowed from script");
     }
     if (run.call.client() instanceof Principal user) {
+      if (run.call.keys.limit.isInLane() && user.user().rights().check(command, args) != null) leaveLane(run);
       AclDenial denial = user.check(command, args, AclLog.Context.LUA);
       if (denial != null) throw denial.toScriptError();
       if (command.has(Flag.WRITE) && context.settings().refusesWrites()) throw context.settings().readOnlyError();
     }
-    if (usesBlockOption(command, args)) {
+    if (command.hasBlockOption(args)) {
       throw new RedisError("ERR " + command.name() + " command is not allowed with BLOCK option from scripts");
     }
     if (mayWrite(command) && run.readOnly) {
@@ -297,14 +303,6 @@ final class ScriptRunner {
     if (run.rejectsDenyOom && !run.hasWritten && command.has(Flag.DENYOOM)) {
       throw new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
     }
-  }
-
-  private static boolean usesBlockOption(RedisCommand command, byte[][] args) {
-    if (!command.has(Flag.STREAM) || !command.has(Flag.BLOCKING)) return false;
-    for (int i = 1; i < args.length && !ByteString.isWord(args[i], "STREAMS"); i++) {
-      if (ByteString.isWord(args[i], "BLOCK")) return true;
-    }
-    return false;
   }
 
   /** Returns true if the user may run this command; null = unknown command. */
