@@ -20,6 +20,7 @@ import nokv.spi.EventLog;
  * - The limit is longer than two appends that almost count as hanging. Stores with slower or full disks are not present
  *   (StoreLiveness), and without a majority of present stores the leader stays and serves reads.
  * - Entries in flight extend the limit. Those of all regions count, because they share the connections.
+ * - So do two of the slowest syncs that a follower reports. Followers that hang by turns always leave a majority.
  * - The time of a snapshot does not count if there is no majority without its receiver.
  * - The limit doubles each time, until the region commits again.
  *
@@ -42,8 +43,9 @@ final class StalledLeaders {
     final long committed;
     long majorityIndex;
     long ticks;
-    /** The most that was in flight during these ticks. */
+    /** The most that was in flight during these ticks, and the slowest sync. */
     long bytes;
+    long syncMillis;
     int doublings;
 
     Stall(long committed) {
@@ -96,11 +98,14 @@ final class StalledLeaders {
       stall.majorityIndex = peer.node.majorityIndex();
       stall.ticks = 0;
       stall.bytes = 0;
+      stall.syncMillis = 0;
       return;
     }
     if (!awaitsSnapshot(peer)) stall.ticks += passedTicks;
     stall.bytes = Math.max(stall.bytes, bytesInFlight);
-    long transferTicks = Duration.ofSeconds(stall.bytes / SLOWEST_BYTES_PER_SECOND).dividedBy(options.tick());
+    stall.syncMillis = Math.max(stall.syncMillis, slowestSyncMillis(peer));
+    long transferTicks = Duration.ofSeconds(stall.bytes / SLOWEST_BYTES_PER_SECOND).plusMillis(2 * stall.syncMillis)
+        .dividedBy(options.tick());
     if (stall.ticks <= ((long) LIMIT_ELECTIONS * options.electionTicks() + transferTicks) << stall.doublings) return;
     events.report(EventLog.Level.WARNING, "leader-stalled", "store " + peers.storeId + " steps down in region "
         + peer.region().getId() + ": a majority answers, but has stored no entry for "
@@ -133,6 +138,11 @@ final class StalledLeaders {
     return voters.stream()
         .filter(voter -> liveness.isPresent(voter.getStoreId()) && !peer.snapshots.isAwaitedBy(voter))
         .count() <= voters.size() / 2;
+  }
+
+  private long slowestSyncMillis(RegionPeer peer) {
+    return peer.region().getPeersList().stream().map(Peer::getStoreId).filter(liveness::isPresent)
+        .mapToLong(peers.followers::syncMillis).max().orElse(0);
   }
 
   private long bytesInFlight(RegionPeer peer) {

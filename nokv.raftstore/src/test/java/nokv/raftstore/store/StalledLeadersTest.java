@@ -101,6 +101,19 @@ final class StalledLeadersTest {
     assertEquals(0, elections());
   }
 
+  /** There an entry waits for the appends of other regions, and for the syncs of a new log segment. */
+  @Test
+  void followersWithSlowDisksMayTakeLongerButNotForEver() {
+    for (long store = 2; store <= 3; store++) script.store(store).slowLog(Duration.ofMillis(2500));
+    script.get(write(10));
+    script.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
+    write(10);
+    script.pass(Duration.ofSeconds(10));
+    assertTrue(script.peer(1, 1).leads());
+    script.pass(Duration.ofSeconds(20));
+    assertTrue(elections() > 0);
+  }
+
   /** Above five election timeouts, a store leaves its groups in each sync and returns after it. */
   @ParameterizedTest
   @CsvSource({"3000, 3000", "7000, 7000", "7000, 9000", "9000, 7000", "12000, 11000"})
