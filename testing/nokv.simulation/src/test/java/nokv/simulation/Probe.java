@@ -87,7 +87,6 @@ public enum Probe {
   FLUSH("engine.lsm.Flusher#run"),
   COMPACTION("engine.lsm.Compactor#replace"),
   TABLE_PURGED("engine.lsm.Compactor#purge"),
-  COMPACTION_LACKS_ROOM("engine.lsm.CompactionRoom#onGivenUp"),
   WAL_ROTATES("engine.lsm.wal.Wal#rotate"),
   WAL_SEGMENT_RECYCLED("engine.lsm.wal.Wal#addSpare"),
   MANIFEST_REWRITTEN("engine.lsm.manifest.Manifest#rewrite"),
