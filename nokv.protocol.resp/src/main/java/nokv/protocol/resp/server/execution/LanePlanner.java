@@ -34,7 +34,7 @@ final class LanePlanner {
   /** Returns the number of lanes to try for a batch with so many requests; 1 = the batch executes them itself. */
   int lanesFor(int requests) {
     double nanos = requestNanos;
-    int lanes = Math.clamp((long) (requests * nanos / MIN_LANE_NANOS), 1, maxLanes);
+    int lanes = Math.clamp(Math.min(requests, (long) (requests * nanos / MIN_LANE_NANOS)), 1, maxLanes);
     if (lanes == 1 || nanos < MIN_REQUEST_NANOS) return 1;
     int left = pauseLeft;
     if (left == 0) return lanes;
