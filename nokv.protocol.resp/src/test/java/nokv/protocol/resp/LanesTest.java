@@ -60,7 +60,8 @@ final class LanesTest {
       "SUNIONSTORE s@ s@ s@", "SINTERSTORE u@ s@ s0", "SCARD s0", "ZUNIONSTORE u@ 2 z@ s@",
       "ZINCRBY z@ # m#", "ZADD z@ # m# # m# # m#", "ZPOPMIN z@", "ZRANK z@ m#",
       "XADD x@ #-# f #", "XTRIM x@ MAXLEN 2", "XGROUP CREATE x@ g 0 MKSTREAM",
-      "XREADGROUP GROUP g c COUNT 1 NOACK STREAMS x@ >", "PFADD p@ #", "PFCOUNT p@", "PEXPIREAT h@ " + FAR, "PERSIST h@",
+      "XREADGROUP GROUP g c COUNT 1 NOACK STREAMS x@ >", "PFADD p@ #", "PFCOUNT p@", "PEXPIREAT h@ " + FAR,
+      "PERSIST h@",
       "note.put n@ a# #", "note.show n@", "PING", "PUBLISH channel #", "NOTHING", "INCR", "SELECT 0", "SELECT 1",
       "MULTI;INCR k@;RPUSH l@ #;PUBLISH channel #;EXEC", "CLIENT REPLY SKIP;INCR k@",
       "EVAL \"redis.call('incr',KEYS[1]) return redis.call('hincrby',KEYS[2],'n',1)\" 2 c@ h@",
@@ -238,6 +239,39 @@ final class LanesTest {
       assertTrue(parallelBatches(server) > 0);
       assertTrue(client.call("ACL LOG 1").contains("count\r\n:500\r\n"));
       assertTrue(client.call("INFO commandstats").contains("rejected_calls=500,"));
+    }
+  }
+
+  @Test
+  void theStatisticsLeaveOutDroppedWork() throws IOException {
+    try (TestServer server = serve(newStore(), LANES); RawClient client = server.client()) {
+      String script = "EVAL \"redis.call('get', ARGV[1]) return redis.pcall('incrby', ARGV[1], 'x')\" 1 ";
+      for (int round = 0; round < 10; round++) {
+        String last = round % 4 != 3 ? "k199" : "undeclared";
+        client.pipeline(PIPELINE, i -> script + "k" + i + " " + (i < PIPELINE - 1 ? "k" + i : last));
+      }
+      assertTrue(parallelBatches(server) > 0);
+      assertEquals(10 * PIPELINE, client.info("keyspace_misses"));
+      assertEquals(10 * PIPELINE, client.info("total_error_replies"));
+      assertTrue(client.call("INFO commandstats").contains("cmdstat_get:calls=" + 10 * PIPELINE + ","));
+    }
+  }
+
+  @Test
+  void moreScriptsThanEachStateKeepsRunOnOneThread() throws IOException {
+    try (TestServer server = serve(newStore(), LANES); RawClient client = server.client()) {
+      var digests = new ArrayList<String>();
+      for (int i = 0; i < 100; i++) {
+        digests
+            .add(client.call("SCRIPT LOAD \"return " + i + " --" + "x".repeat(16 << 10) + "\"").split("\r\n", -1)[1]);
+      }
+      for (int round = 0; round < 5; round++)
+        client.pipeline(PIPELINE, i -> "EVALSHA " + digests.get(i % 50) + " 1 k" + i);
+      long before = parallelBatches(server);
+      assertTrue(before > 0);
+      assertEquals(":99\r\n",
+          client.pipeline(PIPELINE, i -> "EVALSHA " + digests.get(99 - i % 2) + " 1 k" + i).getFirst());
+      assertEquals(before, parallelBatches(server));
     }
   }
 

@@ -153,7 +153,7 @@ final class ReadsBesideWritesTest {
     try (TestServer server = serve(false); RawClient reader = server.client()) {
       snapshotsMiss = true;
       assertEquals(":1\r\n", reader.call("EVAL_RO \"return 1\" 0"));
-      assertEquals(0, abandonedSnapshots.get());
+      assertTrue(abandonedSnapshots.get() <= 1, "only an event loop gives one up");
     }
   }
 

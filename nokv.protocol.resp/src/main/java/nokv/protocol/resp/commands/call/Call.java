@@ -1,5 +1,6 @@
 package nokv.protocol.resp.commands.call;
 
+import com.codahale.metrics.Counter;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -398,6 +399,18 @@ public abstract class Call implements RedisCall {
 
   public @Nullable Entry entry(int i) {
     return keys.entry(arg(i));
+  }
+
+  /** Counts or logs something. In a lane, whose work may be dropped and done again, that follows the commit. */
+  public void report(Runnable action) {
+    if (keys.limit.isInLane()) changes.afterCommit(action);
+    else action.run();
+  }
+
+  /** Like {@link #report}, for one more in a counter. */
+  public void count(Counter counter) {
+    if (keys.limit.isInLane()) changes.afterCommit(counter::inc);
+    else counter.inc();
   }
 
   /** Adds a keyspace event for a key of the selected database. */

@@ -39,11 +39,10 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
 
   /**
    * Returns true if the request is short as long as it reads few elements, see {@link Flag#SHORT}. This depends on the
-   * queued commands for EXEC, and on earlier runs for a script that may write.
+   * queued commands for EXEC, and on earlier runs for a script that may write. A read-only one finds out as it begins.
    */
   public boolean isShort() {
     return command != null && command.has(Flag.SHORT) && access != Access.SCRIPT
-        && !(access == Access.READ && command.has(Flag.SCRIPTING))
         && (transaction == null || transaction.isPrompt());
   }
 

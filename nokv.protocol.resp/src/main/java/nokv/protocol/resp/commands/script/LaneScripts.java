@@ -1,10 +1,12 @@
 package nokv.protocol.resp.commands.script;
 
 import java.util.Deque;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.limit.HeapGuard;
 
 /**
  * Runs scripts in the lanes of a batch, each in a Lua state that no other thread uses meanwhile. There are as many
@@ -14,14 +16,15 @@ import nokv.protocol.resp.commands.call.Call;
 final class LaneScripts {
   /** The code of a longer script is not kept, so it does not run in lanes. */
   static final int MAX_CODE_BYTES = 64 << 10;
-  private static final int MAX_COMPILED = 64;
-  private static final long MAX_STATE_BYTES = 16 << 20;
+  /** All code that is kept. Each state holds all of it, because compiling again would cost more than lanes save. */
+  static final long MAX_KEPT_BYTES = HeapGuard.share(128, 1 << 20);
+  private static final long MAX_STATE_BYTES = 32 << 20;
 
   private static final class State {
     final ScriptRunner runner;
     final LuaSandbox sandbox;
-    /** References in the Lua state by SHA-1, the least recently used first. */
-    final LinkedHashMap<String, Integer> compiled = new LinkedHashMap<>(16, 0.75f, true);
+    /** References in the Lua state by SHA-1. Those of evicted scripts stay until the state is too large. */
+    final Map<String, Integer> compiled = new HashMap<>();
 
     State(ScriptRunner runner) {
       this.runner = runner;
@@ -30,7 +33,6 @@ final class LaneScripts {
 
     int compile(String sha, byte[] code) {
       if (compiled.get(sha) instanceof Integer known) return known;
-      if (compiled.size() == MAX_COMPILED) sandbox.releaseReference(compiled.pollFirstEntry().getValue());
       int number = sandbox.compile(code, Shebang.parseScript(code).codeStart());
       compiled.put(sha, number);
       return number;

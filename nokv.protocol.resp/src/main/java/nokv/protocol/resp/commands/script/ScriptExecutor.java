@@ -30,10 +30,10 @@ public final class ScriptExecutor {
    * Maximum total size of cached scripts. The least recently used ones are evicted; EVALSHA then fails with NOSCRIPT.
    */
   private static final long CACHE_BYTES = Math.min(32 << 20, (LuaSandbox.MAX_KILOBYTES << 10) / 8);
-  /** Maximum total size of the code that stays on the heap, for lanes. */
-  private static final long KEPT_BYTES = HeapGuard.share(128);
   /** Maximum number of cached scripts, each of which takes about 256 bytes of the heap. */
   private static final long CACHE_SCRIPTS = HeapGuard.share(32) / 256;
+  /** What a compiled script takes besides its code. */
+  private static final int KEPT_OVERHEAD_BYTES = 128;
   /** Maximum length of a script whose digest is remembered. */
   private static final int MAX_REMEMBERED_BYTES = 16 << 10;
 
@@ -83,6 +83,8 @@ public final class ScriptExecutor {
   private final Map<String, CachedScript> cache = java.util.Collections
       .synchronizedMap(new LinkedHashMap<>(16, 0.75f, true));
   private long cacheBytes;
+  /** The size of the scripts whose code is kept for lanes. */
+  private long keptBytes;
   /** Digests of code that EVAL has sent, by hash: clients send the same code again. Threads may overwrite a slot. */
   private final @Nullable CodeDigest[] digests = new CodeDigest[64];
   private volatile @Nullable LuaSandbox sandbox;
@@ -176,7 +178,8 @@ public final class ScriptExecutor {
     if (cache.get(sha) != null) return sha;
     Shebang.ScriptHeader header = Shebang.parseScript(code);
     int number = sandbox().compile(code, header.codeStart());
-    byte[] kept = code.length <= LaneScripts.MAX_CODE_BYTES && cacheBytes < KEPT_BYTES ? code : null;
+    byte[] kept = code.length <= LaneScripts.MAX_CODE_BYTES && keptBytes < LaneScripts.MAX_KEPT_BYTES ? code : null;
+    if (kept != null) keptBytes += KEPT_OVERHEAD_BYTES + code.length;
     cache.put(sha, new CachedScript(sha, number, kept, header.flags(), code.length, new ShortRuns()));
     cacheBytes += code.length;
     synchronized (cache) {
@@ -185,6 +188,7 @@ public final class ScriptExecutor {
         CachedScript forgotten = oldest.next();
         oldest.remove();
         cacheBytes -= forgotten.bytes;
+        if (forgotten.code != null) keptBytes -= KEPT_OVERHEAD_BYTES + forgotten.bytes;
         sandbox().releaseReference(forgotten.number);
       }
     }
@@ -234,6 +238,7 @@ public final class ScriptExecutor {
   void flush() {
     cache.clear();
     cacheBytes = 0;
+    keptBytes = 0;
     lanes.flush();
     if (sandbox != null) sandbox.close();
     sandbox = null;

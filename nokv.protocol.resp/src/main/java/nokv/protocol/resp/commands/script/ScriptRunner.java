@@ -154,6 +154,7 @@ final class ScriptRunner {
       boolean readOnly, boolean refusesData, int firstArgument) {
     Request request = call.request();
     if (!killed.isEmpty() && killed.get(request.args()) instanceof RedisError error) throw error;
+    if (call.keys.limit.isOnLoop() && !runs.isShort()) call.keys.limit.exceed();
     ReplyWriter reply = call.reply();
     var run = new RunningScript(call, request, name, function, readOnly, context.clock());
     run.rejectsDenyOom = refusesData;
@@ -267,10 +268,10 @@ final class ScriptRunner {
     try {
       run.db = KeyCommands.database(RedisNumbers.parseInteger(index));
     } catch (RedisError e) {
-      server.onSelect(command, e.text());
+      run.call.report(() -> server.onSelect(command, e.text()));
       throw e;
     }
-    server.onSelect(command, null);
+    run.call.report(() -> server.onSelect(command, null));
     return "+OK\r\n".getBytes(StandardCharsets.ISO_8859_1);
   }
 
@@ -336,6 +337,10 @@ final class ScriptRunner {
   }
 
   void log(int level, String text) {
+    if (running instanceof RunningScript run) run.call.report(() -> writeLog(level, text));
+  }
+
+  private static void writeLog(int level, String text) {
     if (level <= 1) LOG.debug("script: {}", text);
     else if (level == 2) LOG.info("script: {}", text);
     else LOG.warn("script: {}", text);

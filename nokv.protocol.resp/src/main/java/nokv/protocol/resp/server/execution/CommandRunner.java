@@ -127,7 +127,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
         call.reply().encoded(prepared);
       }
     } catch (RedisError e) {
-      if (!e.isCounted()) countError(e.text());
+      if (!e.isCounted()) call.report(() -> countError(e.text()));
       call.reply().rewind(mark);
       call.reply().error(e == RedisError.WRONG_TYPE ? wrongType(call) : e.text());
     } finally {
@@ -219,10 +219,11 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     Runnable reads = () -> call.keys.readAtomically(() -> command.handler().run(call));
     // A script holds the Lua state, so it waits for its data outside, as long as running it again is cheap.
     Clock clock = context.clock();
-    if (request.runsScript()) call.view.pinSnapshot();
+    boolean waits = request.runsScript() && !call.keys.limit.isOnLoop();
+    if (waits) call.view.pinSnapshot();
     long startNanos = clock.nanos();
     long waitedNanos = 0;
-    for (int misses = 0; request.runsScript() && misses < MAX_SCRIPT_MISSES && waitedNanos < MAX_SCRIPT_WAIT_NANOS
+    for (int misses = 0; waits && misses < MAX_SCRIPT_MISSES && waitedNanos < MAX_SCRIPT_WAIT_NANOS
         && clock.nanos() - startNanos - waitedNanos < MAX_REPEATED_NANOS;) {
       try {
         MemoryOnly.run(reads);
@@ -267,7 +268,8 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
   private void record(Call call, RedisCommand command, long nanos, long replyBytes, boolean failed) {
     ServerSettings settings = context.settings();
     Clock clock = context.clock();
-    commandStats.countExecuted(command, nanos, failed);
+    if (call.keys.limit.isInLane()) call.report(() -> commandStats.countExecuted(command, nanos, failed));
+    else commandStats.countExecuted(command, nanos, failed);
     long requestBytes = RequestParser.length(call.args());
     if (!command.has(Flag.SKIP_SLOWLOG)) {
       log(commandLog.slow, call, nanos / 1000, settings.slowLogMicros(), "slowlog-max-len");

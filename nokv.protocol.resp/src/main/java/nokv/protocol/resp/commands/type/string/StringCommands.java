@@ -11,8 +11,8 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
-import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.StringBody;
 import nokv.protocol.resp.commands.type.ExpireOption;
 import nokv.protocol.resp.wire.ByteString;
@@ -72,12 +72,12 @@ final class StringCommands {
     if (record != null) Metadata.check(record, Type.STRING);
     if (record != null && Metadata.hasElements(record)) {
       StringValue string = StringValue.find(call.keys, call.arg(1));
-      (string == null ? call.context.misses() : call.context.hits()).inc();
+      call.count(string == null ? call.context.misses() : call.context.hits());
       if (string == null) call.reply().nil();
       else call.reply().bulk(string.bytes());
       return;
     }
-    (record == null ? call.context.misses() : call.context.hits()).inc();
+    call.count(record == null ? call.context.misses() : call.context.hits());
     if (record == null) call.reply().nil();
     else call.reply().bulk(record, Metadata.STRING_OFFSET, Metadata.stringLength(record));
   }
