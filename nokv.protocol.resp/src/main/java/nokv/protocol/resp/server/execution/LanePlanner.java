@@ -5,8 +5,9 @@ package nokv.protocol.resp.server.execution;
  * may overwrite each other's estimates.
  */
 final class LanePlanner {
-  /** Dividing and merging take about half a microsecond for each request. */
-  private static final long MIN_REQUEST_NANOS = 2_000;
+  /** Twice what dividing and merging take: lanes must save that much, because they compete with flushes and clients. */
+  private static final long COST_OF_REQUEST_NANOS = 1_000;
+  private static final long COST_OF_RECORD_NANOS = 500;
   /** Several times what it takes to wake a thread. */
   private static final long MIN_LANE_NANOS = 200_000;
   private static final int MAX_PAUSE_BATCHES = 255;
@@ -35,7 +36,7 @@ final class LanePlanner {
   int lanesFor(int requests) {
     double nanos = requestNanos;
     int lanes = Math.clamp(Math.min(requests, (long) (requests * nanos / MIN_LANE_NANOS)), 1, maxLanes);
-    if (lanes == 1 || nanos < MIN_REQUEST_NANOS) return 1;
+    if (nanos - nanos / lanes < COST_OF_REQUEST_NANOS + COST_OF_RECORD_NANOS * requestRecords) return 1;
     int left = pauseLeft;
     if (left == 0) return lanes;
     pauseLeft = left - 1;

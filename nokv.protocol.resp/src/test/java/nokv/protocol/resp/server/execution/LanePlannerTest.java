@@ -22,6 +22,13 @@ final class LanePlannerTest {
   }
 
   @Test
+  void requestsThatWriteManyRecordsNeedMoreLanesToGain() {
+    LanePlanner planner = after(4000, 4, NodeLocation.LIMITS);
+    assertEquals(1, planner.lanesFor(110));
+    assertEquals(8, planner.lanesFor(1000));
+  }
+
+  @Test
   void lanesTakeNoMoreThanFitsIntoOneCommit() {
     assertEquals(80, after(1_000_000, 1, NodeLocation.LIMITS).requestsFor(8), 1);
     assertEquals(ClusterLocation.LIMITS.records() / 100.0, after(5000, 100, ClusterLocation.LIMITS).requestsFor(8), 1);
