@@ -25,7 +25,11 @@ public sealed interface StoreLocation permits NodeLocation, ClusterLocation {
    */
   record BatchLimits(long bytes, int jobRequests, int records, long nanos) {}
 
-  /** @param unguarded the same store, without the guard of a standby */
+  /**
+   * Chooses the implementation.
+   *
+   * @param unguarded the same store, without the guard of a standby
+   */
   static StoreLocation of(KvStore store, KvStore unguarded, boolean isCluster) {
     WriteThrottle throttle = unguarded.unwrap(WriteThrottle.class).orElse(WriteThrottle.NONE);
     return isCluster ? new ClusterLocation(store, unguarded, throttle) : new NodeLocation(store, throttle);
