@@ -27,11 +27,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class SlowSyncsIT {
   private static final long READ_LIMIT_MILLIS = 1_000;
   private static final List<String> DATA = List.of("MSET a 1 z 2", "HSET h f 1", "RPUSH l 1 2", "SADD s 1", "SADD t 1",
-      "ZADD y 1 m", "XADD x 1-1 f 1", "SET e 1 EX 100000", "PFADD p a", "PFCOUNT p");
+      "ZADD y 1 m", "XADD x 1-1 f 1", "SET e 1 EX 100000", "PFADD p a");
   /** The keys lie in both regions. A scan waits for the commits in its range, so these have a narrow one. */
   private static final List<String> READS = List.of("GET a", "MGET a z", "EXISTS a z e", "HGETALL h", "HSCAN h 0",
       "LRANGE l 0 -1", "SINTER s t", "ZRANGE y 0 -1", "XRANGE x - +", "EXPIRETIME nothing", "LCS a z", "SORT_RO l",
-      "KEYS h*", "EVAL_RO return(redis.call('GET',KEYS[1])) 1 a", "PFCOUNT p", "XREAD BLOCK 10 STREAMS x 0");
+      "KEYS h*", "EVAL_RO return(redis.call('GET',KEYS[1])) 1 a", "PFCOUNT p nothing", "XREAD BLOCK 10 STREAMS x 0");
   private static final int ROUNDS_OF_WRITES = 2;
 
   @TempDir

@@ -30,12 +30,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class ReadsBesideWritesTest {
   private static final String BOTH = "return {redis.call('get', 'a'), redis.call('get', 'b')}";
-  private static final List<String> DATA = List.of("MSET a 1 b 1", "XADD x 1-1 f 1", "PFADD p a b", "PFCOUNT p",
+  private static final List<String> DATA = List.of("MSET a 1 b 1", "XADD x 1-1 f 1", "PFADD p a b",
       "FUNCTION LOAD \"#!lua name=l\\nredis.register_function{function_name='f', flags={'no-writes'}, "
           + "callback=function() " + BOTH + " end}\"");
   private static final List<String> READS_OF_BOTH = List.of("MULTI;GET a;GET b;EXEC", "EVAL_RO \"" + BOTH + "\" 0",
       "FCALL_RO f 0", "EVAL \"#!lua flags=no-writes\\n" + BOTH + "\" 0");
-  private static final List<String> OTHER_READS = List.of("PFCOUNT p", "XREAD BLOCK 0 STREAMS x 0",
+  private static final List<String> OTHER_READS = List.of("PFCOUNT p absent", "XREAD BLOCK 0 STREAMS x 0",
       "MULTI;DBSIZE;SELECT 0;KEYS a;EXEC", "MULTI;EVAL_RO \"" + BOTH + "\" 0;EXEC");
 
   private final TestServer direct = TestServer.inMemory();

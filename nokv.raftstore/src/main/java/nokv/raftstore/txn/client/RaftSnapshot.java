@@ -26,9 +26,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A consistent view of the cluster at one timestamp. Thread-safe. */
 final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, WrittenFamilies {
-  /** So that work which has stepped aside for a read finds its result when it runs again. */
-  private static final long KEPT_READ_BYTES = 64 << 10;
-
   private final RaftStore store;
   private final long timestamp;
   private final ActiveReadTimestamps.Pin pin;
@@ -46,7 +43,7 @@ final class RaftSnapshot extends AbstractAsyncReader implements Snapshot, Writte
     this.timestamp = timestamp;
     this.pin = pin;
     this.closed = closed;
-    this.prefetchedReads = new PrefetchedReads(reads, timestamp, KEPT_READ_BYTES);
+    this.prefetchedReads = new PrefetchedReads(reads, timestamp, 0);
   }
 
   @Override

@@ -273,16 +273,6 @@ public abstract class Call implements RedisCall {
     return await(new Wait(Map.of(), 0, null, 0, ReplyWriter::nilArray, null, preparation));
   }
 
-  /**
-   * Ends a read that would like to store a result, and must not have replied. It is executed again as a write.
-   *
-   * @return false if the command may not do that here
-   */
-  public boolean repeatAsWrite() {
-    return !context.settings().isStandby() && !view.isTransaction()
-        && await(new Wait(Map.of(), 0, null, 0, ReplyWriter::nilArray, null, null));
-  }
-
   private boolean await(Wait wish) {
     if (blockable) awaited = wish;
     return blockable;

@@ -98,7 +98,7 @@ public final class Pipeline implements Call.Origin {
   }
 
   /**
-   * Makes the next request a write, because it has to block or to store a result. The rest runs with it.
+   * Makes the next request a write, because it has to block. The rest runs with it.
    *
    * @param changed its arguments from now on; null = the same
    */

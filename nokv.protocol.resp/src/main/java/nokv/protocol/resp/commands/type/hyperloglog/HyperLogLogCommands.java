@@ -4,7 +4,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Set;
-import nokv.protocol.resp.commands.call.Call;
 import nokv.redis.CommandBinder;
 import nokv.redis.CommandException;
 import nokv.redis.RedisCall;
@@ -17,7 +16,8 @@ public final class HyperLogLogCommands {
 
   public static void bind(CommandBinder commands) {
     commands.bind("pfadd", HyperLogLogCommands::pfadd);
-    commands.bind("pfcount", HyperLogLogCommands::pfcount, args -> false);
+    // PFCOUNT of one key updates an outdated estimate.
+    commands.bind("pfcount", HyperLogLogCommands::pfcount, args -> args.length == 2);
     commands.bind("pfmerge", HyperLogLogCommands::pfmerge);
     commands.bind("pfdebug", HyperLogLogCommands::pfdebug);
     commands.bind("pfselftest", HyperLogLogCommands::pfselftest);
@@ -64,7 +64,6 @@ public final class HyperLogLogCommands {
     }
     var log = HyperLogLog.of(old);
     if (log.count < 0) {
-      if (call instanceof Call own && own.repeatAsWrite()) return; // to store the new estimate
       log.count = log.estimate();
       if (call.mayWrite()) put(call, 1, log);
     }
