@@ -160,7 +160,8 @@ final class DiskSpace {
 
   /** True if freeing disk space has priority over everything else. */
   boolean isShort() {
-    return refusedBefore || flushFailure != null || releasedFailure != null;
+    // A replicator that wants the reserve refuses new data, and its log may be all that can be freed.
+    return refusedBefore || flushFailure != null || releasedFailure != null || allowsRecords && compactions.isLacking();
   }
 
   /** True if the disk is full, or too full for a compaction. */
