@@ -78,6 +78,8 @@ final class CommitSequencer {
   private volatile long started;
   private volatile long visible;
   private volatile long managedCommits;
+  /** The oracle does not know of this read timestamp, so it might give it to a commit. */
+  private volatile long lastUnstored;
   private long lastGiven;
   private long written;
   final SnapshotList snapshots;
@@ -139,14 +141,16 @@ final class CommitSequencer {
   }
 
   /**
-   * Like {@link #safeTimestamp} while the oracle has none: just before the present, which later commits will not be.
-   * The oracle has not stored it.
+   * Like {@link #safeTimestamp} while the oracle has none: the present, which the oracle has not stored. One thread at a
+   * time.
    */
   long unstoredTimestamp() {
     long startedBefore = started;
     long millis = oracle.tryNow();
     if (millis == 0) return NO_TIMESTAMP;
-    return inFlight.isEmpty() && started == startedBefore ? Math.max(visible, Timestamp.of(millis, 0) - 1) : visible;
+    long present = Timestamp.of(millis, 0);
+    lastUnstored = present;
+    return inFlight.isEmpty() && started == startedBefore ? Math.max(visible, present) : visible;
   }
 
   /** The store's time in milliseconds; 0 = currently unknown to the oracle. */
@@ -181,7 +185,7 @@ final class CommitSequencer {
         inFlight.remove(commit);
         throw NoTimestamp.INSTANCE;
       }
-      version = Math.max(next, lastGiven + 1);
+      version = Math.max(next, Math.max(lastGiven, lastUnstored) + 1);
       commit.setPrecedingTimestamp(version - 1);
     }
     pauses.onCommit(lastGiven, version);
