@@ -28,6 +28,7 @@ import nokv.api.KvStore;
 import nokv.api.Reader;
 import nokv.protocol.resp.commands.module.NotesModule;
 import nokv.protocol.resp.server.InterceptedStore;
+import nokv.protocol.resp.server.execution.Lanes;
 import nokv.redis.CommandBinder;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
@@ -44,7 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a batch that runs in lanes has the replies, messages and data of one that runs in order. Method: a server with
- * one lane is the model. The clock of the other advances with each reading, so that every request seems expensive.
+ * one lane is the model. The clock of the other advances with each reading outside lanes, so that lanes seem to pay.
  */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag("extended")
@@ -76,7 +77,12 @@ final class LanesTest {
 
   /** Also delays some of the threads that read it. */
   private static final class CountingClock implements Clock {
+    private static final StackWalker STACK = StackWalker.getInstance(StackWalker.Option.DROP_METHOD_INFO);
+    /** Enough to get from the start and end of a command to its lane. */
+    private static final int CALLERS = 5;
+
     final AtomicLong nanos = new AtomicLong();
+    private final AtomicLong readings = new AtomicLong();
 
     @Override
     public long millis() {
@@ -85,9 +91,10 @@ final class LanesTest {
 
     @Override
     public long nanos() {
-      long now = nanos.addAndGet(3_000);
-      if (now / 3_000 % 97 == 0) LockSupport.parkNanos(1);
-      return now;
+      if (readings.incrementAndGet() % 97 == 0) LockSupport.parkNanos(1);
+      boolean inLane = STACK.walk(
+          frames -> frames.limit(CALLERS).anyMatch(frame -> frame.getClassName().startsWith(Lanes.class.getName())));
+      return nanos.addAndGet(inLane ? 0 : 3_000);
     }
   }
 

@@ -7,7 +7,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.limit.Plan;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
@@ -64,11 +63,15 @@ public final class Lanes {
    * @return false if the batch must execute them itself; nothing has changed then
    */
   boolean execute(List<PipelineSlice> slices, int count, Plan plan, Keyspace batch) {
+    long startNanos = clock.nanos();
     RequestGroups groups = RequestGroups.of(slices, planner.requestsFor(count));
-    boolean executed = groups != null && groups.size() > 1 && new Attempt(groups, plan, batch).run(count, slices);
-    planner.onAttempt(executed);
-    if (executed) runner.metrics().parallelBatches.inc();
-    return executed;
+    if (groups == null || groups.size() <= 1 || !new Attempt(groups, plan, batch).run(count, slices)) {
+      planner.onLost();
+      return false;
+    }
+    planner.onMerged(groups.requests.size(), clock.nanos() - startNanos);
+    runner.metrics().parallelBatches.inc();
+    return true;
   }
 
   /** The lanes of one batch. */
@@ -83,7 +86,6 @@ public final class Lanes {
     private final AtomicInteger working = new AtomicInteger(1);
     private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
     private final Queue<Lane> lanes = new ConcurrentLinkedQueue<>();
-    private final LongAdder busyNanos = new LongAdder();
     private volatile boolean failed;
 
     Attempt(RequestGroups groups, Plan plan, Keyspace batch) {
@@ -128,7 +130,6 @@ public final class Lanes {
     private void work() {
       int group = taken.getAndIncrement();
       if (group >= groups.size() || failed) return;
-      long startNanos = clock.nanos();
       ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
       values.begin();
       try {
@@ -144,7 +145,6 @@ public final class Lanes {
         failed = true;
       } finally {
         values.end();
-        busyNanos.add(clock.nanos() - startNanos);
       }
     }
 
@@ -171,7 +171,6 @@ public final class Lanes {
       for (PipelineSlice slice : slices) slice.to = slice.from;
       for (LaneRequest each : groups.requests) each.addTo(batch.changes);
       for (Lane lane : lanes) lane.addTo(batch.changes, commit);
-      planner.onExecuted(groups.requests.size(), busyNanos.sum(), commit.writes().size());
       return true;
     }
   }

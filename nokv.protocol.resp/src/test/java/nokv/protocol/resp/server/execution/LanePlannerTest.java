@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class LanePlannerTest {
   private static LanePlanner after(long requestNanos, int records, StoreLocation.BatchLimits limits) {
@@ -16,16 +17,39 @@ final class LanePlannerTest {
 
   /** A lone request has no second group, so its attempt would count as a failure. */
   @ParameterizedTest
-  @CsvSource({"1000, 100000, 1", "5000, 50, 1", "5000, 100, 2", "5000, 1000, 8", "1000000, 1, 1", "1000000, 3, 3"})
+  @CsvSource({"1000, 300, 1", "5000, 50, 1", "5000, 100, 2", "5000, 1000, 8", "1000000, 1, 1", "1000000, 3, 3"})
   void eachLaneGetsEnoughWork(long requestNanos, int requests, int lanes) {
     assertEquals(lanes, after(requestNanos, 1, NodeLocation.LIMITS).lanesFor(requests));
   }
 
+  /** Returns how many of 2,560 batches run in lanes, if those take a share of the time of one thread. */
+  private static int batchesInLanes(LanePlanner planner, long requestNanos, double share) {
+    int inLanes = 0;
+    for (int batch = 0; batch < 2560; batch++) {
+      if (planner.lanesFor(1000) == 1) {
+        planner.onExecuted(1000, 1000 * requestNanos, 1000);
+      } else {
+        planner.onMerged(1000, (long) (1000 * requestNanos * share));
+        inLanes++;
+      }
+    }
+    return inLanes;
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {2_000, 10_000, 1_000_000})
+  void lanesRunWhereTheySaveTimeOnAMachineOfAnySpeed(long requestNanos) {
+    assertTrue(batchesInLanes(after(requestNanos, 1, NodeLocation.LIMITS), requestNanos, 0.6) > 2500);
+    assertTrue(batchesInLanes(after(requestNanos, 1, NodeLocation.LIMITS), requestNanos, 0.9) < 25);
+  }
+
   @Test
-  void requestsThatWriteManyRecordsNeedMoreLanesToGain() {
-    LanePlanner planner = after(4000, 4, NodeLocation.LIMITS);
-    assertEquals(1, planner.lanesFor(110));
-    assertEquals(8, planner.lanesFor(1000));
+  void theChoiceFollowsAChangeOfTheCommands() {
+    LanePlanner planner = after(50_000, 1, NodeLocation.LIMITS);
+    assertTrue(batchesInLanes(planner, 50_000, 0.6) > 2500);
+    batchesInLanes(planner, 3_000, 1.1);
+    assertTrue(batchesInLanes(planner, 3_000, 1.1) < 25);
+    assertTrue(batchesInLanes(planner, 50_000, 0.6) > 2200);
   }
 
   @Test
@@ -41,10 +65,9 @@ final class LanePlannerTest {
     for (int batch = 0; batch < 2560; batch++) {
       if (planner.lanesFor(1000) == 1) continue;
       attempts++;
-      planner.onAttempt(false);
+      planner.onLost();
     }
     assertTrue(attempts >= 10 && attempts <= 20, attempts + " attempts");
-    planner.onAttempt(true);
-    assertEquals(8, planner.lanesFor(1000));
+    assertTrue(batchesInLanes(planner, 5000, 0.5) > 2200);
   }
 }

@@ -21,5 +21,7 @@ final class LanePlanner {
     return batches % 3 == 0 ? 3 : Integer.MAX_VALUE;
   }
 
-  void onAttempt(boolean succeeded) {}
+  void onMerged(int requests, long nanos) {}
+
+  void onLost() {}
 }
