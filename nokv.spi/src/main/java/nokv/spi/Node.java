@@ -15,6 +15,7 @@ import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.spi.internal.assembly.NodeDirectory;
 import nokv.spi.internal.assembly.OpenedPlugin;
 import nokv.spi.internal.assembly.PluginGuard;
 import nokv.spi.internal.assembly.UnusedOptions;
@@ -112,7 +113,7 @@ public final class Node implements AutoCloseable {
         UnfinishedMark.requireNone(files, config.directory());
         refusePlainStoreBesideKey();
       }
-      var checked = new PluginGuard(this);
+      var checked = new PluginGuard(new NodeDirectory(config, environment, plugins, files));
       checked.requireForOpening(forReplicator);
       gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> files.freeBytes(config.directory())));
       var valueStore = closeWithNode(valueProvider,
@@ -202,7 +203,7 @@ public final class Node implements AutoCloseable {
     if (store == null) {
       var replicatorProvider = plugins.get(ReplicatorProvider.class, config.plugins().replicator());
       var oracleProvider = plugins.get(OracleProvider.class, config.plugins().oracle());
-      if (PluginGuard.contradiction(config) instanceof String warning) PluginGuard.warn(this, warning);
+      if (PluginGuard.contradiction(config) instanceof String warning) PluginGuard.warn(environment, warning);
       var opened = closeWithNode(replicatorProvider,
           replicatorProvider.open(environment, config.options(replicatorProvider), config, new EngineOpener()));
       replicator = opened;
@@ -213,7 +214,7 @@ public final class Node implements AutoCloseable {
       var clock = closeWithNode(oracleProvider,
           oracleProvider.open(environment, config.options(oracleProvider), config, opened));
       oracle = clock;
-      PluginGuard.checkTime(this, clock);
+      PluginGuard.checkTime(config, environment, clock);
       KvStore served = closeWithNode(opened.store(clock));
       if (guard != null) guard.record(true);
       store = guardIfStandby(served);

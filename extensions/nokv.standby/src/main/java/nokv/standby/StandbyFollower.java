@@ -15,7 +15,7 @@ import nokv.service.Failures;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.FormatUpgrade;
+import nokv.spi.internal.version.GatewayLevels;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
@@ -133,7 +133,7 @@ final class StandbyFollower {
       newestLevel = 0;
     }
     if (newestLevel == 0) {
-      newestLevel = FormatUpgrade.gatewayLevels(standby.unguarded()).values().stream()
+      newestLevel = GatewayLevels.read(standby.unguarded()).values().stream()
           .reduce(FormatLevel.NEWEST, Math::min);
     }
     if (applier.pages() == 0) awaitsRound = catchingUp;

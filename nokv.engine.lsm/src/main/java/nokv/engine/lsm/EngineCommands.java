@@ -30,6 +30,7 @@ import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.Vfs;
+import nokv.spi.internal.assembly.NodeDirectory;
 import nokv.spi.internal.assembly.PluginGuard;
 import nokv.spi.internal.assembly.ValueOwnership;
 
@@ -63,7 +64,7 @@ final class EngineCommands {
       var directory = new StoreDirectory(node.vfs(), context.node().directory());
       if (whole) UnfinishedMark.requireNone(directory.vfs(), directory.path());
       else UnfinishedMark.requireNoOther(directory.vfs(), directory.path(), UnfinishedMark.Operation.REPAIR);
-      new PluginGuard(node).requireRecorded();
+      new PluginGuard(directoryOf(node)).requireRecorded();
       if (!(whole ? directory.holdsStore() : directory.holdsStoreRemains())) {
         throw new ConfigException(directory.path() + " holds no NoKV store");
       }
@@ -152,10 +153,14 @@ final class EngineCommands {
     var provider = context.plugins().get(ValueStoreProvider.class, context.node().plugins().valueStore());
     return withStoppedNode(context, false, (node, directory) -> {
       directory.requireRecognized();
-      new ValueOwnership(node, ValueSampler.sample(directory))
+      new ValueOwnership(directoryOf(node), ValueSampler.sample(directory))
           .requireForRepair(context.arguments().bool(CONFIRM.name()), directory.hasUnknownFiles());
       return StoreRepair.run(directory, provider, files -> valueSegments(context, files), context.progress());
     });
+  }
+
+  private static NodeDirectory directoryOf(Node node) {
+    return new NodeDirectory(node.config(), node.environment(), node.plugins(), node.vfs());
   }
 
   private static ValueStore valueSegments(Command.Context context, StoreDirectory directory) {
@@ -167,7 +172,7 @@ final class EngineCommands {
   private static Map<String, Object> check(Command.Context context) {
     var result = withStoppedNode(context, (node, directory) -> {
       directory.requireRecognized();
-      var ownership = new ValueOwnership(node, ValueSampler.sample(directory));
+      var ownership = new ValueOwnership(directoryOf(node), ValueSampler.sample(directory));
       ownership.requireNoOtherStore();
       try (ValueStore values = valueSegments(context, directory)) {
         Map<String, Object> report = new IntegrityCheck(directory, values, context.progress()).run();

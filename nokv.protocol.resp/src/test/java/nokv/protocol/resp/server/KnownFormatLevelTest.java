@@ -15,7 +15,7 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
 import nokv.spi.EventLog;
 import nokv.spi.internal.version.FormatLevel;
-import nokv.spi.internal.version.FormatUpgrade;
+import nokv.spi.internal.version.GatewayLevels;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -54,7 +54,7 @@ final class KnownFormatLevelTest {
       byte[] old = {4, 0, 0, 0, 0, 0, 0, 0, 7};
       byte[] addresses = "\001127.0.0.1:0 127.0.0.1:0 ".getBytes(StandardCharsets.UTF_8);
       server.store().write(new WriteBatch().put(ColumnFamily.REDIS_SYSTEM, old, addresses)
-          .put(ColumnFamily.REDIS_SYSTEM, FormatUpgrade.gatewayKey(7), new byte[] {1}));
+          .put(ColumnFamily.REDIS_SYSTEM, GatewayLevels.key(7), new byte[] {1}));
       assertEquals("the format level stays 1; gateway 127.0.0.1:0 runs an older release: upgrade it",
           assertThrows(InvalidArgumentException.class, server::raiseLevel).getMessage());
       assertFalse(writesCompactLayouts(other));

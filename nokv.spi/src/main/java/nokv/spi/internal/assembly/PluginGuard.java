@@ -8,8 +8,8 @@ import java.util.Objects;
 import nokv.api.ConfigException;
 import nokv.api.LockedException;
 import nokv.api.NoKVException;
+import nokv.spi.Environment;
 import nokv.spi.EventLog;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
 import nokv.spi.OracleProvider;
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
 public final class PluginGuard {
   static final String WITH_OPTIONS = ", with the same options as before (--config FILE)";
 
-  private final Node node;
+  private final NodeDirectory node;
   private final Vfs vfs;
   private final String directory;
   private final NodeConfig.Plugins chosen;
@@ -52,7 +52,7 @@ public final class PluginGuard {
   private boolean mayRecord;
 
   /** Reads the record of a node's directory. */
-  public PluginGuard(Node node) {
+  public PluginGuard(NodeDirectory node) {
     this.node = node;
     vfs = node.vfs();
     directory = node.config().directory();
@@ -85,7 +85,7 @@ public final class PluginGuard {
     if (before == null) {
       List<String> damaged = PluginRecord.fileNames(vfs, directory);
       if (damaged.isEmpty()) return;
-      warn(node, directory + " has a damaged record of its plugins, or several: " + damaged
+      warn(directory + " has a damaged record of its plugins, or several: " + damaged
           + ". It holds no data, and an opening for writing replaces it");
       return;
     }
@@ -124,7 +124,7 @@ public final class PluginGuard {
 
   /** A sample proves only a difference: a plugin may transform few values, such as those that compress well. */
   private boolean readsAllLike(NodeConfig.Plugins earlier) {
-    warn(node, directory + " was written with other plugins than those selected. All its data are read with both, "
+    warn(directory + " was written with other plugins than those selected. All its data are read with both, "
         + "and compared, before it opens");
     var trial = new Trial(node);
     return trial.digestOfAll(earlier) instanceof Long digest && digest.equals(trial.digestOfAll(chosen));
@@ -152,7 +152,7 @@ public final class PluginGuard {
     var settings = new ArrayList<String>();
     addSetting(settings, "replicator", ReplicatorProvider.class, before, selected.replicator());
     if (chosen.replicator().equals(NodeConfig.Plugins.EMBEDDED.replicator())) throw refusal(settings, "");
-    warn(node, directory + " has the state of another replicator. Unless " + chosen.replicator()
+    warn(directory + " has the state of another replicator. Unless " + chosen.replicator()
         + " reads that state, stop the node and set " + settings.getFirst());
   }
 
@@ -197,7 +197,7 @@ public final class PluginGuard {
       // A store must open on a full disk, so that data can be deleted.
       if (e.kind() != VfsException.Cause.NO_SPACE) throw e;
       mayRecord = false;
-      warn(node, "the plugins of " + directory + " are not recorded until its next opening: " + e.getMessage());
+      warn("the plugins of " + directory + " are not recorded until its next opening: " + e.getMessage());
     }
   }
 
@@ -218,17 +218,21 @@ public final class PluginGuard {
   }
 
   /** Warns of an oracle whose timestamps have another unit. It is not refused, because it works without expiry. */
-  public static void checkTime(Node node, Oracle oracle) {
-    String name = node.config().plugins().oracle();
+  public static void checkTime(NodeConfig config, Environment environment, Oracle oracle) {
+    String name = config.plugins().oracle();
     long millis = KnownPlugin.find(OracleProvider.class, name) == null ? oracle.tryNow() : 0;
-    if (millis == 0 || Math.abs(millis - node.environment().clock().millis()) < Duration.ofDays(365).toMillis()) return;
-    warn(node,
+    if (millis == 0 || Math.abs(millis - environment.clock().millis()) < Duration.ofDays(365).toMillis()) return;
+    warn(environment,
         "by the oracle " + name + " it is " + Instant.ofEpochMilli(millis) + ", and entries expire by that time. "
             + "An oracle must build its timestamps with Timestamp.of(millis, counter)");
   }
 
   /** Reports a doubt about the selection as an event of a node. */
-  public static void warn(Node node, String text) {
-    node.environment().events().report(EventLog.Level.WARNING, "plugin-selection", text);
+  public static void warn(Environment environment, String text) {
+    environment.events().report(EventLog.Level.WARNING, "plugin-selection", text);
+  }
+
+  private void warn(String text) {
+    warn(node.environment(), text);
   }
 }

@@ -12,7 +12,6 @@ import nokv.api.Timestamp;
 import nokv.api.TooNewException;
 import nokv.spi.Environment;
 import nokv.spi.MemoryBudget;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.Option;
 import nokv.spi.Options;
@@ -25,7 +24,7 @@ import nokv.spi.ValueStoreProvider;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the directory of a node with any plugins, to see what they read. Changes no file and no metric of the node. */
-record Trial(Node node) {
+record Trial(NodeDirectory node) {
   private static final int FAMILIES = 256;
   private static final int ENTRIES_OF_FAMILY = 16;
 

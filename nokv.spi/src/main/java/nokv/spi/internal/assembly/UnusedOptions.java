@@ -6,7 +6,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import nokv.spi.EventLog;
-import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
@@ -106,9 +105,8 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
   }
 
   /** Logs the warning as an event of a node. Only a warning, because releases start with such options. */
-  public void report(Node node) {
-    node.environment().events().report(EventLog.Level.WARNING, "option-unused",
-        node.config().source() + ": " + message());
+  public void report(NodeConfig config, EventLog events) {
+    events.report(EventLog.Level.WARNING, "option-unused", config.source() + ": " + message());
   }
 
   private record Finder(NodeConfig config, PluginRegistry plugins, List<String> services) {

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;
-import nokv.spi.Node;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsFiles;
@@ -14,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 public final class ValueOwnership {
   private static final String SELECT = "install that plugin and set plugins.value_store as before (--config FILE)";
 
-  private final Node node;
+  private final NodeDirectory node;
   private final String directory;
   private final String selected;
   private final ValueSample sample;
@@ -24,7 +23,7 @@ public final class ValueOwnership {
   private final boolean hasSegments;
 
   /** Tries to read a sample with the node's value store. Changes nothing. */
-  public ValueOwnership(Node node, ValueSample sample) {
+  public ValueOwnership(NodeDirectory node, ValueSample sample) {
     this.node = node;
     this.sample = sample;
     directory = node.config().directory();

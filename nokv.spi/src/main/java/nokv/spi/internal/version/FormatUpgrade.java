@@ -1,14 +1,10 @@
 package nokv.spi.internal.version;
 
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
@@ -18,7 +14,6 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.Snapshot;
 import nokv.spi.UnfinishedMark;
-import nokv.spi.feed.FeedRecord;
 import nokv.spi.standby.StandbyRecord;
 import nokv.spi.standby.StandbyStore;
 import nokv.spi.txn.Limits;
@@ -26,11 +21,6 @@ import nokv.spi.txn.Stages;
 
 /** Raises the {@link FormatLevel} of a store, unless a process is known that could not read it. All methods block. */
 public final class FormatUpgrade {
-  private static final Pattern STANDBY_FEED = Pattern.compile("standby-[0-9a-f]{16}");
-  /** The first bytes of the keys of gateways, see {@code docs/reference/formats/redis.md}. */
-  private static final byte GATEWAY = 4;
-  private static final byte GATEWAY_FORMATS = 5;
-
   /**
    * What an embedded store offers through {@link KvStore#unwrap}.
    *
@@ -49,12 +39,12 @@ public final class FormatUpgrade {
 
   /** Gives a new store the newest level, and returns the level of any store. Call it before the first write. */
   public static int begin(KvStore store) {
-    byte[] stored = store.get(ColumnFamily.STANDBY, StandbyRecord.key());
+    byte[] stored = store.get(ColumnFamily.STANDBY, FormatLevel.key());
     if (stored != null) return FormatLevel.decode(stored);
     if (store.unwrap(Origin.class).map(Origin::isNew).orElseGet(() -> isEmpty(store))
         && storeLevels(store).values().stream().allMatch(level -> level == 0 || level >= FormatLevel.NEWEST)
         && olderStandbys(store).isEmpty()) {
-      store.putIfAbsent(ColumnFamily.STANDBY, StandbyRecord.key(), FormatLevel.atLeast(FormatLevel.NEWEST, null));
+      store.putIfAbsent(ColumnFamily.STANDBY, FormatLevel.key(), FormatLevel.atLeast(FormatLevel.NEWEST, null));
     }
     // Another gateway may have been first.
     return FormatLevel.read(store);
@@ -83,7 +73,7 @@ public final class FormatUpgrade {
    */
   public static int raise(KvStore served) {
     KvStore store = served.unwrap(StandbyStore.class).map(StandbyStore::unguarded).orElse(served);
-    byte[] stored = store.get(ColumnFamily.STANDBY, StandbyRecord.key());
+    byte[] stored = store.get(ColumnFamily.STANDBY, FormatLevel.key());
     int level = FormatLevel.decode(stored);
     if (level == FormatLevel.NEWEST) return level;
     if (StandbyRecord.unpromoted(stored) instanceof StandbyRecord standby) {
@@ -102,8 +92,8 @@ public final class FormatUpgrade {
     if (!obstacles.isEmpty()) {
       throw new InvalidArgumentException("the format level stays " + level + "; " + String.join("; ", obstacles));
     }
-    served.transact(transaction -> transaction.put(ColumnFamily.STANDBY, StandbyRecord.key(),
-        FormatLevel.atLeast(FormatLevel.NEWEST, transaction.get(ColumnFamily.STANDBY, StandbyRecord.key()))));
+    served.transact(transaction -> transaction.put(ColumnFamily.STANDBY, FormatLevel.key(),
+        FormatLevel.atLeast(FormatLevel.NEWEST, transaction.get(ColumnFamily.STANDBY, FormatLevel.key()))));
     return level;
   }
 
@@ -117,7 +107,7 @@ public final class FormatUpgrade {
     stores.forEach((id, newest) -> {
       if (newest != 0 && newest < FormatLevel.NEWEST) older.add("store " + id + " runs an older release: upgrade it");
     });
-    gatewayLevels(store).forEach((address, newest) -> {
+    GatewayLevels.read(store).forEach((address, newest) -> {
       if (newest < FormatLevel.NEWEST) older.add("gateway " + address + " runs an older release: upgrade it");
     });
     return older;
@@ -127,33 +117,8 @@ public final class FormatUpgrade {
     return store.unwrap(Stores.class).map(stores -> stores.levels.get()).orElse(Map.of());
   }
 
-  /** Returns the newest level of the release of each running gateway, by its address. */
-  public static Map<String, Integer> gatewayLevels(KvStore store) {
-    var levels = new LinkedHashMap<String, Integer>();
-    try (Snapshot now = store.snapshot()) {
-      for (Entry gateway : now.entries(ColumnFamily.REDIS_SYSTEM, KeyRange.prefix(new byte[] {GATEWAY}))) {
-        byte[] formats = now.get(ColumnFamily.REDIS_SYSTEM, gatewayKey(ByteBuffer.wrap(gateway.key()).getLong(1)));
-        String address = new String(gateway.value(), StandardCharsets.UTF_8).substring(1).split(" ", 2)[0];
-        levels.merge(address, formats == null || formats.length < 2 ? FormatLevel.FIRST : formats[1] & 0xff, Math::min);
-      }
-    }
-    return levels;
-  }
-
-  /** Returns the key at which a gateway announces its formats. The second byte of the value is its newest level. */
-  public static byte[] gatewayKey(long instance) {
-    return ByteBuffer.allocate(2 + Long.BYTES).put(GATEWAY_FORMATS).putLong(instance).put((byte) 1).array();
-  }
-
-  /** The feed of a standby is never opened, so its count of openings holds the standby's newest level instead. */
   private static List<String> olderStandbys(KvStore store) {
-    var older = new ArrayList<String>();
-    for (Entry entry : store.entries(ColumnFamily.FEED, KeyRange.ALL)) {
-      String name = new String(entry.key(), StandardCharsets.UTF_8);
-      if (!STANDBY_FEED.matcher(name).matches()) continue;
-      FeedRecord feed = FeedRecord.decode(entry.value());
-      if (feed.oldest() == 0 && feed.openings() < FormatLevel.NEWEST) older.add(name);
-    }
-    return older;
+    return StandbyLevels.read(store).entrySet().stream().filter(standby -> standby.getValue() < FormatLevel.NEWEST)
+        .map(Map.Entry::getKey).toList();
   }
 }

@@ -235,7 +235,7 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
   }
 
   private void announceStart() {
-    for (UnusedOptions each : unused) each.report(node);
+    for (UnusedOptions each : unused) each.report(node.config(), node.environment().events());
     for (Service service : services.values()) {
       service.started();
       add(service::stopping);

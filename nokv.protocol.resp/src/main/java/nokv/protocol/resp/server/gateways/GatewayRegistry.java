@@ -28,13 +28,13 @@ import nokv.api.NoKVException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.data.SystemRecords;
-import nokv.protocol.resp.commands.storage.record.GatewayFormats;
 import nokv.protocol.resp.settings.RespOptions;
 import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Topology;
 import nokv.spi.internal.health.ClusterHealth;
 import nokv.spi.internal.health.ClusterMonitor;
+import nokv.spi.internal.version.GatewayLevels;
 import nokv.spi.txn.Primary;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class GatewayRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(GatewayRegistry.class);
-  private static final byte RECORD = 4;
+  private static final byte RECORD = GatewayLevels.REGISTRATION;
   /** The secret of {@link GatewayAuthentication}: random bytes, written by the first gateway. */
   private static final byte[] SECRET_KEY = {5};
   private static final int SECRET_BYTES = 32;
@@ -368,7 +368,7 @@ public final class GatewayRegistry {
     renewal.put(ColumnFamily.REDIS_SYSTEM, key(self().instance()), self().toRecord(begun.status), expiry);
     if (primary != null && primaryRecord.isDue(self())) primarySwitch.accept(() -> nameSelf(expiry));
     else primaryRecord.renew(self(), expiry);
-    GatewayFormats.announce(renewal, self().instance(), expiry);
+    GatewayLevels.announce(renewal, self().instance(), expiry);
     onRenewal.accept(renewal);
     store.write(renewal);
     renewed = begun;

@@ -20,7 +20,6 @@ import nokv.protocol.resp.commands.storage.data.WrittenRecords;
 import nokv.protocol.resp.commands.storage.record.CollectionVersion;
 import nokv.protocol.resp.commands.storage.record.ElementBounds;
 import nokv.protocol.resp.commands.storage.record.ElementIterator;
-import nokv.protocol.resp.commands.storage.record.GatewayFormats;
 import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.LongElement;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
@@ -31,6 +30,7 @@ import nokv.protocol.resp.commands.storage.staging.StagingTransaction;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.spi.Keys;
+import nokv.spi.internal.version.GatewayLevels;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -493,7 +493,7 @@ public abstract class RedisCollection {
     keys.limit.expect(count);
     // The next collection that this transaction creates at the key would get the records.
     return version != keys.view.elementVersion() && !keys.view.writesAhead()
-        && GatewayFormats.areCurrent(keys.view.store);
+        && GatewayLevels.areAnnounced(keys.view.store);
   }
 
   /** Leaves elements to the garbage collector. The caller then lowers the size and narrows {@link #untrimmed}. */

@@ -29,11 +29,11 @@ import nokv.api.TransactionTooLargeException;
 import nokv.protocol.resp.commands.limit.ElementLimit;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.storage.record.CollectionVersion;
-import nokv.protocol.resp.commands.storage.record.GatewayFormats;
 import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.record.StringBody;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.internal.version.GatewayLevels;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Stages;
@@ -268,7 +268,7 @@ public final class StagingTransaction extends ForwardingTransaction {
     long bytes = footprint.writes().byteSize() - bytesBeforeRequest + (writesAhead ? key.length + valueBytes : 0);
     if (state == State.SMALL && bytes > Math.min(LARGE_BYTES, footprint.maxBytes() / 2)) {
       owner.limit.expect(Long.MAX_VALUE);
-      if (GatewayFormats.areCurrent(owner.store)) keepElementsApart();
+      if (GatewayLevels.areAnnounced(owner.store)) keepElementsApart();
       else state = State.IN_PLACE;
     }
     return state == State.LARGE && isElement(family.id(), key);
