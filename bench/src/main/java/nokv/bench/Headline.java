@@ -3,6 +3,7 @@ package nokv.bench;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * A result that the README shows.
@@ -23,28 +24,46 @@ record Headline(String question, String conditions, String block, Function<Table
       new Headline("How fast is a durable node for strings?", "SETs a second, 50 clients, every write fsynced", "redis",
           table -> rates(table, "set:1 always")),
       new Headline("How fast is it for collections?",
-          "Requests a second, geometric mean of 19 workloads, every write fsynced", "applications",
-          table -> rates(table, "(?!strings|load by|whole collection).*")),
+          "Relative throughput, median of 19 workloads, every write fsynced", "applications",
+          table -> relativeRates(table, "(?!strings|load by|whole collection).*", 0)),
       new Headline("What happens beyond memory?", "GETs a second from disk, 50 clients; Redis needs all data in memory",
           "cold-gets", table -> rates(table, "cold-get:50")),
       new Headline("What is the p99 under load?",
           "Milliseconds for a durable SET beside a bulk load; lower is better", "steady-node",
           table -> column(table, "during the bulk load", "SET p99, ms")),
-      new Headline("What do more machines give?", "GETs a second from simulated slow disks, one for each store",
-          "scale-out", table -> rates(table, "get").reversed()));
+      new Headline("What do more machines give?", "Relative GET throughput; each store has a simulated slow disk",
+          "scale-out", table -> relativeRates(table, "get", 1).reversed()));
 
   /** One figure, and the server that it belongs to. */
   record Bar(String label, double value) {}
 
-  /** Returns the rate of each server, as the geometric mean of the rows whose names match. */
-  static List<Bar> rates(Table table, String rows) {
+  /** Returns the rate of each server in one row. */
+  static List<Bar> rates(Table table, String row) {
+    return servers(table).stream()
+        .map(server -> new Bar(server, column(table, row, server + Report.RATE_UNIT).getFirst().value)).toList();
+  }
+
+  /**
+   * Returns each server's rate divided by that of one of them, as the median of the rows whose names match. A mean
+   * would follow the few commands that one server executes a thousand times faster.
+   *
+   * @param unit the place of that server among the columns
+   */
+  static List<Bar> relativeRates(Table table, String rows, int unit) {
+    List<Bar> units = column(table, rows, servers(table).get(unit) + Report.RATE_UNIT);
     var bars = new ArrayList<Bar>();
-    for (String title : table.header()) {
-      if (!title.endsWith(Report.RATE_UNIT)) continue;
-      double log = column(table, rows, title).stream().mapToDouble(bar -> Math.log(bar.value)).average().orElseThrow();
-      bars.add(new Bar(title.replace(Report.RATE_UNIT, ""), Table.rounded(Math.exp(log))));
+    for (String server : servers(table)) {
+      List<Bar> own = column(table, rows, server + Report.RATE_UNIT);
+      double[] sorted = IntStream.range(0, own.size()).mapToDouble(i -> own.get(i).value / units.get(i).value).sorted()
+          .toArray();
+      bars.add(new Bar(server, Math.round(50 * (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2])) / 100.0));
     }
     return bars;
+  }
+
+  private static List<String> servers(Table table) {
+    return table.header().stream().filter(title -> title.endsWith(Report.RATE_UNIT))
+        .map(title -> title.replace(Report.RATE_UNIT, "")).toList();
   }
 
   /** Returns a figure of each row whose name matches, labelled by the row's second cell. */

@@ -4,9 +4,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.stream.Collectors;
 
 /**
@@ -18,6 +18,8 @@ import java.util.stream.Collectors;
  */
 record Publication(Page manual, Page tests, Page readme, Path chart, List<PublishedTable> tables,
     List<Headline> headlines) {
+  /** Relative to the README. */
+  static final String CHART = "docs/guide/images/results.svg";
   private static final String SUMMARY = "summary";
   private static final String ORIGIN = "Commit ";
 
@@ -54,21 +56,8 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
     return failed;
   }
 
-  /** Returns the lowest and the highest ratio to each peer, so that the choice of a row hides no loss. */
-  private static String ratioRanges(Table table) {
-    var ranges = new ArrayList<String>();
-    for (String title : table.header()) {
-      if (!title.startsWith(Report.RATIO)) continue;
-      List<String> ratios = table.rows().stream().map(row -> row.get(table.header().indexOf(title)))
-          .filter(ratio -> ratio.matches("[0-9.]+")).sorted(Comparator.comparingDouble(Double::parseDouble)).toList();
-      if (ratios.size() < 2) continue;
-      ranges.add(ratios.getFirst() + " to " + ratios.getLast() + "× " + title.substring(Report.RATIO.length()));
-    }
-    return String.join("; ", ranges);
-  }
-
   Summary summary() throws IOException {
-    var answers = new Table(List.of("question", "result", "relative throughput, worst to best workload"));
+    var alternativeText = new StringJoiner("\n");
     var drawing = new Chart();
     var namesByMachine = new LinkedHashMap<String, List<String>>();
     for (Headline headline : headlines) {
@@ -76,18 +65,16 @@ record Publication(Page manual, Page tests, Page readme, Path chart, List<Publis
       Table table = Table.first(block).orElse(null);
       if (table == null) continue;
       List<Headline.Bar> bars = headline.bars().apply(table);
-      drawing.add(headline.question(), headline.conditions(), bars);
-      String warmth = block.contains(ServerWarmUp.NOT_QUIET) ? " (JVM not fully warm)" : "";
-      String figures = bars.stream().map(bar -> bar.label() + ": **" + Table.figure(bar.value()) + "**")
-          .collect(Collectors.joining("; "));
-      answers.rows()
-          .add(List.of(headline.question(), headline.conditions() + warmth + ". " + figures, ratioRanges(table)));
+      String conditions = headline.conditions() + (block.contains(ServerWarmUp.NOT_QUIET) ? " (JVM not warm)" : "");
+      drawing.add(headline.question(), conditions, bars);
+      alternativeText.add(headline.question() + " " + conditions + ". " + bars.stream()
+          .map(bar -> bar.label() + ": " + Table.figure(bar.value())).collect(Collectors.joining("; ", "", ".")));
       String origin = block.lines().toList().getLast();
       if (!origin.startsWith(ORIGIN)) continue;
       namesByMachine.computeIfAbsent(origin.replaceFirst(".*?; ", "Machine: "), _ -> new ArrayList<>())
           .add("`" + headline.block() + "`");
     }
-    var text = new StringBuilder(answers.markdown()).append('\n');
+    var text = new StringBuilder("![" + alternativeText + "](" + CHART + ")\n\n");
     namesByMachine.forEach((machine, names) -> text
         .append(namesByMachine.size() == 1 ? "" : String.join(", ", names) + ": ").append(machine).append('\n'));
     return new Summary(text.toString(), drawing.svg());

@@ -57,7 +57,7 @@ final class PublishCommand implements Callable<Integer> {
       var chosen = names.isEmpty() ? PublishedTable.MANUAL : names.stream().map(PublishCommand::table).toList();
       var publication = new Publication(new Page(output("docs/internals/benchmarks.md")),
           new Page(Path.of("docs/internals/testing.md")), new Page(output("README.md")),
-          output("docs/guide/images/results.svg"), PublishedTable.MANUAL, Headline.ALL);
+          output(Publication.CHART), PublishedTable.MANUAL, Headline.ALL);
       List<String> failed = publication.publish(chosen, Versions.commitAndMachine(), this::measure);
       if (failed.isEmpty()) return 0;
       System.err.println("Failed tables are unchanged. Repeat with ./nokv-bench publish " + String.join(" ", failed));

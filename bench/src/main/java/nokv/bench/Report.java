@@ -20,7 +20,7 @@ final class Report {
   static final String RATE_UNIT = ", ops/s";
   private static final String LATENCY_UNIT = ", p50 / p99 in ms";
   /** Start of the heading of a column that compares with a peer. */
-  static final String RATIO = "throughput relative to ";
+  private static final String RATIO = "throughput relative to ";
   private static final String P50 = "p50Micros";
   private static final String P99 = "p99Micros";
 

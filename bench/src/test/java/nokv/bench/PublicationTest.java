@@ -72,11 +72,9 @@ final class PublicationTest {
         before
         <!--bench:summary-->
 
-        | question | result | relative throughput, worst to best workload |
-        |---|---|---|
-        | Fast? | Writes < 1 KB. NoKV: **3**; peer: **2** |  |
-        | Fast? | Writes < 1 KB. NoKV: **1**; peer: **2** |  |
-        | Fast? | Writes < 1 KB. NoKV: **3**; peer: **2** |  |
+        ![Fast? Writes < 1 KB. NoKV: 3; peer: 2.
+        Fast? Writes < 1 KB. NoKV: 1; peer: 2.
+        Fast? Writes < 1 KB. NoKV: 3; peer: 2.](docs/guide/images/results.svg)
 
         `a`, `c`: Machine: new.
         `b`: Machine: old.
@@ -91,19 +89,7 @@ final class PublicationTest {
     var pages = publication(block("summary"));
     pages.publish(TABLES, "1; small", _ -> report(1, 2).markdown());
     pages.publish(TABLES.subList(0, 1), "2; small", _ -> report(1, 2).markdown());
-    assertTrue(pages.readme().read("summary").endsWith("|\n\nMachine: small."));
-  }
-
-  @Test
-  void theReadmeShowsTheRatiosOfRowsThatItLeavesOut() throws Exception {
-    Report report = report(3, 1);
-    Map.of("worst", 100.0, "best", 0.5, "failed", 0.0).forEach((row, peer) -> {
-      report.add(row, "nokv", Map.of(Report.RATE, 6.0));
-      report.add(row, "peer", Map.of(Report.RATE, peer));
-    });
-    var pages = publication(block("summary"));
-    pages.publish(TABLES, "new", _ -> report.markdown());
-    assertTrue(pages.readme().read("summary").contains("| 0.06 to 12.00× peer |"));
+    assertTrue(pages.readme().read("summary").endsWith(".svg)\n\nMachine: small."));
   }
 
   @Test
@@ -123,7 +109,8 @@ final class PublicationTest {
     var pages = publication(block("summary"));
     pages.publish(TABLES, "new", _ -> report.markdown());
     assertTrue(pages.manual().read("a").contains("NoKV: **still compiling** after 60 s (the JIT compilers used 40 %"));
-    assertTrue(pages.readme().read("summary").contains("not fully warm"));
+    assertTrue(pages.readme().read("summary").contains("JVM not warm"));
+    assertTrue(Files.readString(pages.chart()).contains("JVM not warm"));
   }
 
   @Test
@@ -179,12 +166,14 @@ final class PublicationTest {
   }
 
   @Test
-  void severalRowsGiveTheirGeometricMean() {
-    Report report = report(1000, 5);
-    report.add("get", "nokv", Map.of(Report.RATE, 100_000.0));
-    report.add("get", "peer", Map.of(Report.RATE, 20.0));
-    assertEquals(List.of(new Headline.Bar("NoKV", 10_000), new Headline.Bar("peer", 10)),
-        Headline.rates(report.rates(), ".et"));
+  void oneOutlierDoesNotMoveTheResultOfSeveralRows() {
+    Report report = report(1000, 500);
+    Map.of("get", 0.02, "let", 30.0).forEach((row, peer) -> {
+      report.add(row, "nokv", Map.of(Report.RATE, 100.0));
+      report.add(row, "peer", Map.of(Report.RATE, peer));
+    });
+    assertEquals(List.of(new Headline.Bar("NoKV", 1), new Headline.Bar("peer", 0.3)),
+        Headline.relativeRates(report.rates(), ".et", 0));
   }
 
   @Test
