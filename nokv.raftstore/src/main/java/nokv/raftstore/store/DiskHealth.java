@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * a leader without this store. If all disks are full, the entry stays uncommitted and the leader keeps its role. It
  * also does if its disk hangs and the others are about as slow.
  *
+ * The entry also stays uncommitted if a link of this store is broken, although the others could go on without it. So a
+ * follower that hears a majority of sound stores says so, and the leader then takes its word instead of the proof.
+ *
  * A store that cannot store a vote does not campaign either: the clocks of its followers are stopped. A store whose log
  * is writable but whose engine has no space can be elected if there is no other candidate, and transfers leadership as
  * soon as another peer can take it.
@@ -131,8 +134,9 @@ final class DiskHealth {
       if (problem != null && !reserve.isInUse()) {
         events.report(EventLog.Level.INFO, "store-writable", "store " + peers.storeId + " can write again");
       }
+      if (problem == null && reserve.isInUse()) wakeLeaders();
       problem = reserve.isInUse() ? "the disk is full, and no majority has space; only deletes are accepted" : null;
-      probes.clear();
+      probes.values().removeIf(probe -> probe.nextTry <= loop.ticks());
       return;
     }
     if (problem == null) {
@@ -141,12 +145,26 @@ final class DiskHealth {
     }
     if (tookPart) {
       problemTick = loop.ticks();
-      for (RegionPeer peer : peers.all()) if (peer.leads()) peer.ticker.wakeInTurn();
+      wakeLeaders();
     }
     problem = now;
     for (RegionPeer peer : peers.busy()) {
       if (PeerRegistry.isActive(peer) && peer.leads() && !peer.ticker.isAsleep()) transferLeadership(peer);
     }
+  }
+
+  private void wakeLeaders() {
+    for (RegionPeer peer : peers.all()) if (peer.leads()) peer.ticker.wakeInTurn();
+  }
+
+  /** Called when a follower hears a majority whose disks have no problem. */
+  void onOtherMajority(RegionPeer peer, Peer follower) {
+    boolean hearsAll = peer.region().getPeersList().stream()
+        .allMatch(other -> other.getStoreId() == peers.storeId || liveness.isPresent(other.getStoreId()));
+    if (problem == null || hearsAll || !peer.leads() || peer.node.declinesToLead(follower.getPeerId())) return;
+    if (diskFull == null && !reserve.isInUse() && !peer.syncsMuchSlowerThan(follower)) return;
+    if (probes.get(peer.region().getId()) instanceof WriteProbe probe && loop.ticks() < probe.nextTry) return;
+    offer(peer, follower, peer.node.lastIndex());
   }
 
   private void transferLeadership(RegionPeer peer) {
@@ -168,8 +186,13 @@ final class DiskHealth {
             && !peer.node.declinesToLead(other.getPeerId()))
         .toList();
     if (candidates.isEmpty()) return;
-    probes.put(region, new WriteProbe(probe.term, probe.index, ticks + 2L * options.electionTicks()));
-    peer.transferLeadership(candidates.getFirst());
+    offer(peer, candidates.getFirst(), probe.index);
+  }
+
+  private void offer(RegionPeer peer, Peer successor, long probeIndex) {
+    probes.put(peer.region().getId(),
+        new WriteProbe(peer.node.term(), probeIndex, loop.ticks() + 2L * options.electionTicks()));
+    peer.transferLeadership(successor);
     peer.scheduleWork();
   }
 }

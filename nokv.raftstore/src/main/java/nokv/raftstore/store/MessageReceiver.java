@@ -146,6 +146,7 @@ final class MessageReceiver {
       receiver.receive(message.getFrom(), decoded instanceof Message.TimeoutNow now
           ? new Message.TimeoutNow(now.from(), now.to(), now.term(), message.getLastIndex())
           : decoded);
+      if (message.getHasOtherMajority()) disk.onOtherMajority(receiver, message.getFrom());
     });
   }
 

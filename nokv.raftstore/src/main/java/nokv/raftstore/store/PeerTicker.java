@@ -1,6 +1,7 @@
 package nokv.raftstore.store;
 
 import java.util.List;
+import java.util.function.Predicate;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.raft.Message;
@@ -225,11 +226,20 @@ final class PeerTicker {
     return hasMajority(liveness.isPresent(peer.self().getStoreId()));
   }
 
+  /** Returns true if a leader's store has a problem with its disk, and those of a majority have none. */
+  boolean hasMajorityInsteadOf(Peer leader) {
+    return !liveness.takesNewData(leader.getStoreId())
+        && isMajority(member -> !liveness.isGone(member) && liveness.takesNewData(member.getStoreId()));
+  }
+
   private boolean hasMajority(boolean withSelf) {
+    return isMajority(member -> member.getPeerId() == peer.peerId ? withSelf : isAvailable(member));
+  }
+
+  private boolean isMajority(Predicate<Peer> counts) {
     int surplus = 0;
     for (Peer member : peer.region().getPeersList()) {
-      if (!member.getLearner())
-        surplus += (member.getPeerId() == peer.peerId ? withSelf : isAvailable(member)) ? 1 : -1;
+      if (!member.getLearner()) surplus += counts.test(member) ? 1 : -1;
     }
     return surplus > 0;
   }

@@ -322,9 +322,12 @@ final class RegionPeer {
    */
   List<Peer> fasterSuccessors() {
     List<Peer> voters = successors();
-    List<Peer> faster = voters.stream()
-        .filter(other -> 2 * peers.followers.syncMillis(other.getStoreId()) < logWriter.syncMillis()).toList();
+    List<Peer> faster = voters.stream().filter(this::syncsMuchSlowerThan).toList();
     return 2 * faster.size() > voters.size() ? faster : List.of();
+  }
+
+  boolean syncsMuchSlowerThan(Peer follower) {
+    return 2 * peers.followers.syncMillis(follower.getStoreId()) < logWriter.syncMillis();
   }
 
   /** Transfers leadership. Waking the region also renews the report of a peer that has declined. */
@@ -401,7 +404,8 @@ final class RegionPeer {
       var envelope = preloader.encode(message, responds ? addressedTo(to) : messageTo(to));
       if (responds) envelope.setReadyToLead(!declinesToLead());
       if (message instanceof Message.HeartbeatResponse) {
-        envelope.setLeaseNanos(promise.grantedNanos()).setSyncMillis(logWriter.syncMillis());
+        envelope.setLeaseNanos(promise.grantedNanos()).setSyncMillis(logWriter.syncMillis())
+            .setHasOtherMajority(ticker.hasMajorityInsteadOf(to));
       }
       if (message instanceof Message.TimeoutNow now) envelope.setLastIndex(now.lastIndex());
       messenger.send(envelope);

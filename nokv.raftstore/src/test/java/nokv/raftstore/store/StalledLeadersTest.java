@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RaftNode;
+import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;
@@ -57,6 +58,39 @@ final class StalledLeadersTest {
   void aLeaderWhoseEntriesAreLostIsReplacedEvenIfItsDiskHangs() {
     script.store(1).hangLog(true);
     aLeaderWhoseEntriesAreLostIsReplaced();
+    script.store(1).hangLog(false);
+  }
+
+  private void writeWithBadDisk(String how) {
+    switch (how) {
+      case "hangs" -> script.store(1).hangLog(true);
+      case "full" -> script.store(1).fillDisk();
+      default -> script.store(1).limitDisk(100 << 10);
+    }
+    for (int second = 0; second < 20; second++) {
+      write(8 << 10);
+      script.pass(Duration.ofSeconds(1));
+    }
+  }
+
+  /** One follower keeps the leader in office, and only that follower knows that the other is there. */
+  @ParameterizedTest
+  @CsvSource({"hangs, 1, 2", "hangs, 3, 1", "full, 1, 3", "full, 2, 1", "nearly full, 1, 2", "nearly full, 3, 1"})
+  void aLeaderWithABadDiskAndABrokenLinkIsReplaced(String disk, long from, long to) {
+    script.cluster.network.brokenLinks.add(new NetworkLink(from, to));
+    writeWithBadDisk(disk);
+    assertTrue(script.leader(1) > 1);
+    script.get(write(10));
+    script.store(1).hangLog(false);
+  }
+
+  /** No peer could be elected, and the leader still serves reads. */
+  @ParameterizedTest
+  @ValueSource(strings = {"hangs", "full"})
+  void aLeaderWithABadDiskStaysIfAFollowerIsDown(String disk) {
+    script.store(3).crash();
+    writeWithBadDisk(disk);
+    assertEquals(0, elections());
     script.store(1).hangLog(false);
   }
 

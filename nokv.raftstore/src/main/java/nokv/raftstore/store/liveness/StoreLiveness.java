@@ -219,6 +219,11 @@ public final class StoreLiveness {
     return store == storeId ? present : contact(store).state == State.PRESENT;
   }
 
+  /** Returns true if a store is present and not short of space. It may be this one. */
+  public boolean takesNewData(long store) {
+    return isPresent(store) && (store == storeId ? removalBytes : contact(store).removalBytes) == ENOUGH_SPACE;
+  }
+
   /** Returns true if this store, or another that is not silent, is short of disk space. */
   public boolean isAnyShortOfSpace() {
     for (Contact each : contacts.values()) {
