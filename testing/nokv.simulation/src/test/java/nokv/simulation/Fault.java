@@ -28,6 +28,11 @@ enum Fault {
     target.kill();
     return target.keepDown();
   }),
+  /** The process is back before the others miss it, but has forgotten what it kept only in memory. */
+  RESTART((cluster, target, nanos) -> passing(() -> {
+    target.kill();
+    target.startIfDue();
+  })),
   STOP((cluster, target, nanos) -> {
     target.stop();
     return target.keepDown();
@@ -58,6 +63,9 @@ enum Fault {
   }),
   PARTITION((cluster, target, nanos) -> cut(between(cluster,
       cluster.exposed.stream().filter(each -> each == target || cluster.world.oneIn(3)).toList(), true, true))),
+  /** All stores lose each other and meet again at one moment, so that several of them campaign at once. */
+  NO_LINKS_BETWEEN_STORES((cluster, target, nanos) -> cut(cluster.stores.stream()
+      .flatMap(each -> between(cluster, List.of(each), cluster.stores::contains, true, false).stream()).toList())),
   SLOW_LINKS((cluster, target, nanos) -> {
     List<Link> links = between(cluster, List.of(target), true, cluster.world.oneIn(2));
     long extra = cluster.settings.between(10 * MILLI, SECOND);

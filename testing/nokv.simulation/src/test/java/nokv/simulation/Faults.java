@@ -15,9 +15,11 @@ import nokv.simulation.world.World;
  */
 final class Faults {
   private static final long NOT_AIMED = Long.MAX_VALUE;
+  /** The longest time until a fault aims at the same probe again. */
+  private static final long AIM_INTERVAL_NANOS = 15 * World.SECOND;
   /** Every history may aim these, because they leave the product no time to finish what it has begun. */
   private static final List<Fault> SUDDEN = List.of(Fault.POWER_CUT, Fault.POWER_CUT_IN_WRITE, Fault.POWER_CUT_IN_WRITE,
-      Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_FROM_STORES, Fault.PAUSE, Fault.STALLED_DISK);
+      Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_FROM_STORES, Fault.PAUSE, Fault.STALLED_DISK, Fault.RESTART);
   /** Few histories reach these, and so most of those should also crash there. */
   private static final Set<Probe> RARE = EnumSet.of(Probe.SNAPSHOT_REPLACES_LONGER_LOG, Probe.SNAPSHOT_BROKEN,
       Probe.LOG_TAIL_REPLACED, Probe.LOCK_SWEPT);
@@ -52,6 +54,7 @@ final class Faults {
       if (!probe.isFrequent() && world.oneIn(8)) delaying.add(probe);
       if (!probe.isFrequent() && world.oneIn(3)) bursting.add(probe);
     }
+    world.network.lateRequests = settings.lateRequests;
     cluster.onProbe = this::onProbe;
     cluster.onFileOperation = (operation, path) -> {
       if (!stopped) trials.onOperation(cluster.running(), operation, path);
@@ -63,6 +66,7 @@ final class Faults {
   /** Begins no further faults. */
   void stop() {
     stopped = true;
+    world.network.lateRequests = 0;
   }
 
   boolean haveEnded() {
@@ -109,10 +113,10 @@ final class Faults {
   }
 
   private void aim(Probe probe, Machine where) {
-    aimedFrom[probe.ordinal()] = world.now() + world.random.nextLong(settings.loadNanos);
+    aimedFrom[probe.ordinal()] = world.now() + world.random.nextLong(settings.shorten(AIM_INTERVAL_NANOS));
     world.note(where, "is aimed at in " + probe);
     Fault fault = cluster.any(world.oneIn(2) ? SUDDEN : settings.faults);
-    Machine target = world.oneIn(5) ? cluster.any(cluster.stores) : where;
+    Machine target = world.oneIn(3) ? cluster.any(cluster.stores) : where;
     if (world.oneIn(2)) inject(fault, target);
     else world.after(settings.between(40 * MICRO, 100 * MILLI), () -> inject(fault, target));
   }

@@ -163,6 +163,8 @@ final class History {
       case ROUND_ENDS -> cluster.raft.onRound(machine.host, (Store) receiver);
       case MESSAGE_SENT -> cluster.raft.onSent(machine.host, (RaftMessage) argument);
       case ENTRIES_COMMITTED -> cluster.raft.onCommitted(receiver, (List<?>) argument);
+      case STATE_RECORDED -> cluster.raft.durable.onRecorded(machine.host, receiver, argument);
+      case RECORDS_STORED -> cluster.raft.durable.onStored(machine.host);
       case BATCH_APPLIED -> {
         cluster.versions.onApplied((EngineBatch) argument);
         replicas.onApplied((EngineBatch) argument);

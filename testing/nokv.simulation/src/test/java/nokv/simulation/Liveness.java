@@ -4,7 +4,6 @@ import static nokv.simulation.world.World.MILLI;
 import static nokv.simulation.world.World.SECOND;
 
 import java.util.List;
-import java.util.stream.Stream;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Snapshot;
@@ -23,9 +22,11 @@ final class Liveness {
   private static final long BOUND_NANOS = 60 * SECOND;
   /** The longest time for which the passing fault holds appends. */
   private static final long LATE_APPENDS_NANOS = 7 * SECOND;
-  private static final List<Fault> LASTING = List.of(Fault.KILL, Fault.ISOLATION, Fault.NO_SENDING, Fault.NO_RECEIVING,
-      Fault.ISOLATION_FROM_STORES, Fault.BROKEN_LINK, Fault.FULL_DISK, Fault.SLOW_DISK, Fault.STALLED_DISK,
-      Fault.HELD_APPENDS);
+  /** An idle cluster costs little, and few illnesses are hard for a leader. */
+  private static final int ILLNESSES = 4;
+  private static final List<Fault> OF_LINKS = List.of(Fault.KILL, Fault.ISOLATION, Fault.NO_SENDING, Fault.NO_RECEIVING,
+      Fault.ISOLATION_FROM_STORES, Fault.BROKEN_LINK, Fault.HELD_APPENDS, Fault.HELD_APPENDS);
+  private static final List<Fault> OF_DISKS = List.of(Fault.FULL_DISK, Fault.STALLED_DISK, Fault.SLOW_DISK);
 
   private final Cluster cluster;
   private final World world;
@@ -38,13 +39,41 @@ final class Liveness {
   }
 
   void check() {
-    Machine ill = cluster.any(cluster.stores);
-    List<Machine> healthy = cluster.stores.stream().filter(store -> store != ill).toList();
+    for (int i = 0; i < ILLNESSES; i++) checkBeside(world.oneIn(4) ? cluster.any(cluster.stores) : anyLeader());
+    Machine any = cluster.any(cluster.stores);
+    if (cluster.settings.isPatient && world.oneIn(3)) {
+      Runnable cure = Fault.SLOW_DISKS_OF_ALL.begin(cluster, any, BOUND_NANOS);
+      writeEachRegion(null);
+      cure.run();
+      cluster.reach(Probe.SERVES_WITH_SLOW_DISKS, any);
+    } else if (world.oneIn(2)) {
+      holdSnapshot();
+    }
+    succeed("a read of all keys", null, () -> {
+      try (Snapshot snapshot = client.snapshot()) {
+        client.readAll(snapshot);
+      }
+    });
+  }
+
+  private Machine anyLeader() {
+    List<Machine> leaders = cluster.stores.stream()
+        .filter(store -> store.isUp() && !store.raft.regionAccess().ledRegions().isEmpty()).toList();
+    return cluster.any(leaders.isEmpty() ? cluster.stores : leaders);
+  }
+
+  /** Each remedy of the product expects one illness, so half of the time a store has two. */
+  private List<Fault> drawIllness() {
+    Fault link = cluster.any(OF_LINKS);
+    Fault disk = cluster.any(OF_DISKS);
     // A slow sync takes longer than the deadline of an impatient store.
-    List<Fault> illness = Stream.generate(() -> cluster.any(LASTING))
-        .filter(fault -> fault != Fault.SLOW_DISK || cluster.settings.isPatient).limit(world.between(1, 3)).distinct()
-        .toList();
-    List<Runnable> cures = illness.stream().map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
+    if (disk == Fault.SLOW_DISK && !cluster.settings.isPatient) return List.of(link);
+    return world.oneIn(2) ? List.of(link, disk) : List.of(world.oneIn(3) ? disk : link);
+  }
+
+  private void checkBeside(Machine ill) {
+    List<Machine> healthy = cluster.stores.stream().filter(store -> store != ill).toList();
+    List<Runnable> cures = drawIllness().stream().map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
     if (writeEachRegion(healthy)) {
       cluster.reach(Probe.SERVES_BESIDE_ILL_STORE, ill);
       // Once more after a passing fault, from which no restart rescues a region.
@@ -54,19 +83,6 @@ final class Liveness {
     cures.forEach(Runnable::run);
     world.note(ill, "is healed");
     writeEachRegion(null);
-    if (cluster.settings.isPatient && world.oneIn(3)) {
-      Runnable cure = Fault.SLOW_DISKS_OF_ALL.begin(cluster, ill, BOUND_NANOS);
-      writeEachRegion(null);
-      cure.run();
-      cluster.reach(Probe.SERVES_WITH_SLOW_DISKS, ill);
-    } else if (world.oneIn(2)) {
-      holdSnapshot();
-    }
-    succeed("a read of all keys", null, () -> {
-      try (Snapshot snapshot = client.snapshot()) {
-        client.readAll(snapshot);
-      }
-    });
   }
 
   /** Returns false if a region has no majority on the healthy stores; null = all are healthy. */

@@ -11,8 +11,6 @@ import nokv.spi.txn.Primary;
 
 /** Changes regions as the commands of the launcher do, beside placement. It does not wait for their results. */
 final class Operator implements Runnable {
-  private static final int MAX_REGIONS = 12;
-
   enum Change {
     SPLIT, MERGE, TRANSFER, FAILOVER, ADD_PEER, REMOVE_PEER, MOVE_PEER, SET_LEADERS;
 
@@ -43,7 +41,8 @@ final class Operator implements Runnable {
     long member = cluster.any(region.getPeersList()).getStoreId();
     Machine store = cluster.any(cluster.stores);
     CompletionStage<?> result = switch (change) {
-      case SPLIT -> regions < MAX_REGIONS ? admin.split(cluster.any(cluster.versions.keys).bytes) : admin.merge(id);
+      case SPLIT ->
+        regions < cluster.settings.maxRegions ? admin.split(cluster.any(cluster.versions.keys).bytes) : admin.merge(id);
       case MERGE -> admin.merge(id);
       case TRANSFER -> admin.transfer(id, member);
       case FAILOVER -> failOver(store);

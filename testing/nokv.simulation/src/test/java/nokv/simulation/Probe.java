@@ -14,9 +14,12 @@ public enum Probe {
   ROUND_ENDS("raftstore.store.Store#endRound"),
   MESSAGE_SENT("raftstore.net.GrpcNetwork#send"),
   ENTRIES_COMMITTED("raftstore.store.RegionPeer#apply"),
+  STATE_RECORDED("raftstore.log.RegionLog#nextState"),
+  RECORDS_STORED("raftstore.log.LogBatch#onStored"),
   BATCH_APPLIED("engine.lsm.LsmEngine#apply"),
 
   // Raft
+  CAMPAIGN_BEGINS("raftstore.raft.RaftNode#campaign"),
   VOTE_GRANTED,
   ENTRIES_ACKNOWLEDGED,
   LEADER_ELECTED("raftstore.raft.RaftNode#becomeLeader"),
@@ -36,6 +39,7 @@ public enum Probe {
   ENTRIES_READ_BACK("raftstore.log.RaftLogs#readFromDisk"),
   LOG_REMOVED("raftstore.log.LogBatch#remove"),
   LEADER_CANNOT_WRITE("raftstore.store.DiskHealth#transferLeadership"),
+  FOLLOWER_OFFERS_MAJORITY("raftstore.store.DiskHealth#onOtherMajority"),
   APPEND_REFUSED("raftstore.store.loop.RaftLogWriter#onAppendFailed"),
 
   // Regions and snapshots

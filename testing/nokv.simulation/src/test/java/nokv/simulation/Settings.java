@@ -21,9 +21,11 @@ final class Settings {
   private final int haste;
   final int stores;
   final int regions;
+  /** The operator splits no further. */
+  final int maxRegions;
   final int keys;
-  /** Long keys do not fit into the primary's lock, so their commits take two phases. */
-  final int keyBytes;
+  /** One key in so many is too long for the primary's lock, so that its commits take two phases; 0 = none. */
+  final int longKeys;
   final int valueBytes;
   final boolean hasTimestampProcess;
   final long loadNanos;
@@ -34,7 +36,8 @@ final class Settings {
   final long syncNanos;
   final long networkNanos;
   final long clientLeaseNanos;
-  /** These three are 0 if they do not happen. */
+  /** These four are 0 if they do not happen. */
+  final int lateRequests;
   final int coldReads;
   final int preemptionInterval;
   final double drift;
@@ -50,22 +53,26 @@ final class Settings {
 
   Settings(World world, boolean hasRedis) {
     this.world = world;
-    stores = oneOf(3, 3, 3, 3, 3, 4, 4, 5, 5, 7);
+    stores = oneOf(3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 7);
     regions = oneOf(1, 2, 3, 4);
+    maxRegions = regions + oneOf(1, 2, 2, 8);
     keys = (int) world.between(6, 60);
-    keyBytes = world.oneIn(8) ? 3000 : 2;
+    longKeys = oneOf(0, 0, 0, 0, 4, 8);
     valueBytes = (int) world.between(64, 16 << 10);
     hasTimestampProcess = world.oneIn(4);
     haste = oneOf(1, 2, 4, 4, 4);
-    loadNanos = between(8 * SECOND, 25 * SECOND);
-    thinkNanos = loadNanos / world.between(100, 600);
-    faultIntervalNanos = between(400 * MILLI, 3 * SECOND);
+    // Operations cost most of the processor time. So some seeds spread few of them over many faults.
+    boolean isSparse = !hasRedis && world.oneIn(2);
+    loadNanos = isSparse ? between(20 * SECOND, 50 * SECOND) : between(6 * SECOND, 20 * SECOND);
+    thinkNanos = loadNanos / (isSparse ? world.between(30, 150) : world.between(100, 400));
+    faultIntervalNanos = between(300 * MILLI, isSparse ? SECOND : 3 * SECOND);
     longestFaultNanos = between(SECOND, 5 * SECOND);
     changeIntervalNanos = between(150 * MILLI, 2 * SECOND);
     syncNanos = world.oneIn(8) ? 0 : between(100 * MICRO, 20 * MILLI);
     networkNanos = between(100 * MICRO, 5 * MILLI);
     // The checker of Redis replies accepts no error for a snapshot that is too old.
     clientLeaseNanos = (hasRedis ? 60_000 : between(500, 3000)) * MILLI;
+    lateRequests = oneOf(0, 0, 10, 50);
     coldReads = oneOf(0, 0, 2, 10);
     preemptionInterval = oneOf(0, 0, 200, 2000);
     drift = oneOf(0.0, 0.001, 0.05);
@@ -118,7 +125,7 @@ final class Settings {
   }
 
   private void drawLimits() {
-    long report = between(100, 1000);
+    long report = between(400, 2000);
     options.put("raft.report_interval", report + "ms");
     options.put("raft.store_gone_after", oneOf(5 * report + 2000 / haste, 1_800_000L) + "ms");
     options.put("raft.client_lease", clientLeaseNanos / MILLI + "ms");

@@ -37,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 /** The versions of the clients' keys. */
 final class Versions {
   static final ColumnFamily FAMILY = ColumnFamily.DEFAULT;
+  private static final int LONG_KEY_BYTES = 4100;
 
   /** A key of the workload. */
   static final class Key {
@@ -143,7 +144,8 @@ final class Versions {
     // Over the whole alphabet, so that the registers of placement and timestamps lie among them.
     for (int i = 0; i < settings.keys; i++) {
       int place = i * 26 * 10 / settings.keys;
-      var key = new Key((char) ('a' + place / 10) + "" + place % 10, settings.keyBytes);
+      var key = new Key((char) ('a' + place / 10) + "" + place % 10,
+          settings.longKeys != 0 && world.oneIn(settings.longKeys) ? LONG_KEY_BYTES : 2);
       keys.add(key);
       byBytes.put(ByteBuffer.wrap(key.bytes), key);
     }

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <li>A term has one leader, and a peer gives one vote in it. A new leader has all committed entries.
  * <li>A leader commits only entries of its term, and only those that a majority has stored.
  * <li>All peers apply the same entry at an index.
- * <li>A restart loses no term, vote or entry that the peer has acknowledged.
+ * <li>A peer stores its vote and its entries before it answers or leads, and a restart loses none of them.
  * <li>No lease is valid at a hand-over, or once another store has any of its keys in a later term or epoch.
  * <li>An epoch names one range and one set of peers, and two regions never own a key in the same version. A removed
  * peer never returns, and no two regions have the same peer id.
@@ -90,6 +90,8 @@ public final class RaftInvariants {
 
   private record Superseded(HeldLease held, String by) {}
 
+  public final DurableVotes durable = new DurableVotes();
+
   private final World world;
   private final ObjIntConsumer<Probe> probes;
   private final Map<Long, Group> groups = new TreeMap<>();
@@ -137,6 +139,10 @@ public final class RaftInvariants {
       case Message.AppendResponse response when !response.rejected() && response.index() > 0 -> {
         Member member = member(envelope.getRegionId(), response.from());
         member.term = Math.max(member.term, response.term());
+        if (running(member) instanceof RegionPeer peer && peer.node.term() == response.term()
+            && peer.log.lastIndex() < response.index()) {
+          fail(peer, "acknowledges entry " + response.index() + ", but has stored only " + peer.log.lastIndex());
+        }
         if (response.term() < member.acknowledgedTerm) return;
         if (response.term() > member.acknowledgedTerm) member.acknowledged = 0;
         member.acknowledgedTerm = response.term();
@@ -159,9 +165,17 @@ public final class RaftInvariants {
           .fail("peer " + voter + " votes for " + candidate + " in term " + term + ", after its vote for " + member.vote
               + " in term " + member.voteTerm);
     }
+    if (running(member) instanceof RegionPeer peer && !durable.includes(peer.log, term, candidate)) {
+      fail(peer, "relies on its vote for " + candidate + " in term " + term + ", which it has not stored");
+    }
     member.voteTerm = term;
     member.vote = candidate;
     member.term = Math.max(member.term, term);
+  }
+
+  /** Returns the peer of a member, unless that was not seen yet in the present process. */
+  private @Nullable RegionPeer running(Member member) {
+    return member.peer instanceof RegionPeer peer && !peer.isClosed() && durable.knows(peer.log) ? peer : null;
   }
 
   /** Checks a store that has started on a copy of a disk, and which takes no part in the cluster. */
@@ -228,6 +242,7 @@ public final class RaftInvariants {
 
   /** The leases of a process end with it. */
   public void onExit(int store) {
+    durable.onExit(store);
     leases.removeIf(held -> held.store == store);
     superseded.removeIf(old -> old.held.store == store);
   }
@@ -239,6 +254,7 @@ public final class RaftInvariants {
     Group group = group(peer);
     if (member.peer != peer) {
       checkPromises(peer, member, group);
+      durable.onStarted(storeId, peer.log);
       member.peer = peer;
       member.committed = 0;
       member.lastIndex = 0;

@@ -93,6 +93,8 @@ public final class SimulatedNetwork {
   public long delayNanos = MILLI;
   /** The greatest further delay of a few messages. */
   public long jitterNanos;
+  /** One in so many requests of transactions arrives after its caller has given up; 0 = none. */
+  public int lateRequests;
   /** The numbers of faults that lose messages, and that reorder and duplicate them. */
   public int losses;
   public int disorders;
@@ -121,6 +123,11 @@ public final class SimulatedNetwork {
   /** Decides if a message is lost. */
   public boolean loses() {
     return losses > 0 && world.random.nextInt(10) < Math.min(losses, 4);
+  }
+
+  /** Returns how long a request is held up. The longest delays outlast a lock, so that others have resolved that. */
+  public long lateness() {
+    return lateRequests != 0 && world.oneIn(lateRequests) ? world.between(100 * MILLI, 10 * SECOND) : 0;
   }
 
   /** Decides if a message arrives twice. */
