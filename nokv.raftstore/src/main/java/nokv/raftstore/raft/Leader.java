@@ -216,7 +216,7 @@ final class Leader implements NodeRole {
     leaseEnd = quorum.committedIndex(leaseEndOf);
     if (!node.configuration().isVoter(node.id()) || node.configuration().voters().isEmpty()) return;
     if (maybeCommit()) {
-      broadcastAppend();
+      onCommitted();
     } else {
       for (var peer : peers.all()) if (peer.id != node.id()) maybeSendAppend(peer, false);
     }
@@ -289,8 +289,7 @@ final class Leader implements NodeRole {
     }
     boolean self = peer.id == node.id();
     if (maybeCommit()) {
-      answerEarlyReads();
-      broadcastAppend();
+      onCommitted();
     } else if (!self && peer.canRaiseCommit(log.committed())) {
       maybeSendAppend(peer, true);
     }
@@ -308,6 +307,11 @@ final class Leader implements NodeRole {
     if (index <= log.committed() || log.term(index) != node.term()) return false;
     log.commitTo(index);
     return true;
+  }
+
+  private void onCommitted() {
+    answerEarlyReads();
+    broadcastAppend();
   }
 
   void unreachable(long id) {

@@ -204,6 +204,21 @@ class RaftNodeTest {
   }
 
   @Test
+  void anEarlyReadIsAnsweredIfASmallerQuorumCommitsTheFirstEntryOfTheTerm() {
+    var node = node(Configuration.of(IdSet.of(1, 2, 3, 4), IdSet.EMPTY), false, new HardState(1, 0, 1),
+        new LogEntry(1, 1, LogEntry.Kind.DATA, DATA));
+    node.campaign();
+    work(node);
+    for (long voter = 2; voter <= 3; voter++) node.step(new Message.VoteResponse(voter, 1, node.term(), false, false));
+    work(node);
+    node.step(Message.AppendResponse.accepted(2, 1, node.term(), 2));
+    assertTrue(node.readIndex(7));
+    node.applyConfiguration(1, THREE);
+    answerRound(node, work(node));
+    assertEquals(List.of(new ReadState(7, 2)), node.ready().readStates());
+  }
+
+  @Test
   void onlyOneConfigurationChangeIsInProgress() {
     var node = elected(node(THREE, false, HardState.EMPTY));
     node.step(Message.AppendResponse.accepted(2, 1, node.term(), 1));
