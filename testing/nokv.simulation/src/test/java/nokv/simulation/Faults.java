@@ -22,7 +22,7 @@ final class Faults {
       Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_FROM_STORES, Fault.PAUSE, Fault.STALLED_DISK, Fault.RESTART);
   /** Few histories reach these, and so most of those should also crash there. */
   private static final Set<Probe> RARE = EnumSet.of(Probe.SNAPSHOT_REPLACES_LONGER_LOG, Probe.SNAPSHOT_BROKEN,
-      Probe.LOG_TAIL_REPLACED, Probe.LOCK_SWEPT);
+      Probe.SNAPSHOT_INSTALLED, Probe.MERGE_COMMITS, Probe.LOG_TAIL_REPLACED, Probe.LOCK_SWEPT);
 
   private final Cluster cluster;
   private final World world;
@@ -101,8 +101,12 @@ final class Faults {
     }
     if (!probe.isFrequent() && world.now() >= noticedFrom[probe.ordinal()]) notice(probe, where);
     if (!cluster.exposed.contains(where)) return;
-    if (RARE.contains(probe) && cluster.tally.count(probe) <= 2 && world.oneIn(2)) inject(Fault.POWER_CUT, where);
+    if (RARE.contains(probe) && cluster.tally.count(probe) <= 2 && world.oneIn(2)) crash(where);
     else if (world.now() >= aimedFrom[probe.ordinal()]) aim(probe, where);
+  }
+
+  private void crash(Machine where) {
+    inject(world.oneIn(2) ? Fault.POWER_CUT : Fault.POWER_CUT_IN_WRITE, where);
   }
 
   /** The more often a probe has been reached, the longer it then has to wait. So rare ones get most attention. */

@@ -4,6 +4,7 @@ import static nokv.simulation.world.World.MILLI;
 
 import java.util.List;
 import nokv.api.NoKVException;
+import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.store.Store;
 import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedClock;
@@ -135,6 +136,7 @@ final class Trials {
           checked = false;
         }
         case BATCH_APPLIED -> cluster.versions.onApplied((EngineBatch) argument);
+        case MESSAGE_SENT -> cluster.raft.checkAnswer((RaftMessage) argument);
         case ROUND_ENDS -> {
           if (!checked) check(caller, (Store) receiver);
           checked = true;

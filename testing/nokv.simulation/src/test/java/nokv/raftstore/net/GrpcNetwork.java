@@ -97,7 +97,7 @@ public final class GrpcNetwork implements Network {
     }
     world.detail(process, new Sent(to, request));
     var call = new Call(to, request, timeout);
-    long lateness = request.hasPrewrite() || request.hasCommit() ? world.network.lateness() : 0;
+    long lateness = request.hasPrewrite() || request.hasCommit() ? world.network.lateness(process) : 0;
     if (lateness > 0) world.after(lateness, () -> linkTo(to).carry(call::arrive));
     else if (!losesCall()) linkTo(to).carry(call::arrive);
     return call.answer;

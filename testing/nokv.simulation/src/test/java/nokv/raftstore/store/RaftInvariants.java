@@ -33,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * <li>A leader commits only entries of its term, and only those that a majority has stored.
  * <li>All peers apply the same entry at an index.
  * <li>A peer stores its vote and its entries before it answers or leads, and a restart loses none of them.
+ * <li>After a restart, a peer still refuses its vote while a leader relies on that for a lease.
  * <li>No lease is valid at a hand-over, or once another store has any of its keys in a later term or epoch.
  * <li>An epoch names one range and one set of peers, and two regions never own a key in the same version. A removed
  * peer never returns, and no two regions have the same peer id.
@@ -68,6 +69,9 @@ public final class RaftInvariants {
     long vote;
     long acknowledgedTerm;
     long acknowledged;
+    /** The peer to which it has last granted a lease, and a time of the world at which that has not ended. */
+    long leaseHolder;
+    long leaseEnd;
     /** Its log has had all committed entries up to here. */
     long kept;
 
@@ -149,6 +153,11 @@ public final class RaftInvariants {
         member.acknowledged = Math.max(member.acknowledged, response.index());
         probes.accept(Probe.ENTRIES_ACKNOWLEDGED, store);
       }
+      case Message.HeartbeatResponse response -> {
+        Member member = member(envelope.getRegionId(), response.from());
+        member.leaseHolder = response.to();
+        member.leaseEnd = world.now() + envelope.getLeaseNanos() / 2;
+      }
       case Message.TimeoutNow request -> {
         Lease lease = member(envelope.getRegionId(), request.from()).lease;
         if (lease == null || !lease.isValid()) return;
@@ -180,7 +189,31 @@ public final class RaftInvariants {
 
   /** Checks a store that has started on a copy of a disk, and which takes no part in the cluster. */
   public void checkPromises(Store store) {
-    for (RegionPeer peer : store.peers.all()) checkPromises(peer, member(peer), group(peer));
+    for (RegionPeer peer : store.peers.all()) {
+      checkPromises(peer, member(peer), group(peer));
+      askForVote(peer, member(peer));
+    }
+  }
+
+  /** A real campaign almost never falls between a restart and the end of a lease, so this makes one up. */
+  private void askForVote(RegionPeer peer, Member member) {
+    if (world.now() >= member.leaseEnd || !PeerRegistry.isActive(peer)
+        || !(member(peer.region().getId(), member.leaseHolder).lease instanceof Lease lease && lease.isValid())) {
+      return;
+    }
+    long term = peer.node.term();
+    peer.region().getPeersList().stream()
+        .filter(other -> other.getPeerId() != peer.peerId && other.getPeerId() != member.leaseHolder).findFirst()
+        .ifPresent(other -> peer.handle(() -> peer.receive(other,
+            new Message.VoteRequest(other.getPeerId(), peer.peerId, term + 1, true, Long.MAX_VALUE, term, false))));
+  }
+
+  /** Checks a message of such a store, which can only answer {@link #askForVote}. */
+  public void checkAnswer(RaftMessage envelope) {
+    if (!envelope.getMessage().isEmpty() && envelope.getPreloadId() == 0
+        && MessageCodec.decode(envelope.getMessage()) instanceof Message.VoteResponse vote && !vote.rejected()) {
+      world.fail("peer " + vote.from() + " would vote at once, although it has granted a lease");
+    }
   }
 
   private void checkPromises(RegionPeer peer, Member member, Group group) {

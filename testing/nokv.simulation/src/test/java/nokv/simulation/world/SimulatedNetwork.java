@@ -126,8 +126,11 @@ public final class SimulatedNetwork {
   }
 
   /** Returns how long a request is held up. The longest delays outlast a lock, so that others have resolved that. */
-  public long lateness() {
-    return lateRequests != 0 && world.oneIn(lateRequests) ? world.between(100 * MILLI, 10 * SECOND) : 0;
+  public long lateness(SimulatedProcess sender) {
+    if (lateRequests == 0 || !world.oneIn(lateRequests)) return 0;
+    // A running sender would keep its other locks alive, and repeat the request.
+    if (world.oneIn(8)) world.after(MILLI, () -> sender.pause(world.between(3 * SECOND, 5 * SECOND)));
+    return world.between(100 * MILLI, 10 * SECOND);
   }
 
   /** Decides if a message arrives twice. */
