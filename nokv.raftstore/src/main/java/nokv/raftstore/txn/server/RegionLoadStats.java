@@ -83,14 +83,10 @@ public final class RegionLoadStats {
     onCommand(region, load, keys);
   }
 
-  /**
-   * Registers are read and renewed, and each gateway renews its record, also in an idle cluster. For the family of a
-   * read, see {@link RegisterActions#key}.
-   */
+  /** Registers are renewed, and each gateway renews its record, also in an idle cluster. */
   private static boolean isRenewal(List<RegionOrderedKey> keys) {
     int family = keys.getFirst().family();
-    return family == ColumnFamily.REGISTER.id() || family == ColumnFamily.LOCAL.id()
-        || (family == ColumnFamily.REDIS_SYSTEM.id() && keys.size() == 1);
+    return family == ColumnFamily.REGISTER.id() || (family == ColumnFamily.REDIS_SYSTEM.id() && keys.size() == 1);
   }
 
   private void onCommand(long region, RegionLoad load, List<RegionOrderedKey> keys) {

@@ -33,18 +33,16 @@ public final class RegisterActions {
     this.records = records;
   }
 
-  /**
-   * Returns the key to latch. That of a read is in a family in which nothing else is latched, because timestamps depend
-   * on reads while a write waits for the disk. A write takes effect when it is applied, before it is acknowledged.
-   */
   static RegionOrderedKey key(RegisterAccess access) {
-    ColumnFamily family = access.getSet() ? ColumnFamily.REGISTER : ColumnFamily.LOCAL;
-    return new RegionOrderedKey(family.id(), access.getName().toByteArray());
+    return new RegionOrderedKey(ColumnFamily.REGISTER.id(), access.getName().toByteArray());
   }
 
-  /** Reads or sets a register. Call it under the latch of its {@link #key}. */
+  /**
+   * Reads a register, or sets it under the latch of its {@link #key}. A read takes no latch, because timestamps depend
+   * on it while a write waits for the disk. A write takes effect when it is applied, before it is acknowledged.
+   */
   WriteResult access(RegisterAccess access) {
-    var key = new RegionOrderedKey(ColumnFamily.REGISTER.id(), access.getName().toByteArray());
+    RegionOrderedKey key = key(access);
     Version newest = records.newest(key, Timestamp.MAX);
     long[] known = newest == null ? new long[1] : decode(newest.value());
     var result = RegisterResult.newBuilder().setValue(known[0]);

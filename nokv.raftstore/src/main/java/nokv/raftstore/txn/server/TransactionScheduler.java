@@ -208,7 +208,9 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
       case TXN_HEART_BEAT -> heartBeat(request);
       case CHECK_SECONDARY_LOCKS ->
         write(request, lead -> transactionActions.checkSecondaries(request.getCheckSecondaryLocks()));
-      case REGISTER -> write(request, lead -> registers.access(request.getRegister()));
+      case REGISTER -> request.getRegister().getSet()
+          ? write(request, lead -> registers.access(request.getRegister()))
+          : read(request, (lead, now) -> registers.access(request.getRegister()).response());
       default -> throw RegionErrors.busy("not a region command: " + request.getCommandCase());
     };
   }
@@ -326,7 +328,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private CompletionStage<Response> evaluate(
       Request request, RegionAccess.Leadership lead, List<RegionOrderedKey> keys, ReadEvaluator read, long now) {
     checkKeysInRegion(lead.region(), keys);
-    boolean brief = request.hasGet() || request.hasReadIndex()
+    boolean brief = request.hasGet() || request.hasReadIndex() || request.hasRegister()
         || request.hasBatchGet() && keys.size() <= MAX_INLINE_KEYS;
     boolean bounded = brief || request.hasBatchGet()
         || request.hasScan() && !request.getScan().getListFamilies()

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.proto.Context;
@@ -37,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  * them.
  */
 final class SingleRegionStore implements RegionAccess, AutoCloseable {
+  /** Reads wait for it, as they do for a round of heartbeats if the leader has no lease. */
+  volatile CompletableFuture<Boolean> quorum = CompletableFuture.completedFuture(true);
+  final AtomicInteger confirmations = new AtomicInteger();
   /** Limit for the size of commands in progress. */
   static final int COMMAND_BYTES = 64 << 10;
 
@@ -140,7 +144,8 @@ final class SingleRegionStore implements RegionAccess, AutoCloseable {
 
   @Override
   public CompletionStage<Leadership> confirmByLease(Context context) {
-    return confirmLeadership(context);
+    confirmations.incrementAndGet();
+    return quorum.thenCompose(_ -> confirmLeadership(context));
   }
 
   @Override

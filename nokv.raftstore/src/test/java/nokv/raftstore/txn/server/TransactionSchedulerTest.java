@@ -30,6 +30,7 @@ import nokv.raftstore.proto.Scan;
 import nokv.raftstore.proto.ScanLocks;
 import nokv.raftstore.proto.ScanResult;
 import nokv.raftstore.proto.TxnStatus;
+import nokv.testkit.Await;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -283,6 +284,17 @@ class TransactionSchedulerTest {
     store.releaseHeld();
     assertTrue(set.join().getRegister().getDone());
     assertEquals(7, register(name).getValue());
+  }
+
+  /** With one round for each, the reads whose callers had given up kept all later ones late for ever. */
+  @Test
+  void theReadsOfARegisterWaitForTheirQuorumTogether() {
+    var read = Request.newBuilder().setRegister(RegisterAccess.newBuilder().setName(ByteString.copyFromUtf8("r")));
+    store.quorum = new CompletableFuture<>();
+    var answers = Stream.generate(() -> store.send(read)).limit(10).toList();
+    Await.until("all reads ask the quorum", () -> store.confirmations.get() == 10);
+    store.quorum.complete(true);
+    for (var answer : answers) assertTrue(answer.join().hasRegister());
   }
 
   @Test
