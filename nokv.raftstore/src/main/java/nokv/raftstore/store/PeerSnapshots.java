@@ -108,8 +108,8 @@ final class PeerSnapshots {
   // Receiving
 
   boolean needs(SnapshotHeader header) {
-    return !peer.isClosed() && offerCompletion == null && header.getIndex() > peer.node.committed()
-        && header.getMessage().getTo().getPeerId() == peer.peerId;
+    return !peer.isClosed() && peer.hasReplayed() && offerCompletion == null
+        && header.getIndex() > peer.node.committed() && header.getMessage().getTo().getPeerId() == peer.peerId;
   }
 
   /** Passes a staged snapshot to the node, which decides if it needs it. */

@@ -84,6 +84,7 @@ final class RegionPeer {
   final Membership membership;
   final RegionMerge regionMerge;
   private Region region;
+  private final long committedAtStart;
   private final ApplyLag applyLag = new ApplyLag();
   private long appliedIndex;
   /** The last entry that the applier has received, or may have applied before a crash. */
@@ -136,7 +137,8 @@ final class RegionPeer {
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);
-    submittedIndex = node.committed();
+    committedAtStart = node.committed();
+    submittedIndex = committedAtStart;
     if (log.hasState()) node.withholdVote(promise.earlierTicksLeft());
     appends = new PeerAppends(loop, node, peers.followers, this::sendNow);
     this.applier = applier.apply(this);
@@ -243,6 +245,14 @@ final class RegionPeer {
    */
   boolean mayBeErased() {
     return appliedIndex >= (logWriter.diskFull() == null ? node.committed() : submittedIndex);
+  }
+
+  /**
+   * Returns false until the entries that an earlier process may have applied are applied again. A snapshot must not
+   * skip them: a split among them may have created a region whose log has outlasted the crash, but not its state.
+   */
+  boolean hasReplayed() {
+    return appliedIndex >= committedAtStart;
   }
 
   /** Records that the group has removed this peer. A peer that is added later has another id. */

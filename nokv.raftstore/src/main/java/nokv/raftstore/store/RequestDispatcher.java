@@ -63,7 +63,8 @@ record RequestDispatcher(long storeId, StoreLoop loop, Network network, StoreGre
     return response.exceptionally(error -> {
       Throwable cause = Stages.cause(error);
       if (cause instanceof RegionException e) return failure(e);
-      LOG.error("request {} failed", request.getCommandCase(), cause);
+      // A store that stops closes the files that a request may still be reading.
+      if (!loop.isClosed()) LOG.error("request {} failed", request.getCommandCase(), cause);
       return failure(RegionErrors.busy("the request failed on the store: " + cause));
     });
   }

@@ -21,7 +21,8 @@ import nokv.spi.EventLog;
  *   (StoreLiveness), and without a majority of present stores the leader stays and serves reads.
  * - Entries in flight extend the limit. Those of all regions count, because they share the connections.
  * - So do two of the slowest syncs that a follower reports. Followers that hang by turns always leave a majority.
- * - The time of a snapshot does not count if there is no majority without its receiver.
+ * - The time of a snapshot does not count if there is no majority without its receiver, unless the leader's own
+ *   disk fails: the snapshot may hang too, and another leader can send it.
  * - The limit doubles each time, until the region commits again.
  *
  * The store still looks healthy to placement, and may still be the primary, so its leaders would return at once. It
@@ -133,7 +134,7 @@ final class StalledLeaders {
   }
 
   private boolean awaitsSnapshot(RegionPeer peer) {
-    if (!peer.snapshots.isSending()) return false;
+    if (!peer.snapshots.isSending() || !liveness.isPresent(peers.storeId)) return false;
     var voters = peer.region().getPeersList().stream().filter(member -> !member.getLearner()).toList();
     return voters.stream()
         .filter(voter -> liveness.isPresent(voter.getStoreId()) && !peer.snapshots.isAwaitedBy(voter))

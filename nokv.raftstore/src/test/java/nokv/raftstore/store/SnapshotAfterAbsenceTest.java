@@ -1,0 +1,79 @@
+package nokv.raftstore.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Goal: a snapshot for a store that was away stops nothing if a disk hangs meanwhile. Method: scripted clusters that
+ * repeat what the simulation has found.
+ */
+@Tag("extended")
+final class SnapshotAfterAbsenceTest {
+  private final ScriptedCluster script = new ScriptedCluster(1, 3, _ -> Map.of("log_keep", "256"));
+
+  @AfterEach
+  void stop() {
+    script.cluster.stop();
+  }
+
+  private CompletionStage<Void> write(long region, char key) {
+    RegionAccess regions = script.cluster.leader(region).regions;
+    long version = script.get(script.cluster.oracle.next());
+    var entry = new EngineBatch.Entry(0, new byte[] {(byte) key}, version, Kind.PUT, version, 0, new byte[1000]);
+    return regions.confirmLeadership(SimulatedCluster.context(script.region(region)))
+        .thenCompose(lead -> regions.propose(lead, List.of(entry)));
+  }
+
+  /** Kills store 3 with all that it has not flushed, and lets the log of region 1 pass it. */
+  private void leaveStore3Behind() {
+    long last = script.peer(3, 1).node.lastIndex();
+    script.store(3).crash(1);
+    while (script.peer(1, 1).log.truncatedIndex() <= last + 1) {
+      script.get(write(1, 'a'));
+      script.get(script.store(1).engine.flush());
+      script.pass(Duration.ofSeconds(1));
+    }
+  }
+
+  /** The new region would keep its log but lose its state, and its next message would stop the whole store. */
+  @Test
+  void aSnapshotDoesNotOvertakeASplitThatARestartRepeats() {
+    script.cluster.administer(1, _ -> RegionChangeTest.split("m", 9, 91L, 92L, 93L));
+    script.get(write(9, 'x'));
+    script.pass(Duration.ofSeconds(1));
+    leaveStore3Behind();
+    script.peer(1, 1).node.reportUnreachable(103);
+    script.store(3).start();
+    script.store(3).hangLog(true);
+    script.pass(Duration.ofSeconds(2));
+    script.store(3).hangLog(false);
+    script.get(write(9, 'y'));
+    script.cluster.healAndAwaitEqualReplicas();
+    assertEquals(2, script.store(3).store.peers.regions().size());
+  }
+
+  /** The other follower has all entries, and can send the snapshot instead. */
+  @Test
+  void aLeaderWhoseDiskHangsDoesNotWaitForItsOwnSnapshot() {
+    leaveStore3Behind();
+    script.cluster.network.chunkDelays.put(1L, Duration.ofHours(1));
+    script.store(3).start();
+    script.runUntil("a snapshot", () -> script.peer(1, 1).snapshots.isSending());
+    script.store(1).hangLog(true);
+    write(1, 'b');
+    script.pass(Duration.ofSeconds(30));
+    assertNotEquals(1, script.leader(1));
+    script.get(write(1, 'c'));
+    script.store(1).hangLog(false);
+  }
+}
