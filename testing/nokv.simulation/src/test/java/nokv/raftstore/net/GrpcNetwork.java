@@ -91,8 +91,8 @@ public final class GrpcNetwork implements Network {
   @Override
   public CompletionStage<Response> call(long to, Request request, Duration timeout) {
     if (closed) return CompletableFuture.failedFuture(new ClosedException("the network is closed"));
-    // A connection needs some time to notice that its link is cut.
-    if (addresses.apply(to) == null || (linkTo(to).isCut() && !world.oneIn(4))) {
+    // A connection needs some time to notice that its link is cut, or that no answers arrive.
+    if (addresses.apply(to) == null || ((linkTo(to).isCut() || linkFrom(to).isCut()) && !world.oneIn(4))) {
       return CompletableFuture.failedFuture(unavailable(to));
     }
     world.detail(process, new Sent(to, request));
