@@ -203,7 +203,8 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
       if (config.services().isEmpty()) {
         // The servers of a cluster share their file with its clients, and warn themselves.
         if (config.topology().embedded()) {
-          for (UnusedOptions unused : UnusedOptions.of(config, plugins, List.of())) unused.report(config, node.environment().events());
+          for (UnusedOptions unused : UnusedOptions.of(config, plugins, List.of()))
+            unused.report(config, node.environment().events());
         }
         var listening = new ArrayList<ProtocolFrontend>();
         for (String name : frontends) listening.add(node.frontend(name));
