@@ -7,9 +7,9 @@ import nokv.spi.Clock;
  * Why a compaction does not fill the disk
  *
  * How much a compaction writes is known only at its end, and only then does it free its inputs. If it took the last
- * space, the log would fail beside it. A cluster would then change its leaders, and never move its safe point far enough
- * for the next attempt to fit. So on a nearly full disk, a compaction gives up while some space is left. For a while
- * only those start whose inputs would fit, and purges make room for the others.
+ * space, the log would fail beside it. A cluster would then change its leaders, and never move its safe point far
+ * enough for the next attempt to fit. So on a nearly full disk, a compaction gives up while some space is left. For a
+ * while only those start whose inputs would fit, and purges make room for the others.
  */
 /** Keeps the compactions that nobody has asked for within the free space. Thread-safe. */
 final class CompactionRoom {

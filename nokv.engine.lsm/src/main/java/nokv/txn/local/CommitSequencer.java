@@ -141,8 +141,8 @@ final class CommitSequencer {
   }
 
   /**
-   * Like {@link #safeTimestamp} while the oracle has none: the present, which the oracle has not stored. One thread at a
-   * time.
+   * Like {@link #safeTimestamp} while the oracle has none: the present, which the oracle has not stored. One thread at
+   * a time.
    */
   long unstoredTimestamp() {
     long startedBefore = started;

@@ -24,8 +24,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Goal: a request that only reads waits for no commit, and still sees one state. Method: a store in which the test holds
- * a commit, or writes between two reads.
+ * Goal: a request that only reads waits for no commit, and still sees one state. Method: a store in which the test
+ * holds a commit, or writes between two reads.
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class ReadsBesideWritesTest {

@@ -166,8 +166,8 @@ public final class CommandPreprocessor implements RequestFactory {
   }
 
   /**
-   * A read-only script runs in a batch if no replica is here, because that fetches its keys and caches elements. It also
-   * does for a tracking client, whose keys must not change between its snapshot and its first read.
+   * A read-only script runs in a batch if no replica is here, because that fetches its keys and caches elements. It
+   * also does for a tracking client, whose keys must not change between its snapshot and its first read.
    */
   private Access access(Session session, RedisCommand command, byte[][] args) {
     Access access = command.access().apply(args);

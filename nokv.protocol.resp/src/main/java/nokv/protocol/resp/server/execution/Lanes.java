@@ -21,10 +21,11 @@ import org.slf4j.LoggerFactory;
 /*
  * How one batch uses several processors
  *
- * The requests of a batch are divided into groups that share no written key (`RequestGroups`). The thread of the batch and some
- * others each take one group after another, and execute its requests in order, in a transaction of their own on the
- * batch's snapshot (`Lane`). The batch then takes over their writes, and their replies and events in the order of the
- * requests. Requests on different keys commute, so the result is that of executing them one by one, in one commit.
+ * The requests of a batch are divided into groups that share no written key (`RequestGroups`). The thread of the batch
+ * and some others each take one group after another, and execute its requests in order, in a transaction of their own
+ * on the batch's snapshot (`Lane`). The batch then takes over their writes, and their replies and events in the order
+ * of the requests. Requests on different keys commute, so the result is that of executing them one by one, in one
+ * commit.
  *
  * The lanes leave the batch untouched until all have succeeded. So every obstacle has the same answer: after a miss, a
  * long command or a script's undeclared key, the batch executes the requests itself, and lanes pause (`LanePlanner`).

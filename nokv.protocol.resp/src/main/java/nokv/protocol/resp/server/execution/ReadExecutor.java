@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Executes pipelines that write nothing, and hands them back to their connection. It stops where the client has to read
- * its replies first, or where a request turns out to need a batch of writes. Thread-safe; a {@link Call} belongs to one thread.
+ * its replies first, or where a request turns out to need a batch of writes. Thread-safe; a {@link Call} belongs to one
+ * thread.
  */
 public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
   /**
