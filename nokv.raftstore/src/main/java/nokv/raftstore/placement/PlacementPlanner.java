@@ -476,7 +476,8 @@ final class PlacementPlanner {
     Long from = region.getPeersList().stream().map(Peer::getStoreId)
         .filter(store -> stores.peersInZone(region, store) > 0)
         .max(by(store -> fullness(store, status))).orElse(null);
-    if (from == null) return;
+    // While a zone is lost, every region shares one, and none has a better store to look for.
+    if (from == null || !stores.hasTargetApartFrom(region)) return;
     Long to = storeForNewPeer(status);
     if (to == null || stores.peersInZone(region, to) > 0 || !space.hasRoom(to, status)) return;
     addOperator(new Operator.AddPeer(region.getId(), region.getEpoch(), to, from,

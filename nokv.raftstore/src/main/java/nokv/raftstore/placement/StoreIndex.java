@@ -1,8 +1,10 @@
 package nokv.raftstore.placement;
 
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import nokv.raftstore.placement.ClusterView.State;
 import nokv.raftstore.placement.ClusterView.StoreView;
 import nokv.raftstore.proto.DiskReport;
@@ -14,9 +16,11 @@ final class StoreIndex {
   private static final StoreView UNKNOWN = new StoreView(0, State.GONE, 0, "", false, DiskReport.getDefaultInstance());
 
   private final Map<Long, StoreView> stores = new HashMap<>();
+  private final Set<String> targetZones = new HashSet<>();
 
   StoreIndex(List<StoreView> views) {
     for (StoreView store : views) stores.put(store.id(), store);
+    for (StoreView store : views) if (isTarget(store.id())) targetZones.add(store.zone());
   }
 
   private StoreView find(long store) {
@@ -65,6 +69,11 @@ final class StoreIndex {
       if (other.id() != without && other.keepsPeers() && other.zone().equals(zone)) count++;
     }
     return count;
+  }
+
+  /** Returns true if a store that may receive peers shares its zone with no peer of the region. */
+  boolean hasTargetApartFrom(Region region) {
+    return targetZones.stream().anyMatch(zone -> peersInZone(region, zone, UNKNOWN.id()) == 0);
   }
 
   /** Returns true if more peers of the region would share a zone after the move of one of them. */
