@@ -22,6 +22,8 @@ final class LanePlanner {
   private volatile int pause;
   private volatile int pauseLeft;
   private volatile int streak;
+  /** The time of a request when lanes last lost. That says nothing about requests that take twice as long. */
+  private volatile double lostAtNanos;
 
   LanePlanner(int maxLanes, StoreLocation.BatchLimits limits) {
     this.maxLanes = maxLanes;
@@ -34,6 +36,10 @@ final class LanePlanner {
     requestNanos = (requestNanos + (double) nanos / requests) / 2;
     requestRecords = (requestRecords + (double) records / requests) / 2;
     streak = 0;
+    if (requestNanos > 2 * lostAtNanos) {
+      pause = 0;
+      pauseLeft = 0;
+    }
   }
 
   /** Returns the number of lanes to try for a batch with so many requests; 1 = the batch executes them itself. */
@@ -65,5 +71,6 @@ final class LanePlanner {
   void onLost() {
     pause = Math.min(2 * pause + 1, MAX_PAUSE_BATCHES);
     pauseLeft = pause;
+    lostAtNanos = requestNanos;
   }
 }

@@ -49,7 +49,7 @@ final class LanePlannerTest {
     assertTrue(batchesInLanes(planner, 50_000, 0.6) > 2500);
     batchesInLanes(planner, 3_000, 1.1);
     assertTrue(batchesInLanes(planner, 3_000, 1.1) < 25);
-    assertTrue(batchesInLanes(planner, 50_000, 0.6) > 2200);
+    assertTrue(batchesInLanes(planner, 50_000, 0.6) > 2530, "the pause of the cheap commands has ended at once");
   }
 
   @Test
