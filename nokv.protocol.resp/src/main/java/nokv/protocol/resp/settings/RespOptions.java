@@ -29,9 +29,9 @@ public record RespOptions(String host, int port, int ioThreads, int writeLanes, 
           "Number of event loops, at most 64; connections are distributed over them. 0 = one for every two processors, "
               + "which leaves processors for clients on the same machine, syncs and compaction.")
           .within("0", "64"),
-      Option.of("write_lanes", Option.Type.INTEGER, "0",
-          "Number of threads that may execute one batch of writes, at most 64. 0 = one for each processor. Lower it to "
-              + "leave processors to other programs; with 1, all writes of a batch execute one after another.")
+      Option.of("write_lanes", Option.Type.INTEGER, "1",
+          "Number of threads that may execute one batch of writes, at most 64. 0 = one for each processor. Raise it if "
+              + "scripts or commands such as SUNIONSTORE keep one processor busy while others are idle.")
           .within("0", "64"),
       Option.of("max_connections", Option.Type.INTEGER, "10000",
           "Maximum number of connections. Further ones get the error \"max number of clients reached\" and are closed. "
