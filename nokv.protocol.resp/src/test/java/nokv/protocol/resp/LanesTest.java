@@ -240,10 +240,12 @@ final class LanesTest {
       String script = "EVAL \"return redis.call(ARGV[1], ARGV[2])\" 1 ";
       client.call("ACL SETUSER default -decr");
       for (int round = 0; round < 5; round++) {
-        client.pipeline(PIPELINE, i -> script + "k" + i + " incr k" + i);
+        // Ends the pause that the last obstacle has caused, so that lanes attempt the next batch.
+        long before = parallelBatches(server);
+        Await.until("scripts run in lanes", () -> !client.pipeline(PIPELINE, i -> script + "k" + i + " incr k" + i)
+            .isEmpty() && parallelBatches(server) > before);
         client.pipeline(PIPELINE, i -> script + "k" + i + (i < 100 ? " decr k" + i : " incr undeclared"));
       }
-      assertTrue(parallelBatches(server) > 0);
       assertTrue(client.call("ACL LOG 1").contains("count\r\n:500\r\n"));
       assertTrue(client.call("INFO commandstats").contains("rejected_calls=500,"));
     }
