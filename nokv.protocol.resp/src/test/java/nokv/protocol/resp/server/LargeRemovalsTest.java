@@ -14,6 +14,7 @@ import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.DiskFullException;
 import nokv.api.KvStore;
@@ -29,10 +30,13 @@ import nokv.spi.txn.WriteSet;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal: a removal of many elements does not write those that stay, and has no size limit. Method: the store counts the
@@ -207,17 +211,22 @@ final class LargeRemovalsTest {
     }
   }
 
+  static Stream<Arguments> removalsBeyondACommit() {
+    return Stream.concat(removals(QUARTER).stream().map(each -> Arguments.of(1, true, Named.of(name(each), each))),
+        removals(2 * QUARTER).stream().map(each -> Arguments.of(2, false, Named.of(name(each), each))));
+  }
+
   @ParameterizedTest
-  @CsvSource({"1, true, 4500", "2, false, 9000"})
-  void aRemovalThatExceedsACommitIsAtomicAndReachesReplicas(int level, boolean shared, int count) throws IOException {
+  @MethodSource("removalsBeyondACommit")
+  void aRemovalThatExceedsACommitIsAtomicAndReachesReplicas(int level, boolean shared, Removal removal)
+      throws IOException {
     start(level, shared, "300KiB");
     RawClient replica = open(open(TestServer.inMemory()).client());
     replica.call("REPLICAOF 127.0.0.1 " + ((InetSocketAddress) server.address()).getPort());
-    for (Removal each : removals(count)) {
-      run(each, !shared);
-      String digest = call("DEBUG DIGEST-VALUE @");
-      Await.until("the replica has the same value", () -> replica.call("DEBUG DIGEST-VALUE " + KEY).equals(digest));
-    }
+    Await.until("the replica follows", () -> replica.call("INFO replication").contains("master_link_status:up"));
+    run(removal, !shared);
+    String digest = call("DEBUG DIGEST-VALUE @");
+    Await.until("the replica has the same value", () -> replica.call("DEBUG DIGEST-VALUE " + KEY).equals(digest));
   }
 
   @ParameterizedTest
