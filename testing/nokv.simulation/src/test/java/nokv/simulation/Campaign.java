@@ -55,7 +55,7 @@ public final class Campaign implements BooleanSupplier {
       long seed = arguments.seed() + number;
       History history = null;
       try {
-        history = new History(seed, new Trace(arguments.traces() ? out : null));
+        history = History.of(seed, new Trace(arguments.traces() ? out : null));
         history.run();
       } catch (RuntimeException | Error e) {
         onFailure(seed, history, e);

@@ -50,10 +50,11 @@ final class Client {
   /** Above the sizes from which a message has its own connection, and from which an entry travels ahead. */
   private static final List<Integer> LARGE_BYTES = List.of(100 << 10, 300 << 10, 300 << 10, 2200 << 10);
   private static final int LARGE_VALUE_ONE_IN = 40;
+  private static final int BACKUP_ONE_IN = 3;
 
   enum Operation {
     GET, READ_TOGETHER, SNAPSHOT, TIMESTAMP, PUT, LARGE_PUT, DELETE, BATCH, DELETE_RANGE, PIPELINE, TRANSACTION,
-    SERIALIZABLE_TRANSACTION
+    SERIALIZABLE_TRANSACTION, BACKUP
   }
 
   private final Cluster cluster;
@@ -62,6 +63,7 @@ final class Client {
   private final Versions versions;
   private final KvStore store;
   private final Oracle oracle;
+  private final Backups backups;
   /** True once the present operation has sent a write. A read has no unknown outcome. */
   private boolean writes;
 
@@ -72,6 +74,7 @@ final class Client {
     versions = cluster.versions;
     store = machine.store;
     oracle = machine.node.oracle();
+    backups = new Backups(world, cluster.settings);
   }
 
   /** Runs a random operation. */
@@ -95,6 +98,10 @@ final class Client {
       case PIPELINE -> pipeline();
       case TRANSACTION -> transact(TransactionOptions.READ_WRITE);
       case SERIALIZABLE_TRANSACTION -> transact(TransactionOptions.SERIALIZABLE);
+      case BACKUP -> {
+        if (machine.role == Machine.Role.CLIENT && world.oneIn(BACKUP_ONE_IN)) backUp();
+        else readSnapshot();
+      }
     }
   }
 
@@ -198,6 +205,16 @@ final class Client {
 
   void readAll(Snapshot snapshot) {
     scan(snapshot, versions.keys).forEach((key, value) -> versions.onRead(key, snapshot.timestamp(), value));
+  }
+
+  private void backUp() {
+    Versions.Past before = versions.past();
+    backups.take(store);
+    long version = backups.version();
+    if (version < before.version()) world.fail("a backup has version " + version + ", but began after " + before);
+    backups.restore(machine.disk,
+        restored -> scan(restored, versions.keys).forEach((key, value) -> versions.onRead(key, version, value)));
+    cluster.reach(Probe.BACKUP_RESTORED, machine);
   }
 
   /** Returns the keys that it has read. */

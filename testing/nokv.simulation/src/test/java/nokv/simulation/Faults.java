@@ -36,6 +36,7 @@ final class Faults {
   /** By probe: the time from which it gets a trial again. */
   private final long[] noticedFrom = new long[Probe.ALL.size()];
   private long nextBurst;
+  private long nextFocused;
   private boolean stopped;
   private int active;
 
@@ -57,7 +58,8 @@ final class Faults {
     world.network.lateRequests = settings.lateRequests;
     cluster.onProbe = this::onProbe;
     cluster.onFileOperation = (operation, path) -> {
-      if (!stopped) trials.onOperation(cluster.running(), operation, path);
+      Machine machine = cluster.running();
+      if (!stopped && machine.role == Machine.Role.STORE) trials.onOperation(machine, operation, path);
     };
     scheduleBurst();
     scheduleNext();
@@ -102,7 +104,15 @@ final class Faults {
     if (!probe.isFrequent() && world.now() >= noticedFrom[probe.ordinal()]) notice(probe, where);
     if (!cluster.exposed.contains(where)) return;
     if (RARE.contains(probe) && cluster.tally.count(probe) <= 2 && world.oneIn(2)) crash(where);
+    else if (settings.focus.targets.contains(probe) && world.now() >= nextFocused) aimFocused(where);
     else if (world.now() >= aimedFrom[probe.ordinal()]) aim(probe, where);
+  }
+
+  /** Leaves time for the fault to end, so that the mechanism runs again. */
+  private void aimFocused(Machine where) {
+    nextFocused = world.now() + world.random.nextLong(2 * settings.longestFaultNanos);
+    Fault fault = cluster.any(settings.focus.faults);
+    world.after(settings.between(40 * MICRO, 200 * MILLI), () -> inject(fault, where));
   }
 
   private void crash(Machine where) {
@@ -135,6 +145,8 @@ final class Faults {
     world.after(nanos, () -> {
       world.note(target, "end of " + fault);
       end.run();
+      // A process that returns believes what was true before the fault, but only for a moment.
+      if (!stopped && world.oneIn(2)) cluster.burst();
       active--;
     });
   }

@@ -3,180 +3,60 @@ package nokv.simulation;
 import static nokv.simulation.world.World.MILLI;
 import static nokv.simulation.world.World.SECOND;
 
-import java.util.ArrayList;
-import java.util.List;
 import java.util.function.Supplier;
-import nokv.raftstore.proto.RaftMessage;
-import nokv.raftstore.store.RaftInvariants;
-import nokv.raftstore.store.Store;
-import nokv.raftstore.store.region.RegionState;
 import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedClock;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.Trace;
 import nokv.simulation.world.World;
-import nokv.spi.EngineBatch;
 import org.jspecify.annotations.Nullable;
 
-/*
- * How a history runs
- *
- * 1. The seed draws the Settings. All processes start.
- * 2. Clients and the Operator work while Faults strike. RaftInvariants and Versions check every step, and Replicas
- *    looks into the engines now and then. Trials check what a power cut would leave.
- * 3. The faults end. Every request of a living client must get its answer.
- * 4. Liveness: the cluster must serve beside one store that stays ill, and then with all stores.
- * 5. The replicas must become equal, and no commit may be incomplete.
- *
- * Each random number comes from the seed. So any change of the product or the simulation gives a seed another history,
- * and no test may rely on what one seed reaches.
+/**
+ * One run of a cluster or of a single node. Each random number comes from the seed. So any change of the product or the
+ * simulation gives a seed another history, and no test may rely on what one seed reaches.
  */
-
-/** One run of a cluster. */
-final class History {
+abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
   /** Far beyond all timeouts and faults. */
   static final long PATIENCE_NANOS = 180 * SECOND;
   private static final long POLL_NANOS = 50 * MILLI;
-  private static final int REPLICA_CHECKS = 12;
   /** The seeds that are multiples of this have Redis fronts, which take several times as long. */
   private static final int REDIS_ONE_IN = 20;
+  private static final int NODE_ONE_IN = 4;
 
   final World world;
   final Settings settings;
   final Tally tally = new Tally();
-  private final Cluster cluster;
-  private final Replicas replicas;
-  private final Faults faults;
-  /** One entry for each client that has not ended. */
-  private final List<SimulatedProcess> working = new ArrayList<>();
-  private final SimulatedProcess outside;
-  private final @Nullable RedisFronts redis;
-  private boolean loadEnded;
+  /** Directs the history. No fault hits it. */
+  final SimulatedProcess outside;
 
-  History(long seed, Trace trace) {
-    world = new World(seed, trace);
-    boolean hasRedis = seed % REDIS_ONE_IN == 0;
+  History(World world, boolean hasRedis) {
+    this.world = world;
     settings = new Settings(world, hasRedis);
-    cluster = new Cluster(world, settings, tally);
-    replicas = new Replicas(cluster);
     outside = new SimulatedProcess(world, "history", 0, new SimulatedClock(world, 1));
-    redis = hasRedis ? new RedisFronts(cluster, outside) : null;
-    faults = new Faults(cluster, new Trials(cluster, replicas));
-    world.watcher = this::onCall;
-    cluster.onStarted = this::onStarted;
+  }
+
+  static History of(long seed, Trace trace) {
+    var world = new World(seed, trace);
+    return seed % NODE_ONE_IN == NODE_ONE_IN - 1
+        ? new HistoryOfNode(world)
+        : new HistoryOfCluster(world, seed % REDIS_ONE_IN == 0);
   }
 
   /** @throws AssertionError the first violation */
-  void run() {
-    cluster.all().forEach(Machine::startIfDue);
-    outside.start(Fiber.Kind.PLATFORM, this::direct);
-    try {
-      world.run();
-    } finally {
-      // Frees their memory outside the heap.
-      for (Machine machine : cluster.all()) machine.process.kill();
-    }
-  }
+  abstract void run();
 
-  private void direct() {
-    if (!world.oneIn(8)) await(() -> tally.operations > 0 ? null : "a new cluster serves no request");
-    faults.start();
-    for (long end = world.now() + settings.loadNanos; world.now() < end; replicas.check()) {
-      Fiber.sleep(world.random.nextLong(2 * settings.loadNanos / REPLICA_CHECKS));
-    }
-    faults.stop();
-    cluster.operator.keepDown();
-    cluster.operator.kill();
-    loadEnded = true;
-    cluster.all().forEach(machine -> machine.process.preemptEvery(0));
-    world.note("history", "the faults end");
-    await(() -> faults.haveEnded() && cluster.exposed.stream().allMatch(each -> each.isUp() && !each.damaged)
-        && cluster.auditor.isUp() ? null : "a process does not start");
-    await(() -> working.stream().filter(SimulatedProcess::isAlive).findFirst()
-        .map(process -> "a client of " + process + " gets no answer" + process.describeThreads()).orElse(null));
-    if (redis != null) checkRedis(redis);
-    cluster.auditor.process.start(Fiber.Kind.PLATFORM, this::audit);
-  }
-
-  private void checkRedis(RedisFronts fronts) {
-    var finished = fronts.finish();
-    await(() -> finished.isDone() ? null : "a Redis client gets no reply");
-    if (fronts.violation() instanceof String violation) world.fail(violation);
-    cluster.reach(Probe.REDIS_CLIENTS_SERVED, cluster.auditor);
-  }
-
-  private void audit() {
-    new Liveness(cluster).check();
-    await(() -> cluster.raft.disagreement(Cluster.storesOf(cluster.stores)));
-    cluster.versions.checkCommits();
-    replicas.check();
-    replicas.checkLeftovers();
-    Fiber.sleep(MILLI);
-    for (Probe probe : Probe.ALL) {
-      if (probe.isRequired() && tally.count(probe) == 0)
-        world.fail("the product has not called " + probe.method + "; adapt Probe." + probe);
-    }
-    world.end();
-  }
+  /** Returns the present state, for a failure. */
+  abstract String describe();
 
   /** @param obstacle returns null when the wait is over */
-  private void await(Supplier<@Nullable String> obstacle) {
-    for (long limit = world.now() + PATIENCE_NANOS; obstacle.get() instanceof String what; Fiber.sleep(POLL_NANOS)) {
+  final void await(Supplier<@Nullable String> obstacle) {
+    await(obstacle, POLL_NANOS);
+  }
+
+  final void await(Supplier<@Nullable String> obstacle, long pollNanos) {
+    for (long limit = world.now() + PATIENCE_NANOS; obstacle.get() instanceof String what; Fiber.sleep(pollNanos)) {
       if (world.now() < limit) continue;
-      world.fail("after " + PATIENCE_NANOS / SECOND + " s without faults, " + what
-          + cluster.raft.describe(Cluster.storesOf(cluster.stores)));
+      world.fail("after " + PATIENCE_NANOS / SECOND + " s without faults, " + what + describe());
     }
-  }
-
-  private void onStarted(Machine machine) {
-    if (loadEnded) machine.process.preemptEvery(0);
-    if (redis != null) redis.onStarted(machine);
-    if (machine == cluster.auditor) return;
-    if (machine == cluster.operator) {
-      machine.process.start(Fiber.Kind.PLATFORM, new Operator(cluster));
-      return;
-    }
-    SimulatedProcess process = machine.process;
-    int clients = machine.role == Machine.Role.STORE ? world.random.nextInt(3) : 1 + world.random.nextInt(2);
-    for (int i = 0; i < clients; i++) {
-      var client = new Client(cluster, machine);
-      working.add(process);
-      process.start(world.oneIn(2) ? Fiber.Kind.VIRTUAL : Fiber.Kind.PLATFORM, () -> {
-        while (!loadEnded && machine.isUp()) {
-          client.step();
-          cluster.think();
-        }
-        working.remove(process);
-      });
-    }
-  }
-
-  private void onCall(int site, SimulatedProcess process, @Nullable Object receiver, @Nullable Object argument) {
-    Probe probe = Probe.ALL.get(site);
-    Machine machine = cluster.machine(process.host);
-    switch (probe) {
-      case STORE_STARTS -> {
-        if (machine.hasForeignDisk) world.fail(machine + " accepts the disk of another store");
-        machine.raft = (Store) receiver;
-        process.onExit(() -> cluster.raft.onExit(machine.host));
-      }
-      case ROUND_ENDS -> cluster.raft.onRound(machine.host, (Store) receiver);
-      case MESSAGE_SENT -> cluster.raft.onSent(machine.host, (RaftMessage) argument);
-      case ENTRIES_COMMITTED -> cluster.raft.onCommitted(receiver, (List<?>) argument);
-      case STATE_RECORDED -> cluster.raft.durable.onRecorded(machine.host, receiver, argument);
-      case RECORDS_STORED -> cluster.raft.durable.onStored(machine.host);
-      case BATCH_APPLIED -> {
-        cluster.versions.onApplied((EngineBatch) argument);
-        replicas.onApplied((EngineBatch) argument);
-      }
-      case SNAPSHOT_INSTALLED -> {
-        if (RaftInvariants.logReaches(receiver, (RegionState) argument)) {
-          cluster.reach(Probe.SNAPSHOT_REPLACES_LONGER_LOG, machine);
-        }
-      }
-      default -> {}
-    }
-    cluster.reach(probe, machine);
-    if (faults.delays(probe)) process.hesitate(settings.between(MILLI / 2, 100 * MILLI));
   }
 }

@@ -28,18 +28,18 @@ import org.jspecify.annotations.Nullable;
  * in production. It runs whenever no fault keeps it down.
  */
 final class Machine {
-  private static final NodeConfig.Plugins SELECTED = new NodeConfig.Plugins("simulated", "vlog", "lsm", "raft", "tso",
+  static final String VFS = "simulated";
+  private static final NodeConfig.Plugins SELECTED = new NodeConfig.Plugins(VFS, "vlog", "lsm", "raft", "tso",
       List.of());
-  private static final ScopedValue<SimulatedDisk> DISK = ScopedValue.newInstance();
   private static final PluginRegistry PLUGINS = PluginRegistry.installed().with(VfsProvider.class, new VfsProvider() {
     @Override
     public String name() {
-      return SELECTED.vfs();
+      return VFS;
     }
 
     @Override
     public Vfs open(Environment environment, Options options, PluginRegistry registry) {
-      return DISK.get().mount();
+      return SimulatedProcess.current().disk.mount();
     }
   });
 
@@ -114,11 +114,14 @@ final class Machine {
         cluster.settings.drawBlocks(this == cluster.auditor), role == Role.STORE ? Long.valueOf(host) : null, false);
   }
 
-  /** Returns a node of this machine, of which only the file system is open. */
+  /** Returns a node of this machine, of which nothing is open yet. */
   Node assemble(SimulatedProcess in, SimulatedDisk on) {
-    var assembled = Node.assemble(drawConfig(), in.environment(false), PLUGINS);
-    ScopedValue.where(DISK, on).run(assembled::vfs);
-    return assembled;
+    return assemble(drawConfig(), in, on);
+  }
+
+  static Node assemble(NodeConfig config, SimulatedProcess in, SimulatedDisk on) {
+    in.disk = on;
+    return Node.assemble(config, in.environment(false), PLUGINS);
   }
 
   private void main() {

@@ -95,10 +95,12 @@ public enum Probe {
   WAL_SEGMENT_RECYCLED("engine.lsm.wal.Wal#addSpare"),
   MANIFEST_REWRITTEN("engine.lsm.manifest.Manifest#rewrite"),
   POWER_CUT_TRIED,
+  SECOND_POWER_CUT_TRIED,
   CRASH_IN_FILE_OPERATION,
   CRASH_IN_RECOVERY,
   DISK_ERROR,
   DISK_LOST,
+  BACKUP_RESTORED,
 
   // The Redis front
   READS_COMBINED("protocol.resp.server.execution.CommandRunner#runCombinedReads"),

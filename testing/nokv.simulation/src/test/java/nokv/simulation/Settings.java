@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import nokv.simulation.world.World;
+import nokv.spi.NodeConfig;
 
 /**
  * What a seed draws before its history begins. The limits are tiny, so that seconds of load reach what takes a real
@@ -19,6 +20,7 @@ final class Settings {
   private final World world;
   /** Divides the timeouts and the times of faults. Clients retry at fixed intervals, so short outages cost less. */
   private final int haste;
+  final Focus focus;
   final int stores;
   final int regions;
   /** The operator splits no further. */
@@ -49,30 +51,35 @@ final class Settings {
   final boolean isPatient;
   /** True if each start of a process draws other timeouts and modes. */
   private final boolean optionsDiffer;
+  /** How long a single node keeps old versions, which incremental backups need. */
+  private final String keptVersions;
   private final Map<String, String> options = new TreeMap<>();
 
   Settings(World world, boolean hasRedis) {
     this.world = world;
+    focus = hasRedis || world.oneIn(3) ? Focus.NONE : oneOf(Focus.values());
+    boolean onLocks = focus == Focus.LOCKS;
     stores = oneOf(3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 7);
-    regions = oneOf(1, 2, 3, 4);
+    regions = onLocks ? oneOf(2, 3) : oneOf(1, 2, 3, 4);
     maxRegions = regions + oneOf(1, 2, 2, 8);
     keys = (int) world.between(6, 60);
     longKeys = oneOf(0, 0, 0, 0, 4, 8);
     valueBytes = (int) world.between(64, 16 << 10);
     hasTimestampProcess = world.oneIn(4);
-    haste = oneOf(1, 2, 4, 4, 4);
+    // The lifetime of a lock is fixed, and a request must be able to outlast it.
+    haste = onLocks ? 1 : oneOf(1, 2, 4, 4, 4);
     // Operations cost most of the processor time. So some seeds spread few of them over many faults.
     boolean isSparse = !hasRedis && world.oneIn(2);
     loadNanos = isSparse ? between(20 * SECOND, 50 * SECOND) : between(6 * SECOND, 20 * SECOND);
     thinkNanos = loadNanos / (isSparse ? world.between(30, 150) : world.between(100, 400));
-    faultIntervalNanos = between(300 * MILLI, isSparse ? SECOND : 3 * SECOND);
-    longestFaultNanos = between(SECOND, 5 * SECOND);
-    changeIntervalNanos = between(150 * MILLI, 2 * SECOND);
+    faultIntervalNanos = onLocks ? 5 * SECOND : between(300 * MILLI, isSparse ? SECOND : 3 * SECOND);
+    longestFaultNanos = between(focus == Focus.NONE ? SECOND : 3 * SECOND, 5 * SECOND);
+    changeIntervalNanos = between(150 * MILLI, focus == Focus.REGIONS ? 400 * MILLI : 2 * SECOND);
     syncNanos = world.oneIn(8) ? 0 : between(100 * MICRO, 20 * MILLI);
     networkNanos = between(100 * MICRO, 5 * MILLI);
     // The checker of Redis replies accepts no error for a snapshot that is too old.
     clientLeaseNanos = (hasRedis ? 60_000 : between(500, 3000)) * MILLI;
-    lateRequests = oneOf(0, 0, 10, 50);
+    lateRequests = onLocks ? 6 : oneOf(0, 0, 10, 50);
     coldReads = oneOf(0, 0, 2, 10);
     preemptionInterval = oneOf(0, 0, 200, 2000);
     drift = oneOf(0.0, 0.001, 0.05);
@@ -86,10 +93,14 @@ final class Settings {
     // Merges need regions, and splits alone soon have no key left.
     if (world.oneIn(2))
       for (int i = 0; i < 4; i++) changes.addAll(List.of(Operator.Change.SPLIT, Operator.Change.MERGE));
+    favour(faults, focus.faults);
+    favour(operations, focus.operations);
+    favour(changes, focus.changes);
     // Without a peer that has lost its disk and one that is removed, a region has no majority.
     if (faults.contains(Fault.LOST_DISK)) changes.removeIf(Operator.Change::removesPeer);
     optionsDiffer = world.oneIn(3);
-    isPatient = world.oneIn(2);
+    isPatient = onLocks || world.oneIn(2);
+    keptVersions = oneOf("0s", "100ms", "1m");
     drawLimits();
     drawModes(options);
   }
@@ -124,14 +135,19 @@ final class Settings {
     return weighted;
   }
 
+  /** Adds members until they are at least two thirds of the list. */
+  private static <T> void favour(List<T> drawn, List<T> favoured) {
+    for (int size = 3 * drawn.size() + 1; !favoured.isEmpty() && drawn.size() < size;) drawn.addAll(favoured);
+  }
+
   private void drawLimits() {
     long report = between(400, 2000);
     options.put("raft.report_interval", report + "ms");
     options.put("raft.store_gone_after", oneOf(5 * report + 2000 / haste, 1_800_000L) + "ms");
     options.put("raft.client_lease", clientLeaseNanos / MILLI + "ms");
     options.put("raft.safe_point_interval", between(200, 3000) + "ms");
-    options.put("raft.log_keep", size(256, 64 << 10));
-    options.put("raft.log_limit", size(4 << 10, 512 << 10));
+    options.put("raft.log_keep", size(256, focus == Focus.SNAPSHOTS ? 512 : 64 << 10));
+    options.put("raft.log_limit", size(4 << 10, focus == Focus.SNAPSHOTS ? 8 << 10 : 512 << 10));
     options.put("raft.entry_size", size(256, 1 << 20));
     options.put("raft.entry_cache_size", size(1 << 10, 1 << 20));
     options.put("raft.mailbox_size", oneOf("32KiB", "8MiB", "8MiB"));
@@ -194,9 +210,20 @@ final class Settings {
     return blocks;
   }
 
+  /** Returns the configuration of a single node, with the same limits. */
+  NodeConfig nodeConfig(String directory) {
+    NodeConfig config = NodeConfig.embedded(directory).with("txn", "keep_versions", keptVersions)
+        .withPlugins(new NodeConfig.Plugins(Machine.VFS, "vlog", "lsm", "local", "local", List.of()));
+    for (var option : options.entrySet()) {
+      String[] name = option.getKey().split("\\.", 2);
+      if (name[0].equals("engine") || name[0].equals("vlog")) config = config.with(name[0], name[1], option.getValue());
+    }
+    return config;
+  }
+
   @Override
   public String toString() {
-    return stores + " stores, " + regions + " regions, " + keys + " keys, values up to " + valueBytes
+    return "focus " + focus + ", " + stores + " stores, " + regions + " regions, " + keys + " keys, values up to " + valueBytes
         + " bytes, syncs of "
         + syncNanos / MICRO + " µs, drift " + drift + (preemptionInterval == 0 ? "" : ", preemption")
         + (optionsDiffer ? ", options differ" : "") + "\n" + faults.stream().distinct().toList() + " "

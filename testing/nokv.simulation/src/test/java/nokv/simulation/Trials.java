@@ -5,7 +5,9 @@ import static nokv.simulation.world.World.MILLI;
 import java.util.List;
 import nokv.api.NoKVException;
 import nokv.raftstore.proto.RaftMessage;
+import nokv.raftstore.store.MadeUpPeers;
 import nokv.raftstore.store.Store;
+import nokv.raftstore.store.region.RegionState;
 import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedClock;
 import nokv.simulation.world.SimulatedDisk;
@@ -29,6 +31,9 @@ final class Trials {
   private static final int AIMED_OPERATIONS = 4;
   /** Enough to apply the committed entries. */
   private static final long RUN_NANOS = 3 * MILLI;
+  private static final long REPLAY_NANOS = 1000 * MILLI;
+  /** One in so many goes on with {@link MadeUpPeers}. */
+  private static final int CONTINUED_ONE_IN = 2;
 
   private final Cluster cluster;
   private final World world;
@@ -79,6 +84,11 @@ final class Trials {
     private SimulatedProcess process;
     private StorageEngine engine;
     private boolean checked;
+    /** Null until the store has passed the checks of its first start. */
+    private @Nullable MadeUpPeers madeUp;
+    /** True once the store has lost power again. */
+    private boolean isLast;
+    private Runnable endTrap = () -> {};
 
     Trial(Machine machine) {
       this.machine = machine;
@@ -94,7 +104,7 @@ final class Trials {
       world.detail(machine, what);
       cluster.tally.probes[Probe.POWER_CUT_TRIED.ordinal()]++;
       if (killsFirst) {
-        disk.interrupt(null, world.random.nextInt(20), operation -> {
+        endTrap = disk.interrupt(null, world.random.nextInt(20), operation -> {
           process.kill();
           disk.losePower(survival);
           start();
@@ -135,8 +145,13 @@ final class Trials {
           engine = (StorageEngine) receiver;
           checked = false;
         }
-        case BATCH_APPLIED -> cluster.versions.onApplied((EngineBatch) argument);
-        case MESSAGE_SENT -> cluster.raft.checkAnswer((RaftMessage) argument);
+        case BATCH_APPLIED -> {
+          if (madeUp == null) cluster.versions.onApplied((EngineBatch) argument);
+        }
+        case MESSAGE_SENT -> {
+          if (madeUp == null) cluster.raft.checkAnswer((RaftMessage) argument);
+          else madeUp.onSent((RaftMessage) argument);
+        }
         case ROUND_ENDS -> {
           if (!checked) check(caller, (Store) receiver);
           checked = true;
@@ -146,11 +161,53 @@ final class Trials {
     }
 
     private void check(SimulatedProcess caller, Store store) {
+      if (madeUp != null) {
+        madeUp.checkPromises(store);
+        alone.after(RUN_NANOS, alone::end);
+        return;
+      }
       cluster.raft.checkPromises(store);
       alone.after(RUN_NANOS, () -> caller.start(Fiber.Kind.PLATFORM, () -> {
+        awaitRegions();
         Fiber.observe(() -> replicas.checkData(machine, store, engine));
-        alone.end();
+        if (alone.oneIn(CONTINUED_ONE_IN)) continueAndCrash(store);
+        else alone.end();
       }));
+    }
+
+    /** A region that has acknowledged entries must return, even if the store never reaches the others again. */
+    private void awaitRegions() {
+      if (machine.raft == null) return;
+      for (long region : cluster.raft.regionsWithPromises(machine.raft)) {
+        while (lacks(region)) {
+          if (alone.now() > REPLAY_NANOS) alone.fail("region " + region + " is gone, but has acknowledged entries");
+          Fiber.sleep(RUN_NANOS);
+        }
+      }
+    }
+
+    private boolean lacks(long region) {
+      try (var pin = engine.pin()) {
+        return RegionState.load(engine, region, pin) == null;
+      }
+    }
+
+    private void continueAndCrash(Store store) {
+      cluster.tally.probes[Probe.SECOND_POWER_CUT_TRIED.ordinal()]++;
+      endTrap.run();
+      if (alone.oneIn(2)) endTrap = disk.interrupt(Operation.WRITE, 0, operation -> crashAgain(1.0));
+      alone.after(RUN_NANOS, () -> crashAgain(0.0));
+      madeUp = new MadeUpPeers(alone);
+      madeUp.address(store);
+    }
+
+    private void crashAgain(double survival) {
+      if (isLast) return;
+      isLast = true;
+      endTrap.run();
+      process.kill();
+      disk.losePower(survival);
+      start();
     }
   }
 }

@@ -195,6 +195,12 @@ public final class RaftInvariants {
     }
   }
 
+  /** Returns the regions whose peers on a running store have acknowledged entries. */
+  public List<Long> regionsWithPromises(Store store) {
+    return store.peers.activePeers().stream().filter(peer -> member(peer).acknowledged > 0)
+        .map(peer -> peer.region().getId()).toList();
+  }
+
   /** A real campaign almost never falls between a restart and the end of a lease, so this makes one up. */
   private void askForVote(RegionPeer peer, Member member) {
     if (world.now() >= member.leaseEnd || !PeerRegistry.isActive(peer)

@@ -129,7 +129,7 @@ public final class SimulatedNetwork {
   public long lateness(SimulatedProcess sender) {
     if (lateRequests == 0 || !world.oneIn(lateRequests)) return 0;
     // A running sender would keep its other locks alive, and repeat the request.
-    if (world.oneIn(8)) world.after(MILLI, () -> sender.pause(world.between(3 * SECOND, 5 * SECOND)));
+    if (world.oneIn(4)) world.after(MILLI, () -> sender.pause(world.between(3 * SECOND, 5 * SECOND)));
     return world.between(100 * MILLI, 10 * SECOND);
   }
 

@@ -30,6 +30,8 @@ public final class SimulatedProcess {
   public final World world;
   /** Its address in the {@link SimulatedNetwork}. */
   public final int host;
+  /** Null until it assembles a node. */
+  public SimulatedDisk disk;
   /** Receives what a task has thrown. */
   public Consumer<Throwable> onUncaught;
   /** Receives what the product logs as an error. */
