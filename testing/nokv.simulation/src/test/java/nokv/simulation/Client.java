@@ -120,7 +120,8 @@ final class Client {
         case OutcomeUnknownException _ when writes -> cluster.reach(Probe.OUTCOME_UNKNOWN, machine);
         case ConflictException _,UnavailableException _,BusyException _,DiskFullException _,ReadOnlyException _ -> {}
         default -> {
-          if (!machine.mayFail()) world.fail(what + " on " + machine + " fails with " + e, e);
+          boolean lacksSpace = what == Operation.BACKUP && Causes.isLackOfSpace(e);
+          if (!lacksSpace && !machine.mayFail()) world.fail(what + " on " + machine + " fails with " + e, e);
         }
       }
       return e;

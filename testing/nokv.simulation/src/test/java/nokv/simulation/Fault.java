@@ -6,6 +6,7 @@ import static nokv.simulation.world.World.SECOND;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import nokv.raftstore.store.EmptyEntries;
 import nokv.simulation.world.Fiber.Kind;
 import nokv.simulation.world.SimulatedDisk;
 import nokv.simulation.world.SimulatedDisk.Operation;
@@ -57,6 +58,11 @@ enum Fault {
   /** Clients still reach the store. */
   ISOLATION_FROM_STORES((cluster, target, nanos) -> cut(
       between(cluster, List.of(target), cluster.stores::contains, true, true))),
+  /** Its leaders have just accepted many writes, which the next leaders must replace. */
+  ISOLATION_UNDER_LOAD((cluster, target, nanos) -> {
+    if (target.isUp() && target.raft != null) EmptyEntries.propose(target.raft, (int) cluster.world.between(20, 400));
+    return cut(between(cluster, List.of(target), cluster.stores::contains, true, true));
+  }),
   BROKEN_LINK((cluster, target, nanos) -> {
     Machine other = cluster.any(cluster.stores);
     return cut(between(cluster, List.of(target), other::equals, true, cluster.world.oneIn(2)));

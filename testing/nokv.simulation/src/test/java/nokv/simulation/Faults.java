@@ -2,6 +2,7 @@ package nokv.simulation;
 
 import static nokv.simulation.world.World.MICRO;
 import static nokv.simulation.world.World.MILLI;
+import static nokv.simulation.world.World.SECOND;
 
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -16,10 +17,10 @@ import nokv.simulation.world.World;
 final class Faults {
   private static final long NOT_AIMED = Long.MAX_VALUE;
   /** The longest time until a fault aims at the same probe again. */
-  private static final long AIM_INTERVAL_NANOS = 15 * World.SECOND;
+  private static final long AIM_INTERVAL_NANOS = 15 * SECOND;
   /** Every history may aim these, because they leave the product no time to finish what it has begun. */
   private static final List<Fault> SUDDEN = List.of(Fault.POWER_CUT, Fault.POWER_CUT_IN_WRITE, Fault.POWER_CUT_IN_WRITE,
-      Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_FROM_STORES, Fault.PAUSE, Fault.STALLED_DISK, Fault.RESTART);
+      Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_UNDER_LOAD, Fault.PAUSE, Fault.STALLED_DISK, Fault.RESTART);
   /** Few histories reach these, and so most of those should also crash there. */
   private static final Set<Probe> RARE = EnumSet.of(Probe.SNAPSHOT_REPLACES_LONGER_LOG, Probe.SNAPSHOT_BROKEN,
       Probe.SNAPSHOT_INSTALLED, Probe.MERGE_COMMITS, Probe.LOG_TAIL_REPLACED, Probe.LOCK_SWEPT);
@@ -36,7 +37,8 @@ final class Faults {
   /** By probe: the time from which it gets a trial again. */
   private final long[] noticedFrom = new long[Probe.ALL.size()];
   private long nextBurst;
-  private long nextFocused;
+  /** The last machine that has reached the target of the focus. */
+  private Machine focused;
   private boolean stopped;
   private int active;
 
@@ -45,6 +47,7 @@ final class Faults {
     this.cluster = cluster;
     world = cluster.world;
     settings = cluster.settings;
+    focused = cluster.stores.getFirst();
     Arrays.fill(aimedFrom, NOT_AIMED);
   }
 
@@ -63,6 +66,7 @@ final class Faults {
     };
     scheduleBurst();
     scheduleNext();
+    if (!settings.focus.faults.isEmpty()) scheduleFocused();
   }
 
   /** Begins no further faults. */
@@ -95,6 +99,16 @@ final class Faults {
     });
   }
 
+  /** These faults outlast an election, and leave time between them for the mechanism to run. */
+  private void scheduleFocused() {
+    world.after(settings.between(300 * MILLI, 2 * SECOND), () -> {
+      if (stopped) return;
+      long nanos = settings.between(2 * SECOND, 5 * SECOND);
+      inject(cluster.any(settings.focus.faults), focused, nanos);
+      world.after(nanos, this::scheduleFocused);
+    });
+  }
+
   private void onProbe(Probe probe, Machine where) {
     if (stopped) return;
     if (bursting.contains(probe) && world.now() >= nextBurst) {
@@ -103,16 +117,11 @@ final class Faults {
     }
     if (!probe.isFrequent() && world.now() >= noticedFrom[probe.ordinal()]) notice(probe, where);
     if (!cluster.exposed.contains(where)) return;
-    if (RARE.contains(probe) && cluster.tally.count(probe) <= 2 && world.oneIn(2)) crash(where);
-    else if (settings.focus.targets.contains(probe) && world.now() >= nextFocused) aimFocused(where);
+    if (probe == settings.focus.target) focused = where;
+    boolean isRare = RARE.contains(probe) && cluster.tally.count(probe) <= 2;
+    if (isRare) trials.insistOn(where);
+    if (isRare && world.oneIn(2)) crash(where);
     else if (world.now() >= aimedFrom[probe.ordinal()]) aim(probe, where);
-  }
-
-  /** Leaves time for the fault to end, so that the mechanism runs again. */
-  private void aimFocused(Machine where) {
-    nextFocused = world.now() + world.random.nextLong(2 * settings.longestFaultNanos);
-    Fault fault = cluster.any(settings.focus.faults);
-    world.after(settings.between(40 * MICRO, 200 * MILLI), () -> inject(fault, where));
   }
 
   private void crash(Machine where) {
@@ -136,10 +145,13 @@ final class Faults {
   }
 
   private void inject(Fault fault, Machine target) {
-    if (stopped) return;
-    long nanos = world.oneIn(3)
+    inject(fault, target, world.oneIn(3)
         ? world.between(MILLI, settings.longestFaultNanos / 10)
-        : world.between(settings.longestFaultNanos / 10, settings.longestFaultNanos);
+        : world.between(settings.longestFaultNanos / 10, settings.longestFaultNanos));
+  }
+
+  private void inject(Fault fault, Machine target, long nanos) {
+    if (stopped) return;
     active++;
     Runnable end = fault.begin(cluster, target, nanos);
     world.after(nanos, () -> {

@@ -3,38 +3,36 @@ package nokv.simulation;
 import java.util.List;
 import nokv.simulation.Client.Operation;
 import nokv.simulation.Operator.Change;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A mechanism on which a seed concentrates. Its states need several rare events in a row, which independent draws
- * almost never combine. The lists are added to those that the seed has drawn.
+ * almost never combine. Its operations and changes are added to those that the seed has drawn.
  */
 enum Focus {
-  NONE(List.of(), List.of(), List.of(), List.of()),
-  /** Stores fall behind a short log. */
-  SNAPSHOTS(List.of(Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_FROM_STORES, Fault.KILL, Fault.HELD_APPENDS),
-      List.of(Operation.PUT, Operation.PIPELINE), List.of(),
-      List.of(Probe.LEADER_ELECTED, Probe.SNAPSHOT_SENT, Probe.SNAPSHOT_INSTALLING)),
+  NONE(List.of(), null, List.of(), List.of()),
+  /** Leaders fall behind a short log. */
+  SNAPSHOTS(List.of(Fault.ISOLATION_UNDER_LOAD, Fault.ISOLATION_UNDER_LOAD, Fault.KILL), Probe.LEADER_ELECTED,
+      List.of(Operation.PUT, Operation.PIPELINE), List.of()),
   /** Stores miss splits, merges and moves. */
-  REGIONS(List.of(Fault.ISOLATION, Fault.KILL, Fault.POWER_CUT), List.of(),
-      List.of(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.MOVE_PEER),
-      List.of(Probe.REGION_SPLIT, Probe.MERGE_BEGINS, Probe.MERGE_STEP, Probe.PEERS_CHANGED)),
+  REGIONS(List.of(Fault.ISOLATION, Fault.KILL, Fault.POWER_CUT), Probe.REGION_SPLIT, List.of(),
+      List.of(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.MOVE_PEER)),
   /** Transactions over several regions outlast their locks, and then go on. */
-  LOCKS(List.of(), List.of(Operation.TRANSACTION, Operation.BATCH, Operation.READ_TOGETHER), List.of(), List.of()),
+  LOCKS(List.of(), null, List.of(Operation.TRANSACTION, Operation.BATCH, Operation.READ_TOGETHER), List.of()),
   /** The server of timestamps loses its lease without noticing. */
-  TIMESTAMPS(List.of(Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK),
-      List.of(Operation.TIMESTAMP), List.of(),
-      List.of(Probe.TIMESTAMP_LEASE_BEGINS, Probe.TIMESTAMP_CONFIRMED));
+  TIMESTAMPS(List.of(Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK), Probe.TIMESTAMP_TAKEOVER,
+      List.of(Operation.TIMESTAMP), List.of());
 
+  /** One of these after the other strikes the machine that has last reached the target. */
   final List<Fault> faults;
+  final @Nullable Probe target;
   final List<Operation> operations;
   final List<Change> changes;
-  /** The faults of this focus aim at these, again and again. */
-  final List<Probe> targets;
 
-  Focus(List<Fault> faults, List<Operation> operations, List<Change> changes, List<Probe> targets) {
+  Focus(List<Fault> faults, @Nullable Probe target, List<Operation> operations, List<Change> changes) {
     this.faults = faults;
+    this.target = target;
     this.operations = operations;
     this.changes = changes;
-    this.targets = targets;
   }
 }

@@ -59,21 +59,24 @@ final class Settings {
     this.world = world;
     focus = hasRedis || world.oneIn(3) ? Focus.NONE : oneOf(Focus.values());
     boolean onLocks = focus == Focus.LOCKS;
+    boolean onSnapshots = focus == Focus.SNAPSHOTS;
     stores = oneOf(3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 7);
     regions = onLocks ? oneOf(2, 3) : oneOf(1, 2, 3, 4);
     maxRegions = regions + oneOf(1, 2, 2, 8);
     keys = (int) world.between(6, 60);
     longKeys = oneOf(0, 0, 0, 0, 4, 8);
-    valueBytes = (int) world.between(64, 16 << 10);
+    valueBytes = (int) world.between(onSnapshots ? 8 << 10 : 64, 16 << 10);
     hasTimestampProcess = world.oneIn(4);
     // The lifetime of a lock is fixed, and a request must be able to outlast it.
     haste = onLocks ? 1 : oneOf(1, 2, 4, 4, 4);
     // Operations cost most of the processor time. So some seeds spread few of them over many faults.
-    boolean isSparse = !hasRedis && world.oneIn(2);
-    loadNanos = isSparse ? between(20 * SECOND, 50 * SECOND) : between(6 * SECOND, 20 * SECOND);
+    boolean isSparse = !hasRedis && !onSnapshots && world.oneIn(2);
+    loadNanos = isSparse || focus != Focus.NONE ? between(18 * SECOND, 40 * SECOND) : between(6 * SECOND, 20 * SECOND);
     thinkNanos = loadNanos / (isSparse ? world.between(30, 150) : world.between(100, 400));
-    faultIntervalNanos = onLocks ? 5 * SECOND : between(300 * MILLI, isSparse ? SECOND : 3 * SECOND);
-    longestFaultNanos = between(focus == Focus.NONE ? SECOND : 3 * SECOND, 5 * SECOND);
+    faultIntervalNanos = focus == Focus.NONE
+        ? between(300 * MILLI, isSparse ? SECOND : 3 * SECOND)
+        : between(2 * SECOND, 8 * SECOND);
+    longestFaultNanos = between(SECOND, 5 * SECOND);
     changeIntervalNanos = between(150 * MILLI, focus == Focus.REGIONS ? 400 * MILLI : 2 * SECOND);
     syncNanos = world.oneIn(8) ? 0 : between(100 * MICRO, 20 * MILLI);
     networkNanos = between(100 * MICRO, 5 * MILLI);
@@ -93,7 +96,6 @@ final class Settings {
     // Merges need regions, and splits alone soon have no key left.
     if (world.oneIn(2))
       for (int i = 0; i < 4; i++) changes.addAll(List.of(Operator.Change.SPLIT, Operator.Change.MERGE));
-    favour(faults, focus.faults);
     favour(operations, focus.operations);
     favour(changes, focus.changes);
     // Without a peer that has lost its disk and one that is removed, a region has no majority.
@@ -168,7 +170,7 @@ final class Settings {
     options.put("engine.level0_compaction_trigger", oneOf("1", "2", "4"));
     options.put("engine.level_size", size(32 << 10, 512 << 10));
     options.put("engine.table_size", size(8 << 10, 128 << 10));
-    options.put("engine.wal_segment_size", size(4 << 10, 128 << 10));
+    options.put("engine.wal_segment_size", size(4 << 10, focus == Focus.SNAPSHOTS ? 8 << 10 : 128 << 10));
     options.put("engine.manifest_size", size(1 << 10, 64 << 10));
     options.put("engine.reserve_size", oneOf("0", "64KiB"));
     options.put("vlog.threshold", size(64, 64 << 10));

@@ -25,10 +25,11 @@ import org.jspecify.annotations.Nullable;
  * few. Trials cost only the start, and so they can visit the moments between the file operations of rare work.
  */
 final class Trials {
-  private static final int PER_HISTORY = 60;
+  private static final int PER_HISTORY = 45;
   private static final int MAX_SAVED = 8;
   /** After a probe, so many file operations of its store get a trial. */
   private static final int AIMED_OPERATIONS = 4;
+  private static final int INSISTENT_TRIALS = 3;
   /** Enough to apply the committed entries. */
   private static final long RUN_NANOS = 3 * MILLI;
   private static final long REPLAY_NANOS = 1000 * MILLI;
@@ -56,6 +57,11 @@ final class Trials {
     schedule(machine, 0);
   }
 
+  /** Tries the present state several times, beyond the usual number of trials. */
+  void insistOn(Machine machine) {
+    if (machine.role == Machine.Role.STORE) for (int i = 0; i < INSISTENT_TRIALS; i++) tryNext(machine);
+  }
+
   /** Called before a file operation. Blocks for the time of a trial. */
   void onOperation(Machine machine, Operation operation, String path) {
     boolean isAimed = aimed[machine.host] > 0;
@@ -71,10 +77,14 @@ final class Trials {
     spentUntil = Math.max(spentUntil, world.now() - MAX_SAVED * interval);
     if (spentUntil + (1 + reserved) * interval > world.now()) return false;
     spentUntil += interval;
+    tryNext(machine);
+    return true;
+  }
+
+  private void tryNext(Machine machine) {
     world.after(0, () -> {
       if (!machine.hasForeignDisk) new Trial(machine).run();
     });
-    return true;
   }
 
   private final class Trial {

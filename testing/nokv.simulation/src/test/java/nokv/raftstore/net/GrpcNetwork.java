@@ -6,6 +6,7 @@ import com.google.protobuf.TextFormat;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
 import nokv.api.ClosedException;
@@ -135,8 +136,10 @@ public final class GrpcNetwork implements Network {
       }
       Runnable broken = () -> reply(this::giveUp);
       server.openCalls.add(broken);
+      Consumer<Response> observer = world.network.observer.apply(request);
       server.transport
           .executeOnLoop(() -> server.endpoint.handle(request).exceptionally(this::failed).thenAccept(response -> {
+            observer.accept(response);
             if (!server.openCalls.remove(broken) || losesCall()) return;
             world.detail(server.transport.process, new Sent(process.host, response));
             reply(() -> answer.complete(response));

@@ -7,6 +7,10 @@ import static nokv.simulation.world.World.SECOND;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
 import org.jspecify.annotations.Nullable;
 
 /** The links between hosts, and the services that listen on them. Faults add up, so each can end by itself. */
@@ -98,6 +102,8 @@ public final class SimulatedNetwork {
   /** The numbers of faults that lose messages, and that reorder and duplicate them. */
   public int losses;
   public int disorders;
+  /** Sees each request that arrives at a store. Its result sees the response. */
+  public Function<Request, Consumer<Response>> observer = request -> response -> {};
   private final World world;
   private final Link[] links = new Link[MAX_HOSTS * MAX_HOSTS];
   private final Map<String, Listener> listeners = new HashMap<>();
@@ -128,9 +134,10 @@ public final class SimulatedNetwork {
   /** Returns how long a request is held up. The longest delays outlast a lock, so that others have resolved that. */
   public long lateness(SimulatedProcess sender) {
     if (lateRequests == 0 || !world.oneIn(lateRequests)) return 0;
+    if (!world.oneIn(4)) return world.between(100 * MILLI, 10 * SECOND);
     // A running sender would keep its other locks alive, and repeat the request.
-    if (world.oneIn(4)) world.after(MILLI, () -> sender.pause(world.between(3 * SECOND, 5 * SECOND)));
-    return world.between(100 * MILLI, 10 * SECOND);
+    world.after(MILLI, () -> sender.pause(world.between(3 * SECOND, 5 * SECOND)));
+    return world.between(3 * SECOND, 6 * SECOND);
   }
 
   /** Decides if a message arrives twice. */
