@@ -15,6 +15,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import nokv.spi.VfsFile;
 import nokv.spi.VfsFiles;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One segment file of a {@link ValueLogBucket}. Reads are thread-safe. The bucket serializes changes, except
@@ -39,6 +40,7 @@ final class ValueLogSegment {
   private long createdNanos;
   /** The end of the records that an earlier segment has left in the file; 0 = there are none. */
   private long staleEnd;
+  private @Nullable VfsException syncFailure;
 
   private ValueLogSegment(int bucket, int number, VfsFile file, boolean whole, boolean salted, long end,
       boolean sealed) {
@@ -160,12 +162,19 @@ final class ValueLogSegment {
 
   /** @throws ReadOnlyException the sync failed; final, independent of the cause */
   synchronized void sync() {
+    // A commit may wait here while the sync of the sealer fails. A second sync could succeed without the lost pages.
+    if (syncFailure != null) throw failed(syncFailure);
     try {
       file.sync();
     } catch (VfsException e) {
-      throw new ReadOnlyException("sync of " + file.path()
-          + " failed; the store is read-only until it is opened again. " + e.getMessage(), e);
+      syncFailure = e;
+      throw failed(e);
     }
+  }
+
+  private ReadOnlyException failed(VfsException cause) {
+    return new ReadOnlyException("sync of " + file.path()
+        + " failed; the store is read-only until it is opened again. " + cause.getMessage(), cause);
   }
 
   /**

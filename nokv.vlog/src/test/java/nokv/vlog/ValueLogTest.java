@@ -16,12 +16,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;
 import nokv.api.ReadOnlyException;
 import nokv.api.TooNewException;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
+import nokv.spi.ForwardingVfs;
 import nokv.spi.MemoryBudget;
 import nokv.spi.Options;
 import nokv.spi.ValuePointer;
@@ -366,6 +368,26 @@ final class ValueLogTest {
     }
     // Late tasks find nothing to do.
     tasks.forEach(Runnable::run);
+  }
+
+  /** A commit that waits behind the sealer reaches the segment before the value log knows of the failure. */
+  @Test
+  void aSegmentNeverRepeatsASyncThatHasFailed() {
+    var syncs = new AtomicInteger();
+    var file = new ForwardingVfs.File(MemVfs.strict(1).open("1.vlog", Vfs.Mode.CREATE)) {
+      @Override
+      public void sync() {
+        if (syncs.incrementAndGet() == 1) throw new VfsException(VfsException.Cause.IO, "lost pages", null);
+      }
+    };
+    try (file) {
+      var segment = ValueLogSegment.create(file, 0, 1, 0, 0);
+      assertThrows(ReadOnlyException.class, segment::seal);
+      assertThrows(ReadOnlyException.class, segment::seal);
+      assertThrows(ReadOnlyException.class, segment::sync);
+      assertFalse(segment.sealed());
+      assertEquals(1, syncs.get());
+    }
   }
 
   private static List<Boolean> sealed(ValueStore store) {
