@@ -19,6 +19,10 @@ enum Focus {
       List.of(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.MOVE_PEER)),
   /** Transactions over several regions outlast their locks, and then go on. */
   LOCKS(List.of(), null, List.of(Operation.TRANSACTION, Operation.BATCH, Operation.READ_TOGETHER), List.of()),
+  /** Readers and writers keep meeting on a few keys, whose leaders keep changing. */
+  CONTENTION(List.of(), null,
+      List.of(Operation.TRANSACTION, Operation.SERIALIZABLE_TRANSACTION, Operation.SNAPSHOT, Operation.READ_TOGETHER),
+      List.of(Change.TRANSFER)),
   /** The server of timestamps loses its lease without noticing. */
   TIMESTAMPS(List.of(Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK), Probe.TIMESTAMP_TAKEOVER,
       List.of(Operation.TIMESTAMP), List.of());

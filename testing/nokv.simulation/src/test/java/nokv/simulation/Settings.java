@@ -57,27 +57,29 @@ final class Settings {
 
   Settings(World world, boolean hasRedis) {
     this.world = world;
-    focus = hasRedis || world.oneIn(3) ? Focus.NONE : oneOf(Focus.values());
+    focus = hasRedis || world.oneIn(4) ? Focus.NONE : oneOf(Focus.values());
     boolean onLocks = focus == Focus.LOCKS;
+    boolean contends = focus == Focus.CONTENTION;
     boolean onSnapshots = focus == Focus.SNAPSHOTS;
     stores = oneOf(3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 7);
     regions = onLocks ? oneOf(2, 3) : oneOf(1, 2, 3, 4);
     maxRegions = regions + oneOf(1, 2, 2, 8);
-    keys = (int) world.between(6, 60);
-    longKeys = oneOf(0, 0, 0, 0, 4, 8);
-    valueBytes = (int) world.between(onSnapshots ? 8 << 10 : 64, 16 << 10);
+    keys = (int) world.between(6, contends ? 12 : 60);
+    longKeys = contends ? oneOf(0, 2) : oneOf(0, 0, 0, 0, 4, 8);
+    valueBytes = (int) world.between(onSnapshots ? 8 << 10 : 64, contends ? 128 : 16 << 10);
     hasTimestampProcess = world.oneIn(4);
     // The lifetime of a lock is fixed, and a request must be able to outlast it.
     haste = onLocks ? 1 : oneOf(1, 2, 4, 4, 4);
-    // Operations cost most of the processor time. So some seeds spread few of them over many faults.
-    boolean isSparse = !hasRedis && !onSnapshots && world.oneIn(2);
-    loadNanos = isSparse || focus != Focus.NONE ? between(18 * SECOND, 40 * SECOND) : between(6 * SECOND, 20 * SECOND);
-    thinkNanos = loadNanos / (isSparse ? world.between(30, 150) : world.between(100, 400));
+    // Some seeds spread few operations over many faults.
+    boolean isSparse = !hasRedis && !onSnapshots && !contends && world.oneIn(2);
+    boolean isLong = isSparse || focus != Focus.NONE && !contends;
+    loadNanos = isLong ? between(18 * SECOND, 40 * SECOND) : between(6 * SECOND, (contends ? 10 : 20) * SECOND);
+    thinkNanos = loadNanos / (isSparse ? world.between(30, 150) : world.between(contends ? 300 : 100, 400));
     faultIntervalNanos = focus == Focus.NONE
         ? between(300 * MILLI, isSparse ? SECOND : 3 * SECOND)
         : between(2 * SECOND, 8 * SECOND);
     longestFaultNanos = between(SECOND, 5 * SECOND);
-    changeIntervalNanos = between(150 * MILLI, focus == Focus.REGIONS ? 400 * MILLI : 2 * SECOND);
+    changeIntervalNanos = between(150 * MILLI, focus == Focus.REGIONS || contends ? 400 * MILLI : 2 * SECOND);
     syncNanos = world.oneIn(8) ? 0 : between(100 * MICRO, 20 * MILLI);
     networkNanos = between(100 * MICRO, 5 * MILLI);
     // The checker of Redis replies accepts no error for a snapshot that is too old.
@@ -225,7 +227,8 @@ final class Settings {
 
   @Override
   public String toString() {
-    return "focus " + focus + ", " + stores + " stores, " + regions + " regions, " + keys + " keys, values up to " + valueBytes
+    return "focus " + focus + ", " + stores + " stores, " + regions + " regions, " + keys + " keys, values up to "
+        + valueBytes
         + " bytes, syncs of "
         + syncNanos / MICRO + " µs, drift " + drift + (preemptionInterval == 0 ? "" : ", preemption")
         + (optionsDiffer ? ", options differ" : "") + "\n" + faults.stream().distinct().toList() + " "

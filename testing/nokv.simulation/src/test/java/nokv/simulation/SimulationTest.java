@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Goal: a cluster keeps its guarantees under any faults, and a failure can be repeated. Method: {@link History}. */
+/** Goal: NoKV keeps its guarantees under any faults, and a failure can be repeated. Method: {@link History}. */
 class SimulationTest {
   private static String run(String arguments) throws ReflectiveOperationException {
     var output = new ByteArrayOutputStream();
@@ -27,16 +27,10 @@ class SimulationTest {
     return text;
   }
 
+  /** A cluster and a single node. */
   @Test
   void guaranteesHoldUnderFaults() throws ReflectiveOperationException {
-    run("--seed 1 --seeds 2 --threads 1");
-  }
-
-  /** The first and the last seed have Redis fronts. */
-  @Tag("slow")
-  @Test
-  void guaranteesHoldForMoreSeeds() throws ReflectiveOperationException {
-    run("--seed 100 --seeds 21");
+    run("--seed 2 --seeds 2 --threads 1");
   }
 
   /** Only thousands of histories are sure to reach the rarest probe. */

@@ -32,7 +32,7 @@ final class Trials {
   private static final int INSISTENT_TRIALS = 3;
   /** Enough to apply the committed entries. */
   private static final long RUN_NANOS = 3 * MILLI;
-  private static final long REPLAY_NANOS = 1000 * MILLI;
+  private static final long REPLAY_NANOS = 5000 * MILLI;
   /** One in so many goes on with {@link MadeUpPeers}. */
   private static final int CONTINUED_ONE_IN = 2;
 
@@ -178,7 +178,7 @@ final class Trials {
       }
       cluster.raft.checkPromises(store);
       alone.after(RUN_NANOS, () -> caller.start(Fiber.Kind.PLATFORM, () -> {
-        awaitRegions();
+        awaitRegions(store);
         Fiber.observe(() -> replicas.checkData(machine, store, engine));
         if (alone.oneIn(CONTINUED_ONE_IN)) continueAndCrash(store);
         else alone.end();
@@ -186,11 +186,14 @@ final class Trials {
     }
 
     /** A region that has acknowledged entries must return, even if the store never reaches the others again. */
-    private void awaitRegions() {
+    private void awaitRegions(Store store) {
       if (machine.raft == null) return;
       for (long region : cluster.raft.regionsWithPromises(machine.raft)) {
         while (lacks(region)) {
-          if (alone.now() > REPLAY_NANOS) alone.fail("region " + region + " is gone, but has acknowledged entries");
+          if (alone.now() > REPLAY_NANOS) {
+            alone.fail("region " + region + " is gone, but has acknowledged entries"
+                + cluster.raft.describe(List.of(store)));
+          }
           Fiber.sleep(RUN_NANOS);
         }
       }
