@@ -211,7 +211,7 @@ final class HistoryOfNode extends History {
     /** @param pauseSteps the longest pause between two operations */
     private void repeat(int pauseSteps, Runnable operation) {
       process.start(world.oneIn(2) ? Fiber.Kind.VIRTUAL : Fiber.Kind.PLATFORM, () -> {
-        do Fiber.sleep(world.random.nextLong(2 * pauseSteps * stepNanos));
+        do Fiber.sleep(world.random.nextLong(2 * stepNanos * pauseSteps));
         while (!stops && attempt(operation));
       });
     }
