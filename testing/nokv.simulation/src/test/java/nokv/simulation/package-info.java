@@ -1,5 +1,5 @@
 /**
- * The deterministic simulation of a cluster. {@link nokv.simulation.Simulate} is its command, and
+ * The deterministic simulation of a cluster or a node. {@link nokv.simulation.Simulate} is its command, and
  * {@link nokv.simulation.HistoryOfCluster} explains one run.
  */
 package nokv.simulation;
