@@ -22,7 +22,7 @@ import nokv.spi.EventLog;
  * The primary is the store that leads the region of placement, so it needs no election of its own. Every other store
  * transfers the regions that it leads there, as soon as it learns of it. A switch is therefore the transfer of one
  * region, and after a failure the leaders gather within a few ticks of their elections. A region without a voter on the
- * primary keeps its leader.
+ * primary keeps its leader. So do all regions while a sync of the primary takes longer than an election timeout.
  */
 /** Knows the primary, and transfers this store's leaders to it. Used by the store loop, except for the public methods. */
 public final class PrimaryTracker {
@@ -146,8 +146,10 @@ public final class PrimaryTracker {
   private void transfer(RegionPeer peer) {
     for (Peer to : peer.region().getPeersList()) {
       if (to.getStoreId() != primary || !canLead(to)) continue;
-      // The region would refuse writes while it waits for a peer that lags.
-      peer.handle(peer.membership.hasCaughtUp(to) ? () -> peer.transferLeadership(to) : peer.ticker::wake);
+      // The region would refuse writes while it waits for a peer that lags, or for the slow syncs of an election.
+      boolean quick = peer.membership.hasCaughtUp(to)
+          && peers.followers.syncMillis(primary) <= options.tick().toMillis() * options.electionTicks();
+      peer.handle(quick ? () -> peer.transferLeadership(to) : peer.ticker::wake);
     }
   }
 }

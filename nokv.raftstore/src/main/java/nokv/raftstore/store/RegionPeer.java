@@ -290,20 +290,22 @@ final class RegionPeer {
     if (closed || !ticker.onMessage(message)) return;
     lastMessageTick = loop.ticks();
     knownPeers.putIfAbsent(from.getPeerId(), from);
-    if (message instanceof Message.TimeoutNow && declinesToLead()) return;
+    if (message instanceof Message.TimeoutNow && declinesToLead(from)) return;
     node.step(message);
     applyLag.update(appliedIndex, node.committed(), lastMessageTick);
     if (message instanceof Message.AppendResponse) appends.onResponse();
   }
 
   /**
-   * A store that cannot write, or whose entries did not arrive, must not lead. A new primary serves nothing until it
-   * has applied its log, while the leader sees only that the log is complete. The other regions follow the primary, so
-   * they do not decline for that.
+   * A store that cannot write must not lead. Nor must a store whose entries did not arrive, unless the leader's disk
+   * fails: those entries may arrive by now, while that leader certainly commits nothing. A new primary serves nothing
+   * until it has applied its log, while the leader sees only that the log is complete. The other regions follow the
+   * primary, so they do not decline for that.
    */
-  private boolean declinesToLead() {
-    return peers.unwritable || peers.stalled || peers.together && applyLagTicks() > options.electionTicks()
-        && RegionState.range(region).contains(PlacementKey.bytes());
+  private boolean declinesToLead(Peer leader) {
+    return peers.unwritable || peers.stalled && !ticker.hasMajorityInsteadOf(leader)
+        || peers.together && applyLagTicks() > options.electionTicks()
+            && RegionState.range(region).contains(PlacementKey.bytes());
   }
 
   /** Returns true if the leaders stay together. */
@@ -412,9 +414,9 @@ final class RegionPeer {
       // A response creates no peer, so its receiver does not need the bounds.
       boolean responds = message instanceof Message.AppendResponse || message instanceof Message.HeartbeatResponse;
       var envelope = preloader.encode(message, responds ? addressedTo(to) : messageTo(to));
-      if (responds) envelope.setReadyToLead(!declinesToLead());
+      if (responds) envelope.setReadyToLead(!declinesToLead(to));
       if (message instanceof Message.HeartbeatResponse) {
-        envelope.setLeaseNanos(promise.grantedNanos()).setSyncMillis(logWriter.syncMillis())
+        envelope.setLeaseNanos(promise.grantedNanos(log.hasState())).setSyncMillis(logWriter.syncMillis())
             .setHasOtherMajority(ticker.hasMajorityInsteadOf(to));
       }
       if (message instanceof Message.TimeoutNow now) envelope.setLastIndex(now.lastIndex());

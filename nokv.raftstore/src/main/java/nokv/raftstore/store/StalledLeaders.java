@@ -26,7 +26,8 @@ import nokv.spi.EventLog;
  * - The limit doubles each time, until the region commits again.
  *
  * The store still looks healthy to placement, and may still be the primary, so its leaders would return at once. It
- * therefore declines all transfers for a while, which doubles with each relapse. It can still win an election.
+ * therefore declines all transfers for a while, which doubles with each relapse. It can still win an election, or
+ * relieve a leader whose disk fails.
  */
 /** Makes leaders step down that hear a majority but commit nothing. Used by the store loop only. */
 final class StalledLeaders {

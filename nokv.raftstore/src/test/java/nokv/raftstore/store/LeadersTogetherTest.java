@@ -205,6 +205,22 @@ final class LeadersTogetherTest {
     cluster.stop();
   }
 
+  /** An election takes several syncs, in which its region serves nothing. */
+  @Test
+  void theLeadersGatherOnlyWhenTheDisksAreFastAgain() {
+    var cluster = start(1, Map.of(), BOUNDS);
+    cluster.pass(Duration.ofSeconds(5));
+    for (var each : cluster.stores) each.slowLog(Duration.ofMillis(1200));
+    writeFor(cluster, 5);
+    List<Integer> led = cluster.stores.stream().map(each -> each.regions.ledRegions().size()).toList();
+    setLeaders(cluster, Leaders.LEADERS_TOGETHER);
+    cluster.pass(Duration.ofSeconds(20));
+    assertEquals(led, cluster.stores.stream().map(each -> each.regions.ledRegions().size()).toList());
+    for (var each : cluster.stores) each.slowLog(Duration.ZERO);
+    awaitPrimary(cluster, Duration.ofSeconds(20));
+    cluster.stop();
+  }
+
   /** Lets time pass while each store's clients write ten times a second. */
   private static void writeFor(SimulatedCluster cluster, int seconds) {
     for (int i = 0; i < 10 * seconds; i++) {

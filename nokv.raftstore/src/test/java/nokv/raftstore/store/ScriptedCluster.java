@@ -44,13 +44,7 @@ final class ScriptedCluster {
     client = new RaftStore(environment, router, cluster.oracle, 1 << 20, Duration.ofHours(1));
     runUntil("a leader of every region", () -> cluster.topology.regions().stream()
         .allMatch(region -> leader(region.id()) != 0));
-    runUntil("store 1 as a leader", () -> {
-      if (leader(1) == 1) return true;
-      long leading = leader(1);
-      if (leading != 0) store(leading).store.loop.post(() -> peer(leading, 1).transferLeadership(peer(1, 1).self()));
-      pass(Duration.ofMillis(100));
-      return false;
-    });
+    transferTo(1);
     // Wait until all stores know the leader.
     pass(Duration.ofMillis(200));
   }
@@ -145,6 +139,19 @@ final class ScriptedCluster {
         if (!together) cluster.network.brokenLinks.add(new SimulatedNetwork.NetworkLink(from.id, to.id));
       }
     }
+  }
+
+  /** Makes the leader of region 1 hand over to a store. */
+  void transferTo(long store) {
+    runUntil("store " + store + " as a leader", () -> {
+      long leading = leader(1);
+      if (leading == store) return true;
+      if (leading != 0) {
+        store(leading).store.loop.post(() -> peer(leading, 1).transferLeadership(peer(store, 1).self()));
+      }
+      pass(Duration.ofMillis(100));
+      return false;
+    });
   }
 
   /** Lets only the given store win an election. {@code sieve} selects further messages to drop meanwhile. */

@@ -84,6 +84,26 @@ final class StalledLeadersTest {
     script.store(1).hangLog(false);
   }
 
+  /** The only follower that the leader reaches declines other transfers, because its own entries were lost before. */
+  @ParameterizedTest
+  @ValueSource(strings = {"hangs", "full"})
+  void aStoreThatHasSteppedDownRelievesALeaderWithABadDisk(String disk) {
+    script.transferTo(2);
+    script.get(write(10));
+    script.cluster.network.filter = (from, to, said) -> from == 2 && said instanceof Message.Append;
+    write(10);
+    script.runUntil("the step down", () -> script.store(2).store.peers.stalled);
+    script.cluster.network.filter = null;
+    script.transferTo(1);
+    script.get(write(10));
+    script.cluster.network.brokenLinks.add(new NetworkLink(1, 3));
+    writeWithBadDisk(disk);
+    assertTrue(script.store(2).store.peers.stalled);
+    assertTrue(script.leader(1) > 1);
+    script.get(write(10));
+    script.store(1).hangLog(false);
+  }
+
   /** No peer could be elected, and the leader still serves reads. */
   @ParameterizedTest
   @ValueSource(strings = {"hangs", "full"})

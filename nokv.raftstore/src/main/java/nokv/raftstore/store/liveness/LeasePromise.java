@@ -23,6 +23,8 @@ public final class LeasePromise {
   private static final String NAME = "raft.lease_nanos";
   /** The meaning of a missing record. The default options grant as much. */
   private static final long UNRECORDED_NANOS = 500_000_000;
+  /** Shorter than any tick. 0 would mean a release that does not say what it grants. */
+  private static final long NO_LEASE_NANOS = 1;
 
   private final StoreLoop loop;
   private final StorageEngine engine;
@@ -66,9 +68,13 @@ public final class LeasePromise {
     engine.putMetadata(NAME, value).thenRun(() -> loop.post(() -> recordedNanos = wantedNanos));
   }
 
-  /** Returns the lease that a heartbeat response of this store grants. */
-  public long grantedNanos() {
-    return Math.min(wantedNanos, recordedNanos);
+  /**
+   * Returns the lease that a heartbeat response of this store grants.
+   *
+   * @param stored false if the peer has no stored state: after a crash it would look like a new one, and vote at once
+   */
+  public long grantedNanos(boolean stored) {
+    return stored ? Math.min(wantedNanos, recordedNanos) : NO_LEASE_NANOS;
   }
 
   /** Returns the ticks for which this store must still keep a longer promise from before its start. */
