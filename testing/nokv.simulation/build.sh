@@ -4,7 +4,7 @@ root=$(readlink -f "$module/../..")
 nokv_tool=javac
 . "$root/.mvn/find-jdk.sh"
 if [ ! -f "$module/target/class-path" ] || [ -n "$(find "$root"/pom.xml "$root"/nokv.*/src/main "$root"/platform/*/src/main \
-  "$module/src" "$module/pom.xml" -type f -newer "$module/target/class-path" -print -quit)" ]; then
+  "$root/extensions/nokv.standby/src/main" "$module/src" "$module/pom.xml" -type f -newer "$module/target/class-path" -print -quit)" ]; then
   echo "building …" >&2
   (cd "$root" && ./mvnw -q -B -ntp -Punchecked,simulate -pl testing/nokv.simulation -am test-compile)
   touch "$module/target/class-path"

@@ -39,6 +39,7 @@ import nokv.spi.internal.commit.BatchWriter;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.RequestDeadline;
+import nokv.standby.SimulatedStandby;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -176,10 +177,11 @@ final class Client {
 
   // Reads
 
-  private void get(Key key) {
+  private byte @Nullable [] get(Key key) {
     long seen = key.seen();
     byte[] value = blocks() ? store.get(FAMILY, key.bytes) : await(() -> store.getAsync(FAMILY, key.bytes));
     versions.onNewestRead(key, seen, value);
+    return value;
   }
 
   private void readTogether() {
@@ -206,6 +208,21 @@ final class Client {
 
   void readAll(Snapshot snapshot) {
     scan(snapshot, versions.keys).forEach((key, value) -> versions.onRead(key, snapshot.timestamp(), value));
+  }
+
+  /** Reads all keys of a standby, and returns the version of the cluster that they must have; 0 = it refuses. */
+  long readStandby() {
+    long[] version = {0};
+    attempt("a read of the standby", () -> {
+      try (Snapshot snapshot = store.snapshot()) {
+        mayLinger();
+        long copied = SimulatedStandby.version(snapshot);
+        scan(snapshot, versions.keys).forEach((key, value) -> versions.onRead(key, copied, value));
+        version[0] = copied;
+        cluster.tally.probes[Probe.STANDBY_READ.ordinal()]++;
+      }
+    });
+    return version[0];
   }
 
   private void backUp() {
@@ -271,6 +288,17 @@ final class Client {
 
   void put(Key key) {
     write(key, value());
+  }
+
+  /** On slow disks, a commit can take longer than a request: it may wait for two log writes of four syncs each. */
+  void putOrFindLater(Key key) {
+    byte[] value = value();
+    try {
+      write(key, value);
+    } catch (OutcomeUnknownException e) {
+      Fiber.sleep(cluster.settings.shorten(10 * SECOND));
+      if (!Arrays.equals(value, get(key))) throw e;
+    }
   }
 
   private void write(Key key, byte @Nullable [] value) {

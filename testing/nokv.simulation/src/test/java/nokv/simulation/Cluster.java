@@ -14,6 +14,7 @@ import nokv.simulation.world.SimulatedNetwork;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.World;
 import nokv.spi.Topology;
+import org.jspecify.annotations.Nullable;
 
 /** The machines of one history, and what watches them. */
 final class Cluster {
@@ -28,11 +29,12 @@ final class Cluster {
   final RaftInvariants raft;
   final Topology topology;
   final List<Machine> stores = new ArrayList<>();
-  /** The machines that faults hit: stores, clients and the timestamp process. */
+  /** The machines that faults hit: stores, clients, the timestamp process and the standby. */
   final List<Machine> exposed = new ArrayList<>();
   /** Clients that no fault hits: one changes regions, the other checks the cluster at the end. */
   final Machine operator;
   final Machine auditor;
+  final @Nullable Machine standby;
   /** Called when a store or client is ready. */
   Consumer<Machine> onStarted = machine -> {};
   BiConsumer<Probe, Machine> onProbe = (probe, machine) -> {};
@@ -53,6 +55,7 @@ final class Cluster {
     for (int i = 0; i < settings.stores; i++) stores.add(add(Machine.Role.STORE));
     for (int i = 0; i < CLIENTS; i++) add(Machine.Role.CLIENT);
     String tso = settings.hasTimestampProcess ? address(add(Machine.Role.TIMESTAMPS)) : null;
+    standby = settings.focus == Focus.STANDBY ? add(Machine.Role.STANDBY) : null;
     exposed.addAll(byHost);
     operator = add(Machine.Role.CLIENT);
     auditor = add(Machine.Role.CLIENT);

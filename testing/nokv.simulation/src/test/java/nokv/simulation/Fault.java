@@ -6,7 +6,8 @@ import static nokv.simulation.world.World.SECOND;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
-import nokv.raftstore.store.EmptyEntries;
+import nokv.raftstore.store.MadeUpEvents;
+import nokv.raftstore.store.Store;
 import nokv.simulation.world.Fiber.Kind;
 import nokv.simulation.world.SimulatedDisk;
 import nokv.simulation.world.SimulatedDisk.Operation;
@@ -42,6 +43,7 @@ enum Fault {
   /** Stalls only the event loops, or only one kind of tasks. */
   STALLED_THREADS((cluster, target, nanos) -> passing(
       () -> target.process.stall(cluster.any(List.of(Kind.VIRTUAL, Kind.PLATFORM, Kind.EVENT_LOOP)), nanos))),
+  STEP_DOWN((cluster, target, nanos) -> passing(() -> stepDown(target))),
 
   // Clocks
   SUSPENSION((cluster, target, nanos) -> passing(() -> {
@@ -60,7 +62,9 @@ enum Fault {
       between(cluster, List.of(target), cluster.stores::contains, true, true))),
   /** Its leaders have just accepted many writes, which the next leaders must replace. */
   ISOLATION_UNDER_LOAD((cluster, target, nanos) -> {
-    if (target.isUp() && target.raft != null) EmptyEntries.propose(target.raft, (int) cluster.world.between(20, 400));
+    if (target.isUp() && target.raft instanceof Store store) {
+      MadeUpEvents.proposeEmptyEntries(store, (int) cluster.world.between(20, 400));
+    }
     return cut(between(cluster, List.of(target), cluster.stores::contains, true, true));
   }),
   BROKEN_LINK((cluster, target, nanos) -> {
@@ -91,9 +95,10 @@ enum Fault {
     links.forEach(Link::holdAppends);
     return () -> links.forEach(Link::releaseAppends);
   }),
-  /** Large messages take seconds, and may stall their receivers for so long that the sender needs a new term. */
+  /** Large messages take seconds, and may arrive in a later term of their sender. */
   LATE_APPENDS((cluster, target, nanos) -> passing(() -> {
-    boolean stalls = cluster.world.oneIn(2);
+    boolean stalls = cluster.world.oneIn(3);
+    if (!stalls && cluster.world.oneIn(2)) cluster.world.after(nanos / 8, () -> stepDown(target));
     for (Machine other : cluster.stores) {
       if (other == target) continue;
       Link link = cluster.world.network.link(target.host, other.host);
@@ -143,6 +148,10 @@ enum Fault {
   private static Runnable passing(Runnable fault) {
     fault.run();
     return NOTHING;
+  }
+
+  private static void stepDown(Machine target) {
+    if (target.isUp() && target.raft instanceof Store store) MadeUpEvents.stepDown(store);
   }
 
   private static Runnable powerCut(Cluster cluster, List<Machine> targets) {

@@ -94,7 +94,8 @@ final class Faults {
   private void scheduleNext() {
     world.after(world.random.nextLong(2 * settings.faultIntervalNanos), () -> {
       if (stopped) return;
-      inject(cluster.any(settings.faults), cluster.any(world.oneIn(5) ? cluster.exposed : cluster.stores));
+      Machine target = cluster.any(world.oneIn(5) ? cluster.exposed : cluster.stores);
+      inject(cluster.any(settings.faults), cluster.standby != null && world.oneIn(3) ? cluster.standby : target);
       scheduleNext();
     });
   }
@@ -118,6 +119,8 @@ final class Faults {
     if (!probe.isFrequent() && world.now() >= noticedFrom[probe.ordinal()]) notice(probe, where);
     if (!cluster.exposed.contains(where)) return;
     if (probe == settings.focus.target) focused = where;
+    // The others go on while a store replays its log, which usually takes no time.
+    if (probe == Probe.STORE_STARTS && world.oneIn(3)) inject(Fault.STALLED_THREADS, where);
     boolean isRare = RARE.contains(probe) && cluster.tally.count(probe) <= 2;
     if (isRare) trials.insistOn(where);
     if (isRare && world.oneIn(2)) crash(where);

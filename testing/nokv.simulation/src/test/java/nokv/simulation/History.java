@@ -19,9 +19,6 @@ abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
   /** Far beyond all timeouts and faults. */
   static final long PATIENCE_NANOS = 180 * SECOND;
   private static final long POLL_NANOS = 50 * MILLI;
-  /** The seeds that are multiples of this have Redis fronts, which take several times as long. */
-  private static final int REDIS_ONE_IN = 20;
-  private static final int NODE_ONE_IN = 4;
 
   final World world;
   final Settings settings;
@@ -29,17 +26,16 @@ abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
   /** Directs the history. No fault hits it. */
   final SimulatedProcess outside;
 
-  History(World world, boolean hasRedis) {
+  History(World world, Focus focus) {
     this.world = world;
-    settings = new Settings(world, hasRedis);
+    settings = new Settings(world, focus);
     outside = new SimulatedProcess(world, "history", 0, new SimulatedClock(world, 1));
   }
 
   static History of(long seed, Trace trace) {
     var world = new World(seed, trace);
-    return seed % NODE_ONE_IN == NODE_ONE_IN - 1
-        ? new HistoryOfNode(world)
-        : new HistoryOfCluster(world, seed % REDIS_ONE_IN == 0);
+    Focus focus = Focus.of(seed);
+    return focus.isOnNode() ? new HistoryOfNode(world, focus) : new HistoryOfCluster(world, focus);
   }
 
   /** @throws AssertionError the first violation */
@@ -47,6 +43,12 @@ abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
 
   /** Returns the present state, for a failure. */
   abstract String describe();
+
+  final void finish(RedisClients redis) {
+    var finished = redis.finish();
+    await(() -> finished.isDone() ? null : "a Redis client gets no reply");
+    redis.check();
+  }
 
   /** @param obstacle returns null when the wait is over */
   final void await(Supplier<@Nullable String> obstacle) {

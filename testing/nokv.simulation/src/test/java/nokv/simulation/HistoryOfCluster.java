@@ -4,6 +4,7 @@ import static nokv.simulation.world.World.MILLI;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.store.RaftInvariants;
 import nokv.raftstore.store.Store;
@@ -12,6 +13,7 @@ import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.World;
 import nokv.spi.EngineBatch;
+import nokv.tso.LeaseHolders;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -34,14 +36,17 @@ final class HistoryOfCluster extends History {
   private final Faults faults;
   /** One entry for each client that has not ended. */
   private final List<SimulatedProcess> working = new ArrayList<>();
-  private final @Nullable RedisFronts redis;
+  private final @Nullable RedisClients redis;
+  private final LeaseHolders timestampServers = new LeaseHolders();
   private boolean loadEnded;
 
-  HistoryOfCluster(World world, boolean hasRedis) {
-    super(world, hasRedis);
+  HistoryOfCluster(World world, Focus focus) {
+    super(world, focus);
     cluster = new Cluster(world, settings, tally);
     replicas = new Replicas(cluster);
-    redis = hasRedis ? new RedisFronts(cluster, outside) : null;
+    // Three stores, and the first client as a gateway.
+    List<Integer> fronts = List.of(1, 2, 3, settings.stores + 1);
+    redis = focus.hasRedis() ? new RedisClients(outside, tally, fronts, 300 * MILLI) : null;
     faults = new Faults(cluster, new Trials(cluster, replicas));
     world.watcher = this::onCall;
     cluster.onStarted = this::onStarted;
@@ -75,20 +80,14 @@ final class HistoryOfCluster extends History {
         && cluster.auditor.isUp() ? null : "a process does not start");
     await(() -> working.stream().filter(SimulatedProcess::isAlive).findFirst()
         .map(process -> "a client of " + process + " gets no answer" + process.describeThreads()).orElse(null));
-    if (redis != null) checkRedis(redis);
+    if (redis != null) finish(redis);
     cluster.auditor.process.start(Fiber.Kind.PLATFORM, this::audit);
-  }
-
-  private void checkRedis(RedisFronts fronts) {
-    var finished = fronts.finish();
-    await(() -> finished.isDone() ? null : "a Redis client gets no reply");
-    if (fronts.violation() instanceof String violation) world.fail(violation);
-    cluster.reach(Probe.REDIS_CLIENTS_SERVED, cluster.auditor);
   }
 
   private void audit() {
     new Liveness(cluster).check();
     await(() -> cluster.raft.disagreement(Cluster.storesOf(cluster.stores)));
+    if (cluster.standby != null) awaitStandby(cluster.standby);
     cluster.versions.checkCommits();
     replicas.check();
     replicas.checkLeftovers();
@@ -100,6 +99,17 @@ final class HistoryOfCluster extends History {
     world.end();
   }
 
+  private void awaitStandby(Machine standby) {
+    long version = cluster.versions.past().version();
+    var client = new Client(cluster, standby);
+    var caughtUp = new CompletableFuture<Void>();
+    standby.process.start(Fiber.Kind.PLATFORM, () -> {
+      while (client.readStandby() < version) Fiber.sleep(50 * MILLI);
+      caughtUp.complete(null);
+    });
+    await(() -> caughtUp.isDone() ? null : "the standby does not catch up");
+  }
+
   @Override
   String describe() {
     return cluster.raft.describe(Cluster.storesOf(cluster.stores));
@@ -107,7 +117,7 @@ final class HistoryOfCluster extends History {
 
   private void onStarted(Machine machine) {
     if (loadEnded) machine.process.preemptEvery(0);
-    if (redis != null) redis.onStarted(machine);
+    if (redis != null) machine.hasFront = redis.onStarted(machine.process, machine.node);
     if (machine == cluster.auditor) return;
     if (machine == cluster.operator) {
       machine.process.start(Fiber.Kind.PLATFORM, new Operator(cluster));
@@ -120,7 +130,8 @@ final class HistoryOfCluster extends History {
       working.add(process);
       process.start(world.oneIn(2) ? Fiber.Kind.VIRTUAL : Fiber.Kind.PLATFORM, () -> {
         while (!loadEnded && machine.isUp()) {
-          client.step();
+          if (machine.role == Machine.Role.STANDBY) client.readStandby();
+          else client.step();
           cluster.think();
         }
         working.remove(process);
@@ -143,10 +154,11 @@ final class HistoryOfCluster extends History {
       case STATE_RECORDED -> cluster.raft.durable.onRecorded(machine.host, receiver, argument);
       case RECORDS_STORED -> cluster.raft.durable.onStored(machine.host);
       case BATCH_APPLIED -> {
-        if (machine.role != Machine.Role.STORE) return; // a client restores a backup
+        if (machine.role != Machine.Role.STORE) return; // a standby, or a client that restores a backup
         cluster.versions.onApplied((EngineBatch) argument);
         replicas.onApplied((EngineBatch) argument);
       }
+      case TIMESTAMP_LEASE_BEGINS -> timestampServers.onLease(process, receiver);
       case SNAPSHOT_INSTALLED -> {
         if (RaftInvariants.logReaches(receiver, (RegionState) argument)) {
           cluster.reach(Probe.SNAPSHOT_REPLACES_LONGER_LOG, machine);

@@ -30,8 +30,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * One run of a single node. A series of processes work on one disk, and a fault ends each of them. Each begins with a
  * check of the data that the last one has left. Then it writes ({@link Ledger}), reads snapshots, and takes backups.
+ * Some histories add {@link RedisClients}.
  */
 final class HistoryOfNode extends History {
+  private static final int HOST = 1;
   private static final int PROCESSES = 16;
   private static final List<Fault> FAULTS = List.of(Fault.KILL, Fault.STOP, Fault.POWER_CUT, Fault.POWER_CUT_IN_WRITE,
       Fault.POWER_CUT_IN_WRITE, Fault.POWER_CUT_IN_RECOVERY, Fault.FAILED_SYNC, Fault.FAILED_WRITE, Fault.FULL_DISK,
@@ -43,12 +45,15 @@ final class HistoryOfNode extends History {
   private final Backups backups = new Backups(world, settings);
   /** About the time of one commit. */
   private final long stepNanos = settings.syncNanos + 200 * MICRO;
+  private final @Nullable RedisClients redis;
   /** What was known when the last complete backup began. */
   private List<Ledger.State> backedUp = List.of();
   private Server server;
 
-  HistoryOfNode(World world) {
-    super(world, false);
+  HistoryOfNode(World world, Focus focus) {
+    super(world, focus);
+    world.network.delayNanos = stepNanos / 4;
+    redis = focus.hasRedis() ? new RedisClients(outside, tally, List.of(HOST, HOST, HOST), 8 * stepNanos) : null;
     world.watcher = (site, process, receiver, argument) -> tally.probes[site]++;
   }
 
@@ -82,6 +87,7 @@ final class HistoryOfNode extends History {
     }
     server = new Server();
     awaitWrites();
+    if (redis != null) finish(redis);
     world.end();
   }
 
@@ -97,6 +103,7 @@ final class HistoryOfNode extends History {
   private void strike(Fault fault) {
     switch (fault) {
       case STOP -> {
+        if (redis != null) return; // Netty would wait in real time
         server.stop();
         await(() -> server.hasStopped ? null : "the node does not stop");
       }
@@ -158,7 +165,7 @@ final class HistoryOfNode extends History {
 
   /** One process of the node. */
   private final class Server {
-    final SimulatedProcess process = new SimulatedProcess(world, "node", 1, clock);
+    final SimulatedProcess process = new SimulatedProcess(world, "node", HOST, clock);
     /** True after an I/O error, after which it may fail in any way but a wrong answer. */
     boolean mayFail;
     boolean lacksSpace;
@@ -187,6 +194,7 @@ final class HistoryOfNode extends History {
       KvStore store = node.store();
       check(store, known());
       ledgers.forEach(Ledger::forgetUnknown);
+      if (redis != null) redis.onStarted(process, node);
       for (Ledger ledger : ledgers) {
         repeat(1, () -> {
           ledger.write(store);

@@ -4,6 +4,7 @@ import static nokv.simulation.world.World.MILLI;
 import static nokv.simulation.world.World.SECOND;
 
 import java.util.List;
+import java.util.function.Consumer;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Snapshot;
@@ -22,8 +23,8 @@ final class Liveness {
   private static final long BOUND_NANOS = 60 * SECOND;
   /** The longest time for which the passing fault holds appends. */
   private static final long LATE_APPENDS_NANOS = 7 * SECOND;
-  /** An idle cluster costs little, and few illnesses are hard for a leader. */
-  private static final int ILLNESSES = 4;
+  /** Enough to exceed a short log. */
+  private static final int MISSED_WRITES = 5;
   private static final List<Fault> OF_LINKS = List.of(Fault.KILL, Fault.ISOLATION, Fault.NO_SENDING, Fault.NO_RECEIVING,
       Fault.ISOLATION_FROM_STORES, Fault.BROKEN_LINK, Fault.HELD_APPENDS, Fault.HELD_APPENDS);
   private static final List<Fault> OF_DISKS = List.of(Fault.FULL_DISK, Fault.STALLED_DISK, Fault.SLOW_DISK);
@@ -39,14 +40,17 @@ final class Liveness {
   }
 
   void check() {
-    for (int i = 0; i < ILLNESSES; i++) checkBeside(world.oneIn(4) ? cluster.any(cluster.stores) : anyLeader());
+    writeEachRegion(null);
+    for (int i = 0; i < cluster.settings.focus.illnesses(); i++) {
+      checkBeside(world.oneIn(3) ? cluster.any(cluster.stores) : anyLeader(cluster.stores));
+    }
     Machine any = cluster.any(cluster.stores);
-    if (cluster.settings.isPatient && world.oneIn(3)) {
+    if (cluster.settings.isPatient && cluster.settings.focus.illnesses() > 0 && world.oneIn(3)) {
       Runnable cure = Fault.SLOW_DISKS_OF_ALL.begin(cluster, any, BOUND_NANOS);
-      writeEachRegion(null);
+      forEachRegion(null, client::putOrFindLater);
       cure.run();
       cluster.reach(Probe.SERVES_WITH_SLOW_DISKS, any);
-    } else if (world.oneIn(2)) {
+    } else if (world.oneIn(3)) {
       holdSnapshot();
     }
     succeed("a read of all keys", null, () -> {
@@ -56,28 +60,37 @@ final class Liveness {
     });
   }
 
-  private Machine anyLeader() {
-    List<Machine> leaders = cluster.stores.stream()
+  private Machine anyLeader(List<Machine> stores) {
+    List<Machine> leaders = stores.stream()
         .filter(store -> store.isUp() && !store.raft.regionAccess().ledRegions().isEmpty()).toList();
-    return cluster.any(leaders.isEmpty() ? cluster.stores : leaders);
+    return cluster.any(leaders.isEmpty() ? stores : leaders);
   }
 
-  /** Each remedy of the product expects one illness, so half of the time a store has two. */
+  /** Each remedy of the product expects one illness, so a store often has two. */
   private List<Fault> drawIllness() {
     Fault link = cluster.any(OF_LINKS);
     Fault disk = cluster.any(OF_DISKS);
     // A slow sync takes longer than the deadline of an impatient store.
     if (disk == Fault.SLOW_DISK && !cluster.settings.isPatient) return List.of(link);
-    return world.oneIn(2) ? List.of(link, disk) : List.of(world.oneIn(3) ? disk : link);
+    return cluster.any(List.of(List.of(link, disk), List.of(link, disk), List.of(link), List.of(disk), List.of(disk)));
   }
 
   private void checkBeside(Machine ill) {
     List<Machine> healthy = cluster.stores.stream().filter(store -> store != ill).toList();
+    boolean catchesUp = cluster.settings.hasShortLog && world.oneIn(2);
+    Runnable comeBack = catchesUp ? leaveBehind(cluster.any(healthy)) : () -> {};
+    if (catchesUp && world.oneIn(2)) {
+      comeBack.run();
+      comeBack = () -> {};
+      awaitSnapshot();
+    }
     List<Runnable> cures = drawIllness().stream().map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
+    comeBack.run();
     if (writeEachRegion(healthy)) {
       cluster.reach(Probe.SERVES_BESIDE_ILL_STORE, ill);
       // Once more after a passing fault, from which no restart rescues a region.
-      Fault.LATE_APPENDS.begin(cluster, cluster.any(healthy), cluster.settings.between(SECOND, 3 * SECOND));
+      Fault.LATE_APPENDS.begin(cluster, anyLeader(healthy), cluster.settings.between(SECOND, 3 * SECOND));
+      writeEachRegion(healthy);
       writeEachRegion(healthy);
     }
     cures.forEach(Runnable::run);
@@ -85,12 +98,32 @@ final class Liveness {
     writeEachRegion(null);
   }
 
+  /** Lets a store miss so many writes that it needs snapshots. Returns what brings it back. */
+  private Runnable leaveBehind(Machine lagging) {
+    List<Machine> others = cluster.stores.stream().filter(store -> store != lagging).toList();
+    Runnable cure = Fault.ISOLATION.begin(cluster, lagging, 2 * BOUND_NANOS);
+    for (int i = 0; i < MISSED_WRITES && writeEachRegion(others); i++) {
+      Fiber.sleep(cluster.settings.shorten(SECOND / 10));
+    }
+    return cure;
+  }
+
+  private void awaitSnapshot() {
+    long snapshots = cluster.tally.count(Probe.SNAPSHOT_SENT);
+    long limit = world.now() + cluster.settings.shorten(2 * SECOND);
+    while (cluster.tally.count(Probe.SNAPSHOT_SENT) == snapshots && world.now() < limit) Fiber.sleep(MILLI / 4);
+  }
+
   /** Returns false if a region has no majority on the healthy stores; null = all are healthy. */
   private boolean writeEachRegion(List<Machine> healthy) {
+    return forEachRegion(healthy, client::put);
+  }
+
+  private boolean forEachRegion(List<Machine> healthy, Consumer<Versions.Key> write) {
     for (var region : cluster.raft.regions()) {
       KeyRange range = RegionState.range(region);
       var key = cluster.versions.keys.stream().filter(each -> range.contains(each.bytes)).findFirst().orElse(null);
-      if (key != null && !succeed("a write of " + key, healthy, () -> client.put(key))) return false;
+      if (key != null && !succeed("a write of " + key, healthy, () -> write.accept(key))) return false;
     }
     return true;
   }

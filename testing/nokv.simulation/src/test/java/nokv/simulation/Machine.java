@@ -21,6 +21,7 @@ import nokv.spi.OracleProvider;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
+import nokv.standby.SimulatedStandby;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +44,7 @@ final class Machine {
     }
   });
 
-  enum Role { STORE, CLIENT, TIMESTAMPS }
+  enum Role { STORE, CLIENT, TIMESTAMPS, STANDBY }
 
   final Role role;
   /** For a store, also its id. */
@@ -131,13 +132,15 @@ final class Machine {
             .start(drawConfig(), process.environment(false), PLUGINS);
         return;
       }
-      node = assemble(process, disk);
+      boolean follows = role == Role.STANDBY;
+      node = follows ? assemble(cluster.settings.nodeConfig("data"), process, disk) : assemble(process, disk);
+      AutoCloseable opened = follows ? SimulatedStandby.follow(node, drawConfig()) : node;
       store = node.store();
+      running = opened;
     } catch (NoKVException e) {
       onStartFailed(e);
       return;
     }
-    running = node;
     node.failure().thenAccept(reason -> world.fail(this + " shuts down: " + reason.getMessage(), reason));
     cluster.onStarted.accept(this);
   }
@@ -215,6 +218,7 @@ final class Machine {
       case STORE -> "store " + host;
       case CLIENT -> "client " + host;
       case TIMESTAMPS -> "tso " + host;
+      case STANDBY -> "standby " + host;
     };
   }
 }

@@ -101,6 +101,7 @@ public enum Probe {
   DISK_ERROR,
   DISK_LOST,
   BACKUP_RESTORED,
+  STANDBY_READ,
 
   // The Redis front
   READS_COMBINED("protocol.resp.server.execution.CommandRunner#runCombinedReads"),

@@ -29,6 +29,8 @@ final class Settings {
   /** One key in so many is too long for the primary's lock, so that its commits take two phases; 0 = none. */
   final int longKeys;
   final int valueBytes;
+  /** True if a follower needs a snapshot after a few writes. */
+  final boolean hasShortLog;
   final boolean hasTimestampProcess;
   final long loadNanos;
   final long thinkNanos;
@@ -55,27 +57,34 @@ final class Settings {
   private final String keptVersions;
   private final Map<String, String> options = new TreeMap<>();
 
-  Settings(World world, boolean hasRedis) {
+  Settings(World world, Focus focus) {
     this.world = world;
-    focus = hasRedis || world.oneIn(4) ? Focus.NONE : oneOf(Focus.values());
+    this.focus = focus;
+    boolean hasRedis = focus.hasRedis();
     boolean onLocks = focus == Focus.LOCKS;
     boolean contends = focus == Focus.CONTENTION;
     boolean onSnapshots = focus == Focus.SNAPSHOTS;
+    boolean isPlain = focus.operations.isEmpty() && focus.changes.isEmpty();
+    hasShortLog = onSnapshots || focus == Focus.LIVENESS || focus == Focus.REGIONS && world.oneIn(2);
     stores = oneOf(3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 7);
     regions = onLocks ? oneOf(2, 3) : oneOf(1, 2, 3, 4);
     maxRegions = regions + oneOf(1, 2, 2, 8);
     keys = (int) world.between(6, contends ? 12 : 60);
     longKeys = contends ? oneOf(0, 2) : oneOf(0, 0, 0, 0, 4, 8);
-    valueBytes = (int) world.between(onSnapshots ? 8 << 10 : 64, contends ? 128 : 16 << 10);
+    valueBytes = (int) world.between(hasShortLog ? 8 << 10 : 64, contends ? 128 : 16 << 10);
     hasTimestampProcess = world.oneIn(4);
     // The lifetime of a lock is fixed, and a request must be able to outlast it.
     haste = onLocks ? 1 : oneOf(1, 2, 4, 4, 4);
     // Some seeds spread few operations over many faults.
     boolean isSparse = !hasRedis && !onSnapshots && !contends && world.oneIn(2);
-    boolean isLong = isSparse || focus != Focus.NONE && !contends;
-    loadNanos = isLong ? between(18 * SECOND, 40 * SECOND) : between(6 * SECOND, (contends ? 10 : 20) * SECOND);
-    thinkNanos = loadNanos / (isSparse ? world.between(30, 150) : world.between(contends ? 300 : 100, 400));
-    faultIntervalNanos = focus == Focus.NONE
+    boolean isLong = isSparse || !isPlain && !contends;
+    loadNanos = focus == Focus.LIVENESS
+        ? between(SECOND, 3 * SECOND)
+        : isLong ? between(18 * SECOND, 40 * SECOND) : between(6 * SECOND, (contends ? 10 : 20) * SECOND);
+    thinkNanos = loadNanos / (focus == Focus.LIVENESS
+        ? 10
+        : isSparse ? world.between(30, 150) : world.between(contends ? 300 : 100, 400));
+    faultIntervalNanos = isPlain
         ? between(300 * MILLI, isSparse ? SECOND : 3 * SECOND)
         : between(2 * SECOND, 8 * SECOND);
     longestFaultNanos = between(SECOND, 5 * SECOND);
@@ -85,7 +94,8 @@ final class Settings {
     // The checker of Redis replies accepts no error for a snapshot that is too old.
     clientLeaseNanos = (hasRedis ? 60_000 : between(500, 3000)) * MILLI;
     lateRequests = onLocks ? 6 : oneOf(0, 0, 10, 50);
-    coldReads = oneOf(0, 0, 2, 10);
+    // Only such reads wait for a stalled disk.
+    coldReads = focus == Focus.LIVENESS ? oneOf(1, 2, 10) : oneOf(0, 0, 2, 10);
     preemptionInterval = oneOf(0, 0, 200, 2000);
     drift = oneOf(0.0, 0.001, 0.05);
     faults = subset(Fault.values(), oneOf(2, 4, 8));
@@ -150,8 +160,8 @@ final class Settings {
     options.put("raft.store_gone_after", oneOf(5 * report + 2000 / haste, 1_800_000L) + "ms");
     options.put("raft.client_lease", clientLeaseNanos / MILLI + "ms");
     options.put("raft.safe_point_interval", between(200, 3000) + "ms");
-    options.put("raft.log_keep", size(256, focus == Focus.SNAPSHOTS ? 512 : 64 << 10));
-    options.put("raft.log_limit", size(4 << 10, focus == Focus.SNAPSHOTS ? 8 << 10 : 512 << 10));
+    options.put("raft.log_keep", size(256, hasShortLog ? 512 : 64 << 10));
+    options.put("raft.log_limit", size(4 << 10, hasShortLog ? 8 << 10 : 512 << 10));
     options.put("raft.entry_size", size(256, 1 << 20));
     options.put("raft.entry_cache_size", size(1 << 10, 1 << 20));
     options.put("raft.mailbox_size", oneOf("32KiB", "8MiB", "8MiB"));
@@ -172,7 +182,7 @@ final class Settings {
     options.put("engine.level0_compaction_trigger", oneOf("1", "2", "4"));
     options.put("engine.level_size", size(32 << 10, 512 << 10));
     options.put("engine.table_size", size(8 << 10, 128 << 10));
-    options.put("engine.wal_segment_size", size(4 << 10, focus == Focus.SNAPSHOTS ? 8 << 10 : 128 << 10));
+    options.put("engine.wal_segment_size", size(4 << 10, hasShortLog ? 8 << 10 : 128 << 10));
     options.put("engine.manifest_size", size(1 << 10, 64 << 10));
     options.put("engine.reserve_size", oneOf("0", "64KiB"));
     options.put("vlog.threshold", size(64, 64 << 10));

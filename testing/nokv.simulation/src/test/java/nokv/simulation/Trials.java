@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  * few. Trials cost only the start, and so they can visit the moments between the file operations of rare work.
  */
 final class Trials {
-  private static final int PER_HISTORY = 45;
   private static final int MAX_SAVED = 8;
   /** After a probe, so many file operations of its store get a trial. */
   private static final int AIMED_OPERATIONS = 4;
@@ -73,7 +72,7 @@ final class Trials {
 
   /** @param reserved trials that must remain for others */
   private boolean schedule(Machine machine, int reserved) {
-    long interval = cluster.settings.loadNanos / PER_HISTORY;
+    long interval = cluster.settings.loadNanos / cluster.settings.focus.trials();
     spentUntil = Math.max(spentUntil, world.now() - MAX_SAVED * interval);
     if (spentUntil + (1 + reserved) * interval > world.now()) return false;
     spentUntil += interval;

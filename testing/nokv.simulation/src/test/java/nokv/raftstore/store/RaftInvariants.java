@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <li>A term has one leader, and a peer gives one vote in it. A new leader has all committed entries.
  * <li>A leader commits only entries of its term, and only those that a majority has stored.
  * <li>All peers apply the same entry at an index.
- * <li>A peer stores its vote and its entries before it answers or leads, and a restart loses none of them.
+ * <li>A peer stores its vote and its entries before it answers, leads or grants a lease, and a restart loses none of them.
  * <li>After a restart, a peer still refuses its vote while a leader relies on that for a lease.
  * <li>No lease is valid at a hand-over, or once another store has any of its keys in a later term or epoch.
  * <li>An epoch names one range and one set of peers, and two regions never own a key in the same version. A removed
@@ -155,6 +155,9 @@ public final class RaftInvariants {
       }
       case Message.HeartbeatResponse response -> {
         Member member = member(envelope.getRegionId(), response.from());
+        if (envelope.getLeaseNanos() > 1 && running(member) instanceof RegionPeer peer && !peer.log.hasState()) {
+          fail(peer, "grants a lease, but has stored nothing by which a restart would know that");
+        }
         member.leaseHolder = response.to();
         member.leaseEnd = world.now() + envelope.getLeaseNanos() / 2;
       }

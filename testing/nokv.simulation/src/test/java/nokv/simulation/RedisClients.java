@@ -20,57 +20,63 @@ import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedEventLoop;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.SimulatedSocket;
+import nokv.simulation.world.World;
 import nokv.spi.Environment;
+import nokv.spi.Node;
 import nokv.spi.NodeConfig;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The Redis fronts of a history, and their clients. The first three stores have one each, and so has a gateway. All
- * clients must see one Redis, and an error means "not executed" unless it says otherwise.
+ * The clients of the Redis fronts of a history. They must see one Redis, and an error means "not executed" unless it
+ * says otherwise.
  */
-final class RedisFronts {
-  private static final int FRONTS_IN_STORES = 3;
+final class RedisClients {
   private static final int PAIRS = 18;
   private static final int LONGEST_PIPELINE = 6;
-  private static final int LONGEST_THOUGHT_MILLIS = 300;
   private static final List<Role> ROLES = List.of(Role.READER, Role.WRITER, Role.SCRIPTER);
 
   private final RedisHistory history = new RedisHistory(PAIRS);
-  private final Cluster cluster;
-  private final List<Machine> hosts;
+  private final World world;
+  private final Tally tally;
+  private final List<Integer> hosts;
+  private final long longestThoughtNanos;
   private final SimulatedEventLoop clientLoop;
   private final List<Client> clients = new ArrayList<>();
 
-  /** @param outside runs the clients */
-  RedisFronts(Cluster cluster, SimulatedProcess outside) {
-    this.cluster = cluster;
+  /**
+   * @param outside runs the clients
+   * @param hosts each gets a client of every role, for each time that it is listed
+   */
+  RedisClients(SimulatedProcess outside, Tally tally, List<Integer> hosts, long longestThoughtNanos) {
+    world = outside.world;
+    this.tally = tally;
+    this.hosts = hosts;
+    this.longestThoughtNanos = longestThoughtNanos;
     clientLoop = new SimulatedEventLoop(outside, Fiber.Kind.EVENT_LOOP);
-    hosts = new ArrayList<>(cluster.stores.subList(0, FRONTS_IN_STORES));
-    hosts.add(cluster.exposed.get(cluster.stores.size()));
-    for (Role role : ROLES) for (Machine host : hosts) clients.add(new Client(host.host, role));
+    for (Role role : ROLES) for (int host : hosts) clients.add(new Client(host, role));
   }
 
-  void onStarted(Machine machine) {
-    if (!hosts.contains(machine)) return;
-    machine.hasFront = true;
-    Environment environment = machine.process.environment(true);
-    NodeConfig config = machine.node.config().with("resp", "listen_addr", "127.0.0.1:" + machine.host);
+  /** Opens a front in a process that has started, if its host has clients. Returns true if it has. */
+  boolean onStarted(SimulatedProcess process, Node node) {
+    if (!hosts.contains(process.host)) return false;
+    Environment environment = process.environment(true);
+    NodeConfig config = node.config().with("resp", "listen_addr", "127.0.0.1:" + process.host);
     var provider = new RespFrontendProvider();
     environment.io()
-        .execute(() -> provider.open(environment, config.options(provider), config, machine.store, Map::of));
+        .execute(() -> provider.open(environment, config.options(provider), config, node.store(), Map::of));
+    return true;
   }
 
   /** Completes when all clients have their replies, and then every front has read all keys. */
   CompletableFuture<Void> finish() {
     for (Client client : clients) client.stopped = true;
     return endOf(clients)
-        .thenCompose(stopped -> endOf(hosts.stream().map(host -> new Client(host.host, Role.AUDITOR)).toList()));
+        .thenCompose(stopped -> endOf(hosts.stream().distinct().map(host -> new Client(host, Role.AUDITOR)).toList()));
   }
 
-  /** Returns what is wrong with the history of the clients, or null. */
-  @Nullable
-  String violation() {
-    return history.violation();
+  /** Checks all replies, after {@link #finish}. */
+  void check() {
+    if (history.violation() instanceof String violation) world.fail(violation);
+    tally.probes[Probe.REDIS_CLIENTS_SERVED.ordinal()]++;
   }
 
   private static CompletableFuture<Void> endOf(List<Client> some) {
@@ -86,7 +92,7 @@ final class RedisFronts {
 
     Client(int front, Role role) {
       this.front = front;
-      commands = new RedisHistoryClient(history, role, LONGEST_PIPELINE, cluster.world.random);
+      commands = new RedisHistoryClient(history, role, LONGEST_PIPELINE, world.random);
       later(this::connect);
     }
 
@@ -94,7 +100,7 @@ final class RedisFronts {
       var _ = clientLoop.schedule(() -> {
         if (stopped || commands.isDone()) ended.complete(null);
         else action.run();
-      }, cluster.world.random.nextInt(LONGEST_THOUGHT_MILLIS * 1000), TimeUnit.MICROSECONDS);
+      }, world.random.nextLong(longestThoughtNanos), TimeUnit.NANOSECONDS);
     }
 
     private void connect() {
@@ -119,10 +125,10 @@ final class RedisFronts {
       protected void channelRead0(ChannelHandlerContext context, ByteBuf bytes) {
         if (!bytes.isReadable()) return;
         String replies = bytes.toString(ISO_8859_1);
-        cluster.world.detail("redis " + front, replies.replace("\r\n", " "));
+        world.detail("redis " + front, replies.replace("\r\n", " "));
         commands.receive(replies);
         if (commands.isWaiting()) return;
-        cluster.tally.operations++;
+        tally.operations++;
         later(() -> send(context));
       }
 
@@ -134,7 +140,7 @@ final class RedisFronts {
 
       @Override
       public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        cluster.world.fail("a Redis client fails: " + cause, cause);
+        world.fail("a Redis client fails: " + cause, cause);
       }
     }
   }

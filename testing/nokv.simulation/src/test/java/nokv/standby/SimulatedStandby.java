@@ -1,0 +1,38 @@
+package nokv.standby;
+
+import nokv.api.ColumnFamily;
+import nokv.api.Reader;
+import nokv.spi.Node;
+import nokv.spi.NodeConfig;
+import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyStore;
+import nokv.spi.txn.Stages;
+
+/** Starts a standby as {@link Standby} does, but takes the configuration of its source instead of a file. */
+public final class SimulatedStandby {
+  private static final String SOURCE = "the cluster";
+
+  private SimulatedStandby() {}
+
+  /** Makes a single node follow a cluster. Blocks. Returns what ends that, and closes the node. */
+  public static AutoCloseable follow(Node node, NodeConfig cluster) {
+    var source = new ClusterSource(cluster, node.environment(), node.plugins());
+    StandbyStore store = node.store().unwrap(StandbyStore.class).orElseGet(() -> node.makeStandby(new StandbyRecord(
+        StandbyRecord.Phase.COPYING, node.environment().random().getAsLong(), SOURCE, StandbyRecord.Position.NONE)));
+    var destination = new NodeDestination(store, () -> Stages.await(node.engine().flush()));
+    var follower = new StandbyFollower(store, new RoundApplier(store, destination, SOURCE), source, SOURCE,
+        node.environment());
+    follower.start();
+    return () -> {
+      follower.stop();
+      source.close();
+      follower.awaitEnd();
+      node.close();
+    };
+  }
+
+  /** Returns the version of the source whose state a snapshot of a standby has. */
+  public static long version(Reader snapshot) {
+    return StandbyRecord.decode(snapshot.get(ColumnFamily.STANDBY, StandbyRecord.key())).position().version();
+  }
+}
