@@ -35,5 +35,5 @@ module nokv.spi {
   uses nokv.spi.ProtocolFrontendProvider;
   uses nokv.spi.RegionHookProvider;
   uses nokv.spi.TopologyReader;
-  uses nokv.spi.internal.assembly.ServiceStarter;
+  uses nokv.spi.internal.assembly.InstalledServices;
 }

@@ -11,5 +11,5 @@ module nokv.service {
 
   uses nokv.service.ServiceProvider;
 
-  provides nokv.spi.internal.assembly.ServiceStarter with nokv.service.host.HostStarter;
+  provides nokv.spi.internal.assembly.InstalledServices with nokv.service.host.HostStarter;
 }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * One of NoKV's own plugins, which cannot describe itself if it is not installed. Its option block is valid in every
  * build, because an application may share the config of a server without having all of its parts.
  *
- * @param kind the provider interface; {@link ServiceStarter} for a service
+ * @param kind the provider interface; {@link InstalledServices} for a service
  * @param artifact the Maven artifact that contains it
  * @param warned null = its options cause no warning while it is missing; otherwise its {@link #protectingOptions}
  */
@@ -24,7 +24,7 @@ public record KnownPlugin(Class<? extends Provider> kind, String name, String bl
   /** The kinds that every registry loads at once. */
   public static final List<Class<? extends Provider>> KINDS = List.of(VfsProvider.class, ValueStoreProvider.class,
       StorageEngineProvider.class, ReplicatorProvider.class, OracleProvider.class, ProtocolFrontendProvider.class,
-      RegionHookProvider.class, ServiceStarter.class);
+      RegionHookProvider.class, InstalledServices.class);
   /** The plugins of the distribution that a config file can select. */
   public static final List<KnownPlugin> ALL = List.of(
       new KnownPlugin(VfsProvider.class, "os", "os", "nokv.vfs", null),
@@ -40,11 +40,11 @@ public record KnownPlugin(Class<? extends Provider> kind, String name, String bl
       new KnownPlugin(OracleProvider.class, "local", "oracle", "nokv.engine.lsm", null),
       new KnownPlugin(OracleProvider.class, "tso", "tso", "nokv.tso", null),
       new KnownPlugin(ProtocolFrontendProvider.class, "resp", "resp", "nokv.protocol.resp", null),
-      new KnownPlugin(ServiceStarter.class, "admin", "metrics", "nokv.admin", List.of()),
-      new KnownPlugin(ServiceStarter.class, "metrics", "metrics", "nokv.metrics", null),
-      new KnownPlugin(ServiceStarter.class, "standby", "standby", "nokv.standby", List.of("source")),
-      new KnownPlugin(ServiceStarter.class, "backup", "backup_upload", "nokv.backup", null),
-      new KnownPlugin(ServiceStarter.class, "backup-series", "backup_series", "nokv.backup", List.of("directory")));
+      new KnownPlugin(InstalledServices.class, "admin", "metrics", "nokv.admin", List.of()),
+      new KnownPlugin(InstalledServices.class, "metrics", "metrics", "nokv.metrics", null),
+      new KnownPlugin(InstalledServices.class, "standby", "standby", "nokv.standby", List.of("source")),
+      new KnownPlugin(InstalledServices.class, "backup", "backup_upload", "nokv.backup", null),
+      new KnownPlugin(InstalledServices.class, "backup-series", "backup_series", "nokv.backup", List.of("directory")));
   /** The blocks that are valid besides those of {@link #ALL}. */
   public static final List<String> OTHER_BLOCKS = List.of("inline", "local", "backup_s3");
 

@@ -8,13 +8,9 @@ import nokv.spi.Nearest;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.ProtocolFrontend;
-import nokv.spi.Provider;
 
-/** Starts the services of a node. The module {@code nokv.service} provides it, so a store without them needs none. */
-public interface ServiceStarter extends Provider {
-  /** The name of the provider. */
-  String NAME = "services";
-
+/** Starts the services of a node. */
+public interface ServiceStarter extends InstalledServices {
   /**
    * A node with its services.
    *
@@ -23,9 +19,6 @@ public interface ServiceStarter extends Provider {
    * @param stop closes frontends, services and node
    */
   record Started(KvStore store, Map<String, ProtocolFrontend> frontends, Runnable stop) {}
-
-  /** Returns true if a provider is that of a service. */
-  boolean isService(Provider provider);
 
   /**
    * Opens the store, the services that the configuration names, and frontends.
@@ -38,7 +31,7 @@ public interface ServiceStarter extends Provider {
 
   /** Returns the error for a service that is named but not among the installed ones. It says how to get the service. */
   static ConfigException notInstalled(NodeConfig config, String name, List<String> installed) {
-    String remedy = KnownPlugin.find(ServiceStarter.class, name) instanceof KnownPlugin own
+    String remedy = KnownPlugin.find(InstalledServices.class, name) instanceof KnownPlugin own
         ? own.remedy()
         : Nearest.to(name, installed) != null
             ? Nearest.hint(name, installed)

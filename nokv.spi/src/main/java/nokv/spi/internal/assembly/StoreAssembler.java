@@ -221,7 +221,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
   }
 
   private static ServiceStarter starter(NodeConfig config, PluginRegistry plugins) {
-    return plugins.all(ServiceStarter.class).stream().findFirst()
+    return plugins.all(InstalledServices.class).stream().map(ServiceStarter.class::cast).findFirst()
         .orElseThrow(() -> ServiceStarter.notInstalled(config, config.services().getFirst(), List.of()));
   }
 }

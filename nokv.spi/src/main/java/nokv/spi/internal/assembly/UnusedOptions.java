@@ -233,7 +233,7 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
     }
 
     private boolean isService(Provider provider) {
-      return plugins.all(ServiceStarter.class).stream().anyMatch(starter -> starter.isService(provider));
+      return plugins.all(InstalledServices.class).stream().anyMatch(known -> known.isService(provider));
     }
 
     private static @Nullable String among(String key, List<String> chosen, String name) {
