@@ -100,14 +100,22 @@ final class ApplicationsBench implements Callable<Integer> {
     for (Server server : servers) for (int i = 0; i < CALIBRATIONS; i++) runSlice(server, workload, seconds / 4);
     for (int round = 0; round < rounds; round++) {
       for (Server server : round % 2 == 0 ? servers : servers.reversed()) {
-        report.add(workload.name(), server.engine, Map.of(Report.RATE, runSlice(server, workload, seconds)));
+        int requests = requests(server, workload, seconds);
+        double before = server.processes.cpuSeconds();
+        double rate = runSlice(server, workload, seconds);
+        report.add(workload.name(), server.engine,
+            Map.of(Report.RATE, rate, Report.CPU, 1e6 * (server.processes.cpuSeconds() - before) / requests));
       }
     }
   }
 
+  private static int requests(Server server, Workload workload, double duration) {
+    return (int) Math.max(MIN_REQUESTS, server.rates.getOrDefault(workload, 0.0) * duration);
+  }
+
   /** Returns the requests per second. */
   private static double runSlice(Server server, Workload workload, double duration) throws Exception {
-    int requests = (int) Math.max(MIN_REQUESTS, server.rates.getOrDefault(workload, 0.0) * duration);
+    int requests = requests(server, workload, duration);
     double rate = RedisBenchmark.run(server.port, Math.min(CLIENTS, requests), requests, workload.arguments()).rate();
     // redis-benchmark has no rate for a run within one millisecond.
     if (rate == 0 || Double.isInfinite(rate)) rate = 1000.0 * requests;

@@ -25,6 +25,9 @@ import picocli.CommandLine.Option;
         + "clients and 100,000 keys, every write synced. Needs redis-server and redis-benchmark.")
 final class GatewayBench implements Callable<Integer> {
   private static final String CLUSTER = "cluster";
+  private static final String PRIMARY = "primary";
+  /** Ends the name of a row in which each store that leads regions has as many clients as a primary has. */
+  private static final String PER_LEADER = "-per-leader";
   private static final String TWO_GATEWAYS = "two-gateways";
   private static final int CLIENTS = 50;
   /** A multiple of the requests that all clients have in flight, so that exactly the given number is sent. */
@@ -39,8 +42,8 @@ final class GatewayBench implements Callable<Integer> {
 
   @Option(names = "--rows", split = ",",
       defaultValue = "set,get,incr,hset,set:16,mget,mset,hot-incr,hot-lpush,hot-zadd,hot-xadd,job," + TWO_GATEWAYS,
-      description = "mget, mset = of 10 keys; hot-* = on one key; job = a script of four commands on three keys; "
-          + TWO_GATEWAYS
+      description = "mget, mset = of 10 keys; hot-* = on one key; job = a script of four commands on three keys; *"
+          + PER_LEADER + " = with 50 clients for each store that leads regions; " + TWO_GATEWAYS
           + " = hot-incr at two gateways, compared with one (default: ${DEFAULT-VALUE})")
   private List<String> rows = List.of();
 
@@ -54,8 +57,11 @@ final class GatewayBench implements Callable<Integer> {
           + "rolling restart (default: ${DEFAULT-VALUE})")
   private int gigabytes;
 
-  @Option(names = "--no-node", description = "compare only with redis-server")
+  @Option(names = "--no-node", description = "do not compare with a single node")
   private boolean noNode;
+
+  @Option(names = "--beside-primary", description = "also compare with three equal processes, at their primary")
+  private boolean besidePrimary;
 
   /** Names as on the command line. */
   private enum Form { gateway, regions, primary }
@@ -77,7 +83,7 @@ final class GatewayBench implements Callable<Integer> {
   private final ServerBenchOptions runs = new ServerBenchOptions();
 
   @Option(names = "--port", defaultValue = "21200",
-      description = "the first of forty ports to use (default: ${DEFAULT-VALUE})")
+      description = "the first of sixty ports to use (default: ${DEFAULT-VALUE})")
   private int port;
 
   /** The last rate by port and row. */
@@ -95,7 +101,7 @@ final class GatewayBench implements Callable<Integer> {
   /** Returns the command of a row, in which {@code __rand_int__} stands for one of 100,000 numbers. */
   static List<String> command(String row) {
     if (row.equals("job")) return List.of("eval", JOB, "3", "{q}id", "{q}jobs", "{q}wait", "v");
-    return List.of((switch (row) {
+    return List.of((switch (row.replace(PER_LEADER, "")) {
       case "set", "set:16" -> "set k:__rand_int__ v";
       case "get" -> "get k:__rand_int__";
       case "mget" -> "mget" + " k:__rand_int__".repeat(10);
@@ -116,13 +122,17 @@ final class GatewayBench implements Callable<Integer> {
   }
 
   private List<String> engines() {
-    return baseline.after(noNode ? List.of(CLUSTER, "redis") : List.of(CLUSTER, "node", "redis"));
+    var engines = new ArrayList<>(List.of(CLUSTER));
+    if (besidePrimary) engines.add(PRIMARY);
+    if (!noNode) engines.add("node");
+    engines.add("redis");
+    return baseline.after(engines);
   }
 
   /** @param running closes the processes */
   private record Server(String engine, int port, ServerProcesses processes, AutoCloseable running) {
     boolean isCluster() {
-      return engine.equals(CLUSTER) || engine.equals(Baseline.ENGINE);
+      return engine.equals(CLUSTER) || engine.equals(PRIMARY) || engine.equals(Baseline.ENGINE);
     }
   }
 
@@ -148,8 +158,8 @@ final class GatewayBench implements Callable<Integer> {
       var server = RedisServers.start(node ? "nokv" : engine, "always", home, runs.redis, own, work);
       return new Server(engine, own, server, server);
     }
-    int first = engine.equals(CLUSTER) ? port : port + PORTS_EACH;
-    if (form == Form.primary) {
+    int first = engine.equals(CLUSTER) ? port : port + (engine.equals(PRIMARY) ? 2 : 1) * PORTS_EACH;
+    if (form == Form.primary || engine.equals(PRIMARY)) {
       var cluster = new EqualStores(home, work, first + 4, false);
       return new Server(engine, cluster.primaryPort(), cluster.servers, cluster);
     }
@@ -194,7 +204,7 @@ final class GatewayBench implements Callable<Integer> {
 
   private void prepare(Server server, List<String> compared, Report report) throws Exception {
     if (server.isCluster()) {
-      if (form == Form.regions) {
+      if (isSharded(server.port)) {
         for (String kind : List.of("k", "n", "h")) fill(server.port, kind, 100_000, 100_000, 600);
       }
       fill(server.port, "k", 100_000, gigabytes * 1_000_000L, 1000);
@@ -222,12 +232,18 @@ final class GatewayBench implements Callable<Integer> {
     report.add(row, server.engine, metrics);
   }
 
+  /** @param server its port */
+  private boolean isSharded(int server) {
+    return form == Form.regions && (server == port || server == port + PORTS_EACH);
+  }
+
   private long requests(int server, String row, double seconds) {
     return Math.max(1, (long) (rates.getOrDefault(server + row, 0.0) * seconds / LEAST_REQUESTS)) * LEAST_REQUESTS;
   }
 
   private RedisBenchmark slice(int server, String row, double seconds) throws IOException, InterruptedException {
-    RedisBenchmark result = RedisBenchmark.run(server, CLIENTS, requests(server, row, seconds), arguments(row));
+    int clients = row.endsWith(PER_LEADER) && isSharded(server) ? NoKvCluster.STORES * CLIENTS : CLIENTS;
+    RedisBenchmark result = RedisBenchmark.run(server, clients, requests(server, row, seconds), arguments(row));
     rates.put(server + row, result.rate());
     return result;
   }

@@ -1,6 +1,5 @@
 package nokv.bench;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -44,21 +43,22 @@ record Headline(String question, String conditions, String block, Function<Table
   }
 
   /**
-   * Returns each server's rate divided by that of one of them, as the median of the rows whose names match. A mean
-   * would follow the few commands that one server executes a thousand times faster.
+   * Returns each server's throughput relative to that of one of them, as the median of the rows whose names match. A
+   * mean would follow the few commands that one server executes a thousand times faster.
    *
    * @param unit the place of that server among the columns
    */
   static List<Bar> relativeRates(Table table, String rows, int unit) {
-    List<Bar> units = column(table, rows, servers(table).get(unit) + Report.RATE_UNIT);
-    var bars = new ArrayList<Bar>();
-    for (String server : servers(table)) {
-      List<Bar> own = column(table, rows, server + Report.RATE_UNIT);
-      double[] sorted = IntStream.range(0, own.size()).mapToDouble(i -> own.get(i).value / units.get(i).value).sorted()
+    List<String> servers = servers(table);
+    double[] relative = new double[servers.size()];
+    relative[0] = 1;
+    for (int i = 1; i < relative.length; i++) {
+      double[] sorted = column(table, rows, Report.RATIO + servers.get(i)).stream().mapToDouble(Bar::value).sorted()
           .toArray();
-      bars.add(new Bar(server, Math.round(50 * (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2])) / 100.0));
+      relative[i] = 2 / (sorted[(sorted.length - 1) / 2] + sorted[sorted.length / 2]);
     }
-    return bars;
+    return IntStream.range(0, relative.length)
+        .mapToObj(i -> new Bar(servers.get(i), Math.round(100 * relative[i] / relative[unit]) / 100.0)).toList();
   }
 
   private static List<String> servers(Table table) {

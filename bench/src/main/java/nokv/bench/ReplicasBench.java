@@ -3,6 +3,7 @@ package nokv.bench;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -23,6 +24,7 @@ import picocli.CommandLine.Option;
 final class ReplicasBench implements Callable<Integer> {
   private static final List<String> ENGINES = List.of("nokv", "redis");
   private static final String DELAY = "delay";
+  private static final String COMMANDS = "commands";
   private static final int CLIENTS = 50;
   private static final int DELAYED_CLIENTS = 200;
   private static final String RANDOM = "__rand_int__";
@@ -60,9 +62,9 @@ final class ReplicasBench implements Callable<Integer> {
 
   private void compare(List<String> compared, Path work, Report report) throws Exception {
     try (var cluster = new EqualStores(runs.home, work.resolve("cluster"), port + 3, false);
-        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port, work.resolve("primary"));
-        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 1, work.resolve("replica-1"));
-        var _ = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("replica-2"))) {
+        var source = RedisServers.start("redis", "always", runs.home, runs.redis, port, work.resolve("primary"));
+        var first = RedisServers.start("redis", "always", runs.home, runs.redis, port + 1, work.resolve("replica-1"));
+        var second = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("replica-2"))) {
       for (int replica = port + 1; replica <= port + 2; replica++) {
         try (var client = new RespClient(replica)) {
           client.send("REPLICAOF", "127.0.0.1", port);
@@ -80,13 +82,21 @@ final class ReplicasBench implements Callable<Integer> {
         for (int round = 0; round < rounds; round++) {
           for (String engine : round % 2 == 0 ? ENGINES : ENGINES.reversed()) {
             boolean redis = engine.equals("redis");
-            report.add(row, engine, load(redis ? port : primary, row, CLIENTS, redis && !row.endsWith("get")));
+            List<ServerProcesses> processes = redis ? List.of(source, first, second) : List.of(cluster.servers);
+            double before = cpuSeconds(processes);
+            var figures = new HashMap<>(load(redis ? port : primary, row, CLIENTS, redis && !row.endsWith("get")));
+            figures.put(Report.CPU, 1e6 * (cpuSeconds(processes) - before) / figures.getOrDefault(COMMANDS, 0.0));
+            report.add(row, engine, figures);
           }
         }
         System.out.println(report.text(row));
       }
       report.titleOfCluster("nokv", cluster.servers.regions());
     }
+  }
+
+  private static double cpuSeconds(List<ServerProcesses> processes) {
+    return processes.stream().mapToDouble(ServerProcesses::cpuSeconds).sum();
   }
 
   private void measureDelay(Path work, Report report) throws Exception {
@@ -130,8 +140,10 @@ final class ReplicasBench implements Callable<Integer> {
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (var done : threads.invokeAll(Collections.nCopies(clients, client))) done.get();
     }
-    return Map.of(Report.RATE, micros.getTotalCount() * depth / Figures.secondsSince(began), "p50Micros",
-        (double) micros.getValueAtPercentile(50), "p99Micros", (double) micros.getValueAtPercentile(99));
+    double commands = (double) micros.getTotalCount() * depth;
+    var figures = new HashMap<>(Report.percentiles(micros));
+    figures.putAll(Map.of(Report.RATE, commands / Figures.secondsSince(began), COMMANDS, commands));
+    return figures;
   }
 
   private static Object[] withRandomKeys(List<String> words) {

@@ -18,9 +18,10 @@ final class Report {
   static final String RATE = "opsPerSecond";
   /** Ends of the headings of an engine's columns. */
   static final String RATE_UNIT = ", ops/s";
-  private static final String LATENCY_UNIT = ", p50 / p99 in ms";
+  private static final String LATENCY_UNIT = ", ms";
   /** Start of the heading of a column that compares with a peer. */
-  private static final String RATIO = "throughput relative to ";
+  static final String RATIO = "relative to ";
+  static final String CPU = "cpuMicrosPerOp";
   private static final String P50 = "p50Micros";
   private static final String P99 = "p99Micros";
 
@@ -44,7 +45,7 @@ final class Report {
   private static final List<Column> COLUMNS = List.of(new Column("operations / s", RATE, 1),
       new Column("p50, µs", "p50Micros", 1),
       new Column("p99, µs", P99, 1),
-      new Column("p99.9, µs", "p999Micros", 1), new Column("processor, µs", "cpuMicrosPerOp", 1),
+      new Column("p99.9, µs", "p999Micros", 1), new Column("processor, µs", CPU, 1),
       new Column("written per user byte", "writtenPerUserByte", 1),
       new Column("disk per live byte", "diskPerLiveByte", 1), new Column("memory, MB", "peakRssBytes", 1e6),
       new Column("opened in, ms", "reopenMillis", 1));
@@ -112,11 +113,15 @@ final class Report {
   }
 
   private double ratio(String row, String peer) {
-    return median(row, engines.getFirst(), RATE) / median(row, peer, RATE);
+    return paired(row, peer).median();
+  }
+
+  private PairedRatio paired(String row, String peer) {
+    return PairedRatio.of(values(row, engines.getFirst(), RATE), values(row, peer, RATE));
   }
 
   String markdown() {
-    return Stream.concat(Stream.of(rates()), appended.stream()).filter(table -> !table.rows().isEmpty())
+    return Stream.concat(Stream.of(rates(), latencies()), appended.stream()).filter(table -> !table.rows().isEmpty())
         .map(Table::markdown).collect(Collectors.joining("\n")) + warmUpNote();
   }
 
@@ -146,37 +151,46 @@ final class Report {
     return table;
   }
 
-  /** Returns the rates, their ratios and any latencies, for the rows in which a peer has a rate. */
+  /** Returns the rates with their processor time, and their ratios. */
   Table rates() {
     var header = new ArrayList<>(List.of("workload"));
     for (String engine : engines) header.add(titleOf(engine) + RATE_UNIT);
     for (String peer : peers()) header.add(RATIO + titleOf(peer));
-    List<String> timed = engines.stream()
-        .filter(engine -> metricsByRow.keySet().stream().anyMatch(row -> !values(row, engine, P99).isEmpty())).toList();
-    for (String engine : timed) header.add(titleOf(engine) + LATENCY_UNIT);
     var table = new Table(header);
-    for (String row : metricsByRow.keySet()) {
-      if (peers().stream().allMatch(peer -> values(row, peer, RATE).isEmpty())) continue;
-      double own = median(row, engines.getFirst(), RATE);
+    for (String row : comparedRows()) {
       var cells = new ArrayList<>(List.of(row));
-      for (String engine : engines) cells.add(rateAndSpread(row, engine));
-      for (String peer : peers()) cells.add(Table.ratio(own, median(row, peer, RATE)));
-      for (String engine : timed) cells.add(latencyMillis(row, engine));
+      for (String engine : engines) cells.add(rateAndProcessorTime(row, engine));
+      for (String peer : peers()) cells.add(paired(row, peer).text());
       table.rows().add(cells);
     }
     return table;
+  }
+
+  private Table latencies() {
+    var table = new Table(new ArrayList<>(List.of("latency, p50 / p99")));
+    for (String engine : engines) table.header().add(titleOf(engine) + LATENCY_UNIT);
+    for (String row : comparedRows()) {
+      if (engines.stream().allMatch(engine -> values(row, engine, P99).isEmpty())) continue;
+      var cells = new ArrayList<>(List.of(row));
+      for (String engine : engines) cells.add(latencyMillis(row, engine));
+      table.rows().add(cells);
+    }
+    return table;
+  }
+
+  /** Returns the rows in which a peer has a rate. */
+  private List<String> comparedRows() {
+    return metricsByRow.keySet().stream()
+        .filter(row -> peers().stream().anyMatch(peer -> !values(row, peer, RATE).isEmpty())).toList();
   }
 
   private String latencyMillis(String row, String engine) {
     return Table.figure(median(row, engine, P50) / 1000) + " / " + Table.figure(median(row, engine, P99) / 1000);
   }
 
-  /** The spread is the largest deviation of a round from the median. A single round has none. */
-  private String rateAndSpread(String row, String engine) {
-    List<Double> rates = values(row, engine, RATE);
-    double median = median(row, engine, RATE);
-    double deviation = rates.stream().mapToDouble(rate -> Math.abs(rate - median)).max().orElse(0);
-    return Table.figure(median) + (rates.size() < 2 ? "" : optional("±%.0f%%", 100 * deviation / median));
+  private String rateAndProcessorTime(String row, String engine) {
+    double micros = median(row, engine, CPU);
+    return Table.figure(median(row, engine, RATE)) + (Double.isNaN(micros) ? "" : " (" + Table.figure(micros) + " µs)");
   }
 
   private List<String> peers() {
@@ -197,7 +211,7 @@ final class Report {
               Locale.ROOT, "  %s %s/s (p50 %.1f p99 %.1f%s us%s%s%s%s)", engine, amount(median(row, engine, RATE)),
               median(row, engine, "p50Micros"), median(row, engine, P99),
               optional(" p99.9 %.0f", median(row, engine, "p999Micros")),
-              optional(", cpu %.2f us", median(row, engine, "cpuMicrosPerOp")),
+              optional(", cpu %.2f us", median(row, engine, CPU)),
               optional(", rss %.0f MB", median(row, engine, "peakRssBytes") / 1e6),
               optional(", written %.2f", median(row, engine, "writtenPerUserByte")),
               optional(", disk %.2f", median(row, engine, "diskPerLiveByte"))));

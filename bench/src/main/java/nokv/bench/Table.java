@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** A table in Markdown. Its figures have three digits, and whatever is derived from them uses only those digits. */
+/** A table in Markdown. Its figures have three digits. */
 record Table(List<String> header, List<List<String>> rows) {
   private static final String MISSING = "–";
 
@@ -44,13 +44,9 @@ record Table(List<String> header, List<List<String>> rows) {
     return shown.scale() > 0 ? shown.toPlainString() : String.format(Locale.ROOT, "%,.0f", shown);
   }
 
-  /** Reads a {@link #figure}, which a spread may follow. */
+  /** Reads the first {@link #figure} of a cell. */
   static double parse(String cell) {
-    return cell.equals(MISSING) ? Double.NaN : Double.parseDouble(cell.replaceAll(",|±.*", ""));
-  }
-
-  static String ratio(double own, double other) {
-    double ratio = rounded(own) / rounded(other);
-    return Double.isFinite(ratio) ? String.format(Locale.ROOT, "%.2f", ratio) : MISSING;
+    if (cell.startsWith(MISSING)) return Double.NaN;
+    return Double.parseDouble(cell.replace(PairedRatio.TIE, "").replaceAll(",|[± ].*", ""));
   }
 }

@@ -45,11 +45,27 @@ final class PublicationTest {
         directory.resolve("chart"), TABLES, HEADLINES);
   }
 
-  /** The median of the rounds' ratios is 4, and the ratio of the exact medians 3.09. */
+  /** The ratio of the medians would be 3.1. */
   @Test
-  void aRatioFollowsFromTheFiguresOfItsRow() {
-    assertEquals(List.of(List.of("set", "310,000±55%", "100,000±50%", "3.10")),
+  void aRatioIsTheMedianOfTheRoundsAndShowsTheirRange() {
+    assertEquals(List.of(List.of("set", "310,000", "100,000", "4.00 (3.09–4.00)")),
         report(309_900, 100_400, 200_000, 50_000, 480_000, 120_000).rates().rows());
+  }
+
+  @Test
+  void aRatioIsATieUnlessOneServerWinsEveryRound() {
+    Table rates = report(90, 100, 240, 200, 36, 30).rates();
+    assertEquals("tie: 1.20 (0.90–1.20)", rates.rows().getFirst().getLast());
+    assertEquals(0.83, Headline.relativeRates(rates, "set", 0).getLast().value());
+    assertEquals("0.85 (0.80–0.90)", report(90, 100, 8, 10).rates().rows().getFirst().getLast());
+  }
+
+  @Test
+  void theProcessorTimeOfARequestFollowsItsRate() {
+    Report report = report(3000, 1000);
+    report.add("set", "nokv", Map.of(Report.CPU, 1234.0));
+    assertEquals(List.of(List.of("set", "3,000 (1,230 µs)", "1,000", "3.00")), report.rates().rows());
+    assertEquals(3000, Headline.rates(report.rates(), "set").getFirst().value());
   }
 
   @Test
@@ -99,7 +115,7 @@ final class PublicationTest {
     report.add("set", "peer", Map.of("p50Micros", 9.0, "p99Micros", 12.0));
     var pages = publication(block("summary"));
     pages.publish(TABLES, "new", _ -> report.markdown());
-    assertTrue(pages.manual().read("a").contains("| 3.00 | 0.7 / 2.5 | 0.009 / 0.012 |"));
+    assertTrue(pages.manual().read("a").contains("| set | 0.7 / 2.5 | 0.009 / 0.012 |"));
   }
 
   @Test
