@@ -9,6 +9,7 @@ import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionCommand;
 import nokv.raftstore.store.region.RegionErrors;
+import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.store.region.RegionTransitions;
 import org.jspecify.annotations.Nullable;
 
@@ -114,24 +115,27 @@ final class RegionMerge {
       startTick = loop.ticks();
     }
     RegionPeer other = peers.findActive(merge.getRegionId());
-    if (other == null) return;
     if (!merge.getSource()) {
       // The target's peer also drives the source's peer, which has nothing to check before it is prepared.
-      other.ticker.wake();
-      if (other.leads()) other.regionMerge.driveSource(peer.region());
-      if (peer.leads()) driveTarget(merge, other.region());
-    } else if (peer.leads() && !merge.getReady() && peer.isStoredOnAllPeers(merge.getPrepared())) {
+      if (other != null) other.ticker.wake();
+      if (other != null && other.leads()) other.regionMerge.driveSource(peer.region());
+      if (peer.leads()) driveTarget(merge, other == null ? Region.getDefaultInstance() : other.region());
+    } else if (other != null && peer.leads() && !merge.getReady() && peer.isStoredOnAllPeers(merge.getPrepared())) {
       propose(MergeStep.newBuilder().setKind(MergeStep.Kind.READY).setBegun(mergeIndex));
     }
   }
 
-  /** Next step of the target's leader. */
+  /**
+   * Next step of the target's leader.
+   *
+   * @param source empty if this store has no peer of it
+   */
   private void driveTarget(Merge merge, Region source) {
     boolean joined = source.getMerge().getSource() && source.getMerge().getBegun() == mergeIndex;
     // The source has moved past the merge only if its epoch is greater. A smaller one means that this store's peer
     // lags.
     boolean moved = !joined && (source.getEpoch().getVersion() > merge.getSourceEpoch().getVersion()
-        || source.getEpoch().getConfVersion() > merge.getSourceEpoch().getConfVersion());
+        || source.getEpoch().getConfVersion() > merge.getSourceEpoch().getConfVersion() || hasLeftThisStore(merge));
     boolean late = loop.ticks() - startTick > (long) TIMEOUT_ELECTIONS * options.electionTicks();
     var next = MergeStep.newBuilder().setBegun(mergeIndex);
     if (merge.getAborted()) {
@@ -141,6 +145,15 @@ final class RegionMerge {
     } else if (moved || late) {
       propose(next.setKind(MergeStep.Kind.ABORT));
     }
+  }
+
+  /**
+   * Returns true if the source's peer on this store was removed after the merge began. Its peers can change until it is
+   * prepared. A peer that was only told of its removal has the epoch from before.
+   */
+  private boolean hasLeftThisStore(Merge merge) {
+    return peers.removedRegions.find(merge.getRegionId()) instanceof RegionState tombstone
+        && tombstone.region().getEpoch().getConfVersion() >= merge.getSourceEpoch().getConfVersion();
   }
 
   /** Next step of the source's leader, given the state of the target on this store. */

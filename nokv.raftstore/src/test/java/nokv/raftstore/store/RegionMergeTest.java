@@ -14,8 +14,11 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.MergeRegion;
+import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.TransferLeader;
+import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.region.RegionTransitions;
 import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
@@ -95,6 +98,28 @@ class RegionMergeTest {
       assertEquals(regions.get(i - 1).getEndKey(), regions.get(i).getStartKey(),
           () -> regions + ", seed " + cluster.seed);
     }
+  }
+
+  /** The source is not prepared while one of its peers is silent, so its peers can still change. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aMergeEndsIfItsSourceLeavesTheStoreOfTheLeader(boolean missesItsRemoval) {
+    var script = new ScriptedCluster(1, 3, "e");
+    SimulatedCluster cluster = script.cluster;
+    Peer leaving = script.peer(1, 2).self();
+    cluster.administer(2, region -> Request.newBuilder()
+        .setTransferLeader(TransferLeader.newBuilder().setPeer(script.peer(2, 2).self())));
+    cluster.network.filter = (from, to, said) -> said instanceof Message sent && sent.to() == leaving.getPeerId();
+    script.store(2).store.loop.post(() -> script.peer(2, 2).ticker.wake());
+    script.runUntil("a silent peer", () -> !script.peer(2, 2).node.areAllMembersActive());
+    ask(cluster);
+    script.runUntil("the merge", () -> script.peer(1, 1).region().hasMerge());
+    cluster.administer(2, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 1, leaving.getPeerId()));
+    if (!missesItsRemoval) cluster.network.filter = null;
+    script.runUntil("the removal", () -> script.store(1).store.peers.findActive(2) == null);
+    cluster.network.filter = null;
+    assertEquals(1, script.leader(1));
+    checkWhole(cluster);
   }
 
   /** A client repeats its request if the reply was lost. */
