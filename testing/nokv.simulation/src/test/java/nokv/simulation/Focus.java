@@ -38,9 +38,10 @@ enum Focus {
   NODE_WITH_REDIS;
 
   /** Consecutive seeds take turns, so that even a short run has each focus. The cheaper ones have more turns. */
-  private static final List<Focus> TURNS = List.of(REDIS, CONTENTION, NONE, NODE, REGIONS, LOCKS, LIVENESS, NODE,
-      SNAPSHOTS, CONTENTION, TIMESTAMPS, NODE_WITH_REDIS, REGIONS, NONE, LOCKS, NODE_WITH_REDIS, STANDBY, CONTENTION, LIVENESS,
-      NODE, SNAPSHOTS, REGIONS, LOCKS, NODE, LIVENESS);
+  private static final List<Focus> TURNS = List.of(
+      REDIS, CONTENTION, NONE, NODE, LIVENESS, NODE, REGIONS, NODE, LOCKS, NODE,
+      SNAPSHOTS, CONTENTION, TIMESTAMPS, NODE_WITH_REDIS, LIVENESS, NODE, REGIONS, NODE, LOCKS, NODE,
+      STANDBY, CONTENTION, NONE, NODE_WITH_REDIS, LIVENESS, NODE, SNAPSHOTS, NODE, LOCKS, NODE, LIVENESS, NODE);
 
   /** One of these after the other strikes the machine that has last reached the target. */
   final List<Fault> faults;

@@ -67,12 +67,13 @@ final class Liveness {
   }
 
   /** Each remedy of the product expects one illness, so a store often has two. */
-  private List<Fault> drawIllness() {
+  private List<Fault> drawIllness(boolean ofDisk) {
     Fault link = cluster.any(OF_LINKS);
     Fault disk = cluster.any(OF_DISKS);
     // A slow sync takes longer than the deadline of an impatient store.
     if (disk == Fault.SLOW_DISK && !cluster.settings.isPatient) return List.of(link);
-    return cluster.any(List.of(List.of(link, disk), List.of(link, disk), List.of(link), List.of(disk), List.of(disk)));
+    if (ofDisk) return List.of(disk);
+    return world.oneIn(2) ? List.of(link, disk) : List.of(world.oneIn(3) ? disk : link);
   }
 
   private void checkBeside(Machine ill) {
@@ -84,7 +85,7 @@ final class Liveness {
       comeBack = () -> {};
       awaitSnapshot();
     }
-    List<Runnable> cures = drawIllness().stream().map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
+    List<Runnable> cures = drawIllness(catchesUp && !world.oneIn(4)).stream().map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
     comeBack.run();
     if (writeEachRegion(healthy)) {
       cluster.reach(Probe.SERVES_BESIDE_ILL_STORE, ill);

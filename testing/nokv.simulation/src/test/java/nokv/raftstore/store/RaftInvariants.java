@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The invariants of all raft groups, checked at each message and at the end of each round of a store:
  * <ul>
- * <li>A term has one leader, and a peer gives one vote in it. A new leader has all committed entries.
+ * <li>A term has one leader, and a peer gives one vote in it. A new leader has the votes of a majority, and all
+ * committed entries.
  * <li>A leader commits only entries of its term, and only those that a majority has stored.
  * <li>All peers apply the same entry at an index.
  * <li>A peer stores its vote and its entries before it answers, leads or grants a lease, and a restart loses none of them.
@@ -46,9 +47,12 @@ public final class RaftInvariants {
 
   private record Committed(long term, int hash) {}
 
+  private record Vote(long voter, long term, long candidate) {}
+
   /** What is known of a region, from all its peers. */
   private static final class Group {
     final Map<Long, Long> leaders = new HashMap<>();
+    final Set<Vote> votes = new HashSet<>();
     final Map<Long, Committed> entries = new HashMap<>();
     final Set<Long> removed = new HashSet<>();
     final Map<Long, Member> members = new HashMap<>();
@@ -180,6 +184,7 @@ public final class RaftInvariants {
     if (running(member) instanceof RegionPeer peer && !durable.includes(peer.log, term, candidate)) {
       fail(peer, "relies on its vote for " + candidate + " in term " + term + ", which it has not stored");
     }
+    group(region).votes.add(new Vote(voter, term, candidate));
     member.voteTerm = term;
     member.vote = candidate;
     member.term = Math.max(member.term, term);
@@ -360,6 +365,10 @@ public final class RaftInvariants {
       if (group.leaders.putIfAbsent(term, peer.peerId) instanceof Long other) {
         fail(peer, "becomes the leader of term " + term + ", which peer " + other + " has led");
       }
+      // The round may have changed the configuration after the election.
+      if (!isElected(peer, peer.node.configuration()) && !isElected(peer, member.configuration)) {
+        fail(peer, "becomes the leader of term " + term + " without the votes of a majority");
+      }
       if (term > group.lastIndexTerm && group.lastIndex > 0 && !hasCommitted(peer, group, group.lastIndex)) {
         fail(peer, "leads in term " + term + " without the committed entry " + group.lastIndex);
       }
@@ -370,6 +379,11 @@ public final class RaftInvariants {
     member.lease = lease;
     leases.add(new HeldLease(storeId, lease));
     supersede(storeId, lease.region(), lease.term());
+  }
+
+  private boolean isElected(RegionPeer leader, @Nullable Configuration by) {
+    return by != null && by.voters().size() < 2 * by.voters().stream()
+        .filter(voter -> group(leader).votes.contains(new Vote(voter, leader.node.term(), leader.peerId))).count();
   }
 
   /** @param term in which the store leads the region; 0 = it has only applied this version */
