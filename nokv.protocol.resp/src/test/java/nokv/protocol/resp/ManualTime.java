@@ -80,7 +80,7 @@ public final class ManualTime implements AutoCloseable {
   }
 
   /** @param store {@link #store}, or a wrapper of it */
-  TestServer serveGateway(KvStore store, String... options) {
+  public TestServer serveGateway(KvStore store, String... options) {
     return serve(store, newEnvironment(), config.withTopology(TestServer.SINGLE_STORE_CONFIG), options);
   }
 

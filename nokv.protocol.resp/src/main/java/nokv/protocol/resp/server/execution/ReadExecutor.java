@@ -60,6 +60,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
     call.keys.heap.begin(memory.headroomBytes());
+    call.view.readsPresent = true;
     int first = pipeline.next;
     RerunException obstacle = null;
     int together = first;
@@ -75,6 +76,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     // Replies may be so long that only a few of them are made at a time.
     if (prefetches) pipeline.prefetchCount = Math.clamp(2L * (pipeline.next - first), 1, Pipeline.MAX_PREFETCH);
     values.end();
+    call.view.readsPresent = false;
     call.clear();
     return obstacle;
   }

@@ -303,11 +303,18 @@ public final class Keyspace {
 
   /** Returns the entry with its true expiry, or null if it has passed, see {@link PrimaryExpiry}. */
   private @Nullable Entry visible(@Nullable Entry entry) {
-    if (entry == null || !PrimaryExpiry.isShifted(entry.expiryMillis())) return entry;
+    if (entry == null || entry.expiryMillis() == 0) return entry;
     long expiry = PrimaryExpiry.of(entry.expiryMillis());
+    if (expiry <= view.presentMillis() && !showsExpired) return null;
+    if (!PrimaryExpiry.isShifted(entry.expiryMillis())) return entry;
     return expiry <= view.readMillis() && !showsExpired
         ? null
         : new Entry(entry.key(), entry.value(), entry.version(), expiry);
+  }
+
+  /** Returns true if the store may return keys that have expired. */
+  private boolean checksExpiry() {
+    return primaryExpiry.exists() || view.presentMillis() != 0;
   }
 
   /** Replaces the expiry that a replica has stored by the true one, see {@link PrimaryExpiry}. */
@@ -367,7 +374,7 @@ public final class Keyspace {
 
   public byte @Nullable [] record(byte[] key) {
     if (fetched != null) return Stages.await(fetched);
-    if (primaryExpiry.exists()) return entry(key) instanceof Entry entry ? entry.value() : null;
+    if (checksExpiry()) return entry(key) instanceof Entry entry ? entry.value() : null;
     return view.reader.get(REDIS, metadataKey(key));
   }
 
@@ -424,7 +431,7 @@ public final class Keyspace {
   public List<byte @Nullable []> records(byte[][] args, int from, int step) {
     var encoded = new ArrayList<byte[]>((args.length - from) / step + 1);
     for (int i = from; i < args.length; i += step) encoded.add(metadataKey(args[i]));
-    if (!primaryExpiry.exists()) return view.reader.multiGet(REDIS, encoded);
+    if (!checksExpiry()) return view.reader.multiGet(REDIS, encoded);
     if (encoded.size() > 1) view.pinSnapshot();
     view.reader.prefetch(REDIS, encoded);
     var records = new ArrayList<byte @Nullable []>();

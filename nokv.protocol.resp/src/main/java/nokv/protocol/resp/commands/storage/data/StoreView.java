@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 public final class StoreView {
   /** Clock differences up to this value are ignored, so that a client reads back exactly the expiry it has set. */
   private static final long IGNORED_CLOCK_OFFSET_MILLIS = 500;
+  /** The timestamps of a cluster lag behind its time while no majority stores their ceiling. Less is no such lag. */
+  private static final long LEAST_LAG_MILLIS = 100;
+  private static final long UNKNOWN = -1;
 
   public final KvStore store;
   public final Clock clock;
@@ -35,11 +38,14 @@ public final class StoreView {
   public @Nullable WriteBatch batch;
   /** True if other processes write to the store too. Set before the first use. */
   public boolean sharedStore;
+  /** True while the reads answer a client, which asks for the present. Replicas need the exact state of a version. */
+  public boolean readsPresent;
   long writeCount;
   private @Nullable Snapshot snapshot;
   private boolean snapshotHeld;
   /** The time of the transaction or of {@link #readAtomically}, in milliseconds; 0 = none is fixed. */
   private long currentMillis;
+  private long presentMillis = UNKNOWN;
 
   StoreView(KvStore store, Clock clock) {
     this.store = store;
@@ -107,6 +113,7 @@ public final class StoreView {
     if (hasSnapshot()) return;
     snapshot = store instanceof PromptSnapshots node ? node.promptSnapshot() : store.snapshot();
     reader = snapshot;
+    presentMillis = UNKNOWN;
   }
 
   /** Returns true if all reads use one snapshot. */
@@ -119,6 +126,7 @@ public final class StoreView {
     snapshot = taken;
     snapshotHeld = true;
     reader = taken;
+    presentMillis = UNKNOWN;
   }
 
   /** Ends {@link #useSnapshot}, and leaves the snapshot open. */
@@ -180,6 +188,20 @@ public final class StoreView {
   public long readMillis() {
     if (transaction != null) return Timestamp.physicalMillis(transaction.startTimestamp());
     return snapshot != null ? Timestamp.physicalMillis(snapshot.timestamp()) : store.now();
+  }
+
+  /**
+   * Returns the store's time, fixed for the snapshot, if that lags and so still has keys that have expired; otherwise
+   * 0. This machine's clock is asked first, because the store may have to ask another process.
+   */
+  long presentMillis() {
+    if (!sharedStore || !readsPresent || transaction != null || snapshot == null) return 0;
+    if (presentMillis == UNKNOWN) {
+      long read = readMillis();
+      long now = Math.abs(clock.millis() - read) < LEAST_LAG_MILLIS ? read : store.now();
+      presentMillis = now - read < LEAST_LAG_MILLIS ? 0 : now;
+    }
+    return presentMillis;
   }
 
   /**
