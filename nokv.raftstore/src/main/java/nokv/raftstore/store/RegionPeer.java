@@ -297,10 +297,9 @@ final class RegionPeer {
   }
 
   /**
-   * A store that cannot write must not lead. Nor must a store whose entries did not arrive, unless the leader's disk
-   * fails: those entries may arrive by now, while that leader certainly commits nothing. A new primary serves nothing
-   * until it has applied its log, while the leader sees only that the log is complete. The other regions follow the
-   * primary, so they do not decline for that.
+   * A store that cannot write must not lead. Nor must one that was a slow or stalled leader a moment ago, unless the
+   * present leader's disk fails, which is worse. A new primary serves nothing until it has applied its log, while the
+   * leader sees only that the log is complete. The other regions follow the primary, so they do not decline for that.
    */
   private boolean declinesToLead(Peer leader) {
     return peers.unwritable || peers.stalled && !ticker.hasMajorityInsteadOf(leader)

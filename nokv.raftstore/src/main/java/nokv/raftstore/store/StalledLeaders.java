@@ -120,7 +120,8 @@ final class StalledLeaders {
     peer.notifyOthers(note -> note.setLost(true));
   }
 
-  private void declineTransfers() {
+  /** Makes this store decline to become a leader for a while. */
+  void declineTransfers() {
     long first = (long) DECLINE_ELECTIONS * options.electionTicks();
     if (!peers.stalled) {
       boolean relapse = lastCheck - declineEnd < declineTicks;

@@ -91,7 +91,7 @@ public final class Store implements AutoCloseable {
   private final RegionCatalog catalog;
   private final RegionSizes sizes;
   private final PrimaryTracker primary;
-  private final PrimaryMonitor primaryMonitor;
+  private final SlowLeaders slowLeaders;
   private final ReplicaMonitor replicas;
   private final AdminHandler admin;
   private long lastCheckTick;
@@ -134,10 +134,10 @@ public final class Store implements AutoCloseable {
     var reserve = new DiskReserve(loop, options, engine.log(), liveness, peers, events);
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness, reserve);
     primary = new PrimaryTracker(loop, options, peers, liveness, stores, leaders, events);
-    primaryMonitor = new PrimaryMonitor(options, peers, logWriter, primary, events);
     replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness, stores);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, reserve, events);
     stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
+    slowLeaders = new SlowLeaders(options, peers, logWriter, primary, stalledLeaders, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment);
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
     diskMonitor = new DiskMonitor(environment, storeId, engine, config.directory(), snapshots::report);
@@ -263,7 +263,7 @@ public final class Store implements AutoCloseable {
     replicas.tick();
     peers.tick(now);
     primary.gather();
-    if (peers.together) primaryMonitor.tick();
+    slowLeaders.tick();
     if (now - lastCheckTick >= options.electionTicks() / 3) {
       lastCheckTick = now;
       monitor.check(now);

@@ -243,6 +243,23 @@ final class LeadersTogetherTest {
   }
 
   @ParameterizedTest
+  @CsvSource({"1500, 0, 0", "2500, 400, 0", "400, 0, 2", "1500, 1500, 2"})
+  void spreadLeadersLeaveOnlyAVerySlowDiskAndDoNotReturnAtOnce(int ownMillis, int otherMillis, int led) {
+    var cluster = start(1, Map.of(), BOUNDS);
+    awaitSpread(cluster);
+    SimulatedStore slow = cluster.leader(1);
+    for (var each : cluster.stores) each.slowLog(Duration.ofMillis(each == slow ? ownMillis : otherMillis));
+    writeFor(cluster, 10);
+    for (int second = 0; second < 15; second++) {
+      assertEquals(led, slow.regions.ledRegions().size());
+      writeFor(cluster, 1);
+    }
+    for (var each : cluster.stores) each.slowLog(Duration.ZERO);
+    awaitSpread(cluster);
+    cluster.stop();
+  }
+
+  @ParameterizedTest
   @ValueSource(ints = {0, 1})
   void aSwitchPassesOverAStoreThatHasNotAppliedItsLog(int lagging) {
     var cluster = start(1, TOGETHER);

@@ -8,10 +8,10 @@ import nokv.raftstore.store.loop.StoreOptions;
 import nokv.spi.EventLog;
 
 /**
- * Compares the primary with its followers. It hands over if its own disk is much slower than theirs, because all writes
- * and the lease of timestamps wait for that disk. Used by the store loop only.
+ * Makes leaders hand over if the disk of their store is much slower than those of their followers. All their writes
+ * wait for that disk, and perhaps the timestamps of the whole cluster. Used by the store loop only.
  */
-final class PrimaryMonitor {
+final class SlowLeaders {
   private static final byte[] KEY = PlacementKey.bytes();
   /** Election timeouts for which a disk must be slow. */
   private static final int PATIENCE_ELECTIONS = 5;
@@ -21,12 +21,16 @@ final class PrimaryMonitor {
   private final PeerRegistry peers;
   private final RaftLogWriter logWriter;
   private final PrimaryTracker tracker;
+  private final StalledLeaders stalled;
   private final EventLog events;
+  private final long electionMillis;
   private final long patienceTicks;
   private long slowTicks;
 
-  PrimaryMonitor(StoreOptions options, PeerRegistry peers, RaftLogWriter logWriter, PrimaryTracker tracker,
-      EventLog events) {
+  SlowLeaders(StoreOptions options, PeerRegistry peers, RaftLogWriter logWriter, PrimaryTracker tracker,
+      StalledLeaders stalled, EventLog events) {
+    this.stalled = stalled;
+    this.electionMillis = options.tick().toMillis() * options.electionTicks();
     this.peers = peers;
     this.logWriter = logWriter;
     this.tracker = tracker;
@@ -35,8 +39,13 @@ final class PrimaryMonitor {
   }
 
   void tick() {
-    slowTicks = tracker.isHere() && waitsForOwnDisk() ? slowTicks + 1 : Math.max(0, slowTicks - RECOVERY_TICKS);
-    if (slowTicks > patienceTicks) handOver();
+    // Spread leaders leave smaller differences to placement, which also knows the load of each disk.
+    boolean matters = peers.together ? tracker.isHere() : logWriter.syncMillis() > electionMillis;
+    slowTicks = matters && waitsForOwnDisk() ? slowTicks + 1 : Math.max(0, slowTicks - RECOVERY_TICKS);
+    if (slowTicks <= patienceTicks) return;
+    slowTicks = 0;
+    if (peers.together) handOverPrimary();
+    else handOverBusyRegions();
   }
 
   /** Returns true if the followers alone have committed what this store is still writing. */
@@ -52,8 +61,21 @@ final class PrimaryMonitor {
     return PeerRegistry.isActive(peer) && peer.leads();
   }
 
-  private void handOver() {
-    slowTicks = 0;
+  private void handOverBusyRegions() {
+    int moved = 0;
+    for (RegionPeer peer : peers.busy()) {
+      if (!leads(peer) || peer.fasterSuccessors().isEmpty()) continue;
+      peer.handle(() -> peer.transferLeadership(peer.fasterSuccessors().getFirst()));
+      moved++;
+    }
+    if (moved == 0) return;
+    // Otherwise placement would return the leaders at once.
+    stalled.declineTransfers();
+    events.report(EventLog.Level.WARNING, "leaders-slow", "store " + peers.storeId + " hands over " + moved
+        + " of its regions, because it syncs its log much more slowly than the others; check its disk");
+  }
+
+  private void handOverPrimary() {
     if (!(peers.holderOf(KEY) instanceof RegionPeer peer)) return;
     List<Peer> faster = peer.fasterSuccessors();
     tracker.successors(peer).stream().filter(faster::contains).findFirst().ifPresent(next -> {
