@@ -64,7 +64,8 @@ final class ReplicasBench implements Callable<Integer> {
     try (var cluster = new EqualStores(runs.home, work.resolve("cluster"), port + 3, false);
         var source = RedisServers.start("redis", "always", runs.home, runs.redis, port, work.resolve("primary"));
         var first = RedisServers.start("redis", "always", runs.home, runs.redis, port + 1, work.resolve("replica-1"));
-        var second = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2, work.resolve("replica-2"))) {
+        var second = RedisServers.start("redis", "always", runs.home, runs.redis, port + 2,
+            work.resolve("replica-2"))) {
       for (int replica = port + 1; replica <= port + 2; replica++) {
         try (var client = new RespClient(replica)) {
           client.send("REPLICAOF", "127.0.0.1", port);

@@ -266,6 +266,22 @@ class UnwritableStoreTest {
     cluster.healAndAwaitEqualReplicas();
   }
 
+  @Test
+  void aLogThatHasFailedIsNotReportedAsHanging() {
+    start();
+    SimulatedStore failed = cluster.leader(1);
+    failed.cutPower();
+    cluster.await("the failure", SOON, () -> {
+      write();
+      return failed.store.loop.stopReason() != null;
+    });
+    cluster.pass(SOON);
+    String events = failed.environment.events().after(0).toString();
+    assertTrue(events.contains("cannot write its log") && !events.contains("hangs"), events);
+    failed.crash();
+    cluster.healAndAwaitEqualReplicas();
+  }
+
   private void awaitHandOver(SimulatedStore hanging) {
     cluster.await("another leader", Duration.ofSeconds(10), () -> {
       write();

@@ -155,6 +155,8 @@ final class FaultRule {
   /** Counts the operation if it matches. Returns true if the rule applies to it. */
   boolean isDue(FileOperation given, String onPath, @Nullable String orPath) {
     if (operation == null ? !action.appliesTo(given) : operation != given) return false;
+    // A store truncates a file to undo a write that did not fit, which most file systems allow when they are full.
+    if (operation == null && action == Action.FULL && given == FileOperation.TRUNCATE) return false;
     if (!path.matcher(onPath).matches() && (orPath == null || !path.matcher(orPath).matches())) return false;
     if (whileExists != null && !Files.exists(whileExists)) return false;
     synchronized (random) {

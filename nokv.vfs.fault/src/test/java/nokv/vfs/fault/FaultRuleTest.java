@@ -151,10 +151,19 @@ final class FaultRuleTest {
       assertEquals(VfsException.Cause.NO_SPACE, failure(() -> file.write(0, TEN)).kind());
       assertEquals(VfsException.Cause.NO_SPACE, failure(() -> file.allocate(10)).kind());
       assertEquals(VfsException.Cause.NO_SPACE, failure(() -> vfs.open("b", Mode.CREATE)).kind());
+      file.truncate(0);
       file.sync();
       file.read(0, MemorySegment.ofArray(new byte[10]));
     }
     vfs.delete("a");
+  }
+
+  @Test
+  void aFullDiskFailsATruncationIfTheRuleNamesIt() {
+    var vfs = FaultVfs.over(MemVfs.plain(), 1, List.of(Map.of("action", "full", "op", "truncate")));
+    try (var file = vfs.open("a", Mode.CREATE)) {
+      assertEquals(VfsException.Cause.NO_SPACE, failure(() -> file.truncate(0)).kind());
+    }
   }
 
   @Test

@@ -85,7 +85,8 @@ final class Liveness {
       comeBack = () -> {};
       awaitSnapshot();
     }
-    List<Runnable> cures = drawIllness(catchesUp && !world.oneIn(4)).stream().map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
+    List<Runnable> cures = drawIllness(catchesUp && !world.oneIn(4)).stream()
+        .map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
     comeBack.run();
     if (writeEachRegion(healthy)) {
       cluster.reach(Probe.SERVES_BESIDE_ILL_STORE, ill);

@@ -64,11 +64,11 @@ public final class RaftLogWriter {
   }
 
   /**
-   * Returns how long the current append has been in progress, in ticks that have run; 0 if there is none. While this
-   * process was paused, the append may have completed unnoticed.
+   * Returns how long the current append has been in progress, in ticks that have run; 0 if there is none, or it has
+   * failed for good. While this process was paused, the append may have completed unnoticed.
    */
   public long appendingTicks() {
-    return appending ? loop.ticksRun() - appendTick : 0;
+    return appending && loop.stopReason() == null ? loop.ticksRun() - appendTick : 0;
   }
 
   /**
