@@ -27,7 +27,9 @@ import org.jspecify.annotations.Nullable;
  * also does if its disk hangs and the others are about as slow.
  *
  * The entry also stays uncommitted if a link of this store is broken, although the others could go on without it. So a
- * follower that hears a majority of sound stores says so, and the leader then takes its word instead of the proof.
+ * follower that hears a majority of sound stores says so, and the leader then takes its word instead of the proof. If
+ * that follower does not catch up, perhaps because it needs data from the failing disk, the leader steps down. The
+ * follower can then vote for a peer with a longer log.
  *
  * A store that cannot store a vote does not campaign either: the clocks of its followers are stopped. A store whose log
  * is writable but whose engine has no space can be elected if there is no other candidate, and transfers leadership as
@@ -50,7 +52,7 @@ final class DiskHealth {
   /**
    * The empty entry that proves that other stores can write.
    *
-   * @param nextTry the tick from which on leadership is offered again
+   * @param nextTry the tick from which on leadership is offered again; 0 = it was not offered yet
    */
   private record WriteProbe(long term, long index, long nextTry) {}
 
@@ -163,7 +165,13 @@ final class DiskHealth {
         .allMatch(other -> other.getStoreId() == peers.storeId || liveness.isPresent(other.getStoreId()));
     if (problem == null || hearsAll || !peer.leads() || peer.node.declinesToLead(follower.getPeerId())) return;
     if (diskFull == null && !reserve.isInUse() && !peer.syncsMuchSlowerThan(follower)) return;
-    if (probes.get(peer.region().getId()) instanceof WriteProbe probe && loop.ticks() < probe.nextTry) return;
+    if (probes.get(peer.region().getId()) instanceof WriteProbe probe && probe.nextTry > 0) {
+      if (loop.ticks() < probe.nextTry) return;
+      if (probe.term == peer.node.term() && peer.node.matchIndex(follower.getPeerId()) < probe.index) {
+        peer.stepDown(TRANSFER_ELECTIONS * options.electionTicks());
+        return;
+      }
+    }
     offer(peer, follower, peer.node.lastIndex());
   }
 
@@ -176,7 +184,7 @@ final class DiskHealth {
     WriteProbe probe = probes.get(region);
     if (probe == null || probe.term != peer.node.term()) {
       if (!(peer.node.propose(EMPTY_ENTRY) instanceof Proposal.Appended appended)) return;
-      probes.put(region, new WriteProbe(appended.term(), appended.index(), ticks));
+      probes.put(region, new WriteProbe(appended.term(), appended.index(), 0));
       peer.scheduleWork();
       return;
     }

@@ -348,6 +348,13 @@ final class RegionPeer {
     node.transferLeadership(to.getPeerId());
   }
 
+  /** Gives leadership up without a successor, and starts no election for some ticks. */
+  void stepDown(int ticks) {
+    handle(() -> node.stepDown(ticks));
+    // Followers that have raised their timeouts would otherwise wait until this peer campaigns again, and elect it.
+    notifyOthers(note -> note.setLost(true));
+  }
+
   // The round
 
   void work() {

@@ -115,9 +115,7 @@ final class StalledLeaders {
     int abstainTicks = (ABSTAIN_ELECTIONS * options.electionTicks()) << stall.doublings;
     stall.doublings = Math.min(MAX_DOUBLINGS, stall.doublings + 1);
     declineTransfers();
-    peer.handle(() -> peer.node.stepDown(abstainTicks));
-    // Followers that have raised their timeouts would otherwise wait until this peer campaigns again, and elect it.
-    peer.notifyOthers(note -> note.setLost(true));
+    peer.stepDown(abstainTicks);
   }
 
   /** Makes this store decline to become a leader for a while. */

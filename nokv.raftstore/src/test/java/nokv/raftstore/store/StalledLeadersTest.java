@@ -68,7 +68,7 @@ final class StalledLeadersTest {
       default -> script.store(1).limitDisk(100 << 10);
     }
     for (int second = 0; second < 20; second++) {
-      write(8 << 10);
+      if (script.leader(1) != 0) write(8 << 10);
       script.pass(Duration.ofSeconds(1));
     }
   }
@@ -82,6 +82,15 @@ final class StalledLeadersTest {
     assertTrue(script.leader(1) > 1);
     script.get(write(10));
     script.store(1).hangLog(false);
+  }
+
+  /** The entries that the follower lacks may be on the failing disk. Only the other follower has them too. */
+  @ParameterizedTest
+  @ValueSource(strings = {"hangs", "full"})
+  void aLeaderWithABadDiskStepsDownIfItReachesOnlyAFollowerThatLags(String disk) {
+    script.cluster.network.filter = (from, to, said) -> from == 1 && to == 2 && said instanceof Message.Append;
+    script.get(write(10));
+    aLeaderWithABadDiskAndABrokenLinkIsReplaced(disk, 1, 3);
   }
 
   /** The only follower that the leader reaches declines other transfers, because its own entries were lost before. */
