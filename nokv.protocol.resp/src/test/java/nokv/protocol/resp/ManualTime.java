@@ -79,7 +79,7 @@ public final class ManualTime implements AutoCloseable {
     return serveGateway(node.store(), options);
   }
 
-  /** @param store {@link #store}, or a wrapper of it */
+  /** Like the other method, on {@link #store} or a wrapper of it. */
   public TestServer serveGateway(KvStore store, String... options) {
     return serve(store, newEnvironment(), config.withTopology(TestServer.SINGLE_STORE_CONFIG), options);
   }
