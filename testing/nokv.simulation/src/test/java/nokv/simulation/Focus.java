@@ -27,6 +27,8 @@ enum Focus {
   /** The server of timestamps loses its lease without noticing. */
   TIMESTAMPS(List.of(Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK), Probe.TIMESTAMP_TAKEOVER,
       List.of(Operation.TIMESTAMP), List.of()),
+  /** Clients go on deleting while no majority has space. */
+  SPACE(List.of(Fault.FULL_DISKS_OF_ALL), null, List.of(Operation.DELETE, Operation.DELETE, Operation.PUT), List.of()),
   /** After a short load, one store after the other stays ill. */
   LIVENESS,
   /** Three stores and a gateway have Redis fronts. */
@@ -41,7 +43,8 @@ enum Focus {
   private static final List<Focus> TURNS = List.of(
       REDIS, CONTENTION, NONE, NODE, LIVENESS, NODE, REGIONS, NODE, LOCKS, NODE,
       SNAPSHOTS, CONTENTION, TIMESTAMPS, NODE_WITH_REDIS, LIVENESS, NODE, REGIONS, NODE, LOCKS, NODE,
-      STANDBY, CONTENTION, NONE, NODE_WITH_REDIS, LIVENESS, NODE, SNAPSHOTS, NODE, LOCKS, NODE, LIVENESS, NODE);
+      STANDBY, CONTENTION, NONE, NODE_WITH_REDIS, LIVENESS, NODE, SNAPSHOTS, NODE, LOCKS, NODE, LIVENESS, NODE,
+      SPACE);
 
   /** One of these after the other strikes the machine that has last reached the target. */
   final List<Fault> faults;

@@ -184,7 +184,7 @@ final class Settings {
     options.put("engine.table_size", size(8 << 10, 128 << 10));
     options.put("engine.wal_segment_size", size(4 << 10, hasShortLog ? 8 << 10 : 128 << 10));
     options.put("engine.manifest_size", size(1 << 10, 64 << 10));
-    options.put("engine.reserve_size", oneOf("0", "64KiB"));
+    options.put("engine.reserve_size", focus == Focus.SPACE ? "64KiB" : oneOf("0", "64KiB"));
     options.put("vlog.threshold", size(64, 64 << 10));
     options.put("vlog.segment_size", "64KiB");
   }
