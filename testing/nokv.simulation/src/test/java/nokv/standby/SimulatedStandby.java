@@ -22,7 +22,7 @@ public final class SimulatedStandby {
     var destination = new NodeDestination(store, () -> Stages.await(node.engine().flush()));
     var follower = new StandbyFollower(store, new RoundApplier(store, destination, SOURCE), source, SOURCE,
         node.environment());
-    follower.start();
+    var _ = follower.start();
     return () -> {
       follower.stop();
       source.close();
