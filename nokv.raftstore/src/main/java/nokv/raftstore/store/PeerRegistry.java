@@ -75,7 +75,7 @@ final class PeerRegistry {
   final RegionEventPublisher events;
   /** True while {@link DiskHealth} finds that this store cannot write. */
   boolean unwritable;
-  /** True for a while after {@link StalledLeaders} has made a leader of this store step down. */
+  /** True for a while after {@link StalledLeaders} or {@link SlowLeaders} has taken a leader from this store. */
   boolean stalled;
   /** True while the leaders stay together; kept current by {@link PrimaryTracker}. */
   boolean together;

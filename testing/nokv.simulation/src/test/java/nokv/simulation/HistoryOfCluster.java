@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * 2. Clients and the Operator work while Faults strike. RaftInvariants and Versions check every step, and Replicas
  *    looks into the engines now and then. Trials check what a power cut would leave.
  * 3. The faults end. Every request of a living client must get its answer.
- * 4. Liveness: the cluster must serve beside one store that stays ill, and then with all stores.
+ * 4. Liveness: the cluster must serve with all stores and, if the Focus asks for it, beside one that stays ill.
  * 5. The replicas must become equal, and no commit may be incomplete.
  */
 
