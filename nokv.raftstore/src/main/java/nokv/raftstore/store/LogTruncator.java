@@ -78,8 +78,14 @@ final class LogTruncator {
     else shrinkIfQuiet(batch);
     if (batch.isEmpty()) truncateLongLogs(batch, Math.max(options.keepBytes(), extraBytes));
     peers.removedRegions.removeLogs(batch, logWriter::hasStepsOf);
-    if (!batch.isEmpty()) logWriter.append(batch, logs::release);
+    if (!batch.isEmpty()) logWriter.append(batch, this::onTruncated);
     else if (all) logs.release();
+  }
+
+  /** Waiting entries go next. On a slow disk, another truncation is already due, and they would never get a turn. */
+  private void onTruncated() {
+    logs.release();
+    logWriter.work();
   }
 
   /** Regions whose leaders are together are large, so a restart of another store must not cost their snapshots. */

@@ -289,6 +289,22 @@ final class SleepingRegionsTest {
     }
   }
 
+  /** Each truncation takes so long that the next one is due at its end. */
+  @Test
+  void truncationsOnSlowDisksTakeTurnsWithWrites() {
+    start(FEW, null);
+    fillLog(4096);
+    for (SimulatedStore store : cluster.stores) {
+      store.crash();
+      store.setOptions(SMALL_LOG);
+      store.start();
+      store.slowLog(Duration.ofMillis(300));
+    }
+    write(1, Duration.ofSeconds(10));
+    assertTrue(store(1).engine.log().pinnedBytes() > SMALL_LOG_BYTES, "the write has not waited for all truncations");
+    await("the truncations", Duration.ofMinutes(1), () -> store(1).engine.log().pinnedBytes() <= SMALL_LOG_BYTES);
+  }
+
   private long snapshots(String outcome) {
     return cluster.stores.stream()
         .mapToLong(store -> store.environment.metrics().counter("transport.snapshots_" + outcome).getCount()).sum();
