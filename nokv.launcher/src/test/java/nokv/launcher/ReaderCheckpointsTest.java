@@ -7,14 +7,18 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import nokv.admin.client.AdminClient;
 import nokv.admin.client.CheckpointReader;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.spi.NodeConfig;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -77,6 +81,21 @@ final class ReaderCheckpointsTest {
         assertArrayEquals(KEY, reader.get(KEY));
       }
       check(node);
+      assertEquals(Set.of(), checkpoints());
+    }
+  }
+
+  @Test
+  void aReaderWhoseCheckpointIsDeletedReportsWhatItFindsInAnother() throws Exception {
+    try (var node = new RunningNode(directory.resolve("data"))) {
+      var client = AdminClient.of(node.address(), "", Duration.ofMinutes(1));
+      var first = new AtomicBoolean(true);
+      String found = CheckpointReader.read(NodeConfig.embedded("unused"), client, files -> {
+        Path checkpoint = Path.of(files.directory());
+        if (first.getAndSet(false)) client.deleteCheckpoint(String.valueOf(checkpoint.getFileName()));
+        return Files.exists(checkpoint.resolve("CURRENT")) ? "whole" : "damaged";
+      });
+      assertEquals("whole", found);
       assertEquals(Set.of(), checkpoints());
     }
   }

@@ -1,5 +1,6 @@
 package nokv.admin.client;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -9,6 +10,7 @@ import nokv.api.LockedException;
 import nokv.api.NoKVException;
 import nokv.api.UnavailableException;
 import nokv.spi.NodeConfig;
+import nokv.spi.UnfinishedMark;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,7 +27,7 @@ public final class CheckpointReader {
   private CheckpointReader() {}
 
   /**
-   * Runs an action on a checkpoint.
+   * Runs an action on a checkpoint, and again on a new one if an operator deletes it meanwhile.
    *
    * @param node the running node
    * @param action receives the config with the directory of the checkpoint, which is deleted when it returns. An
@@ -36,10 +38,14 @@ public final class CheckpointReader {
       String name = newName();
       String directory = node.checkpoint(name);
       try {
-        return action.apply(config.withDirectory(directory));
+        T result = action.apply(config.withDirectory(directory));
+        // Open files outlast a deletion. But a check would report the missing files as damage of the store.
+        if (result instanceof AutoCloseable || !isDeleted(directory)) return result;
+        throw new UnavailableException("the checkpoint " + directory + " was deleted while this command read it; "
+            + "run the command again");
       } catch (NoKVException e) {
         // The node may have taken the checkpoint for that of a killed process, before this one had locked it.
-        boolean taken = e instanceof LockedException || !Files.exists(Path.of(directory));
+        boolean taken = e instanceof LockedException || isDeleted(directory);
         if (taken && attempt < ATTEMPTS) continue;
         if (Files.isReadable(Path.of(directory))) throw e;
         throw new UnavailableException("this command reads the files of the running node, but its checkpoint "
@@ -48,6 +54,15 @@ public final class CheckpointReader {
       } finally {
         delete(node, name, directory);
       }
+    }
+  }
+
+  /** Returns true also while the node deletes the files. */
+  private static boolean isDeleted(String directory) {
+    try (var files = Files.list(Path.of(directory))) {
+      return files.anyMatch(file -> UnfinishedMark.isMark(String.valueOf(file.getFileName())));
+    } catch (IOException e) {
+      return !Files.exists(Path.of(directory));
     }
   }
 
