@@ -42,7 +42,11 @@ interface NamedReporter {
     for (ReporterProvider provider : providers) {
       if (!provider.name().equals(element)) continue;
       Options options = config.options(provider);
-      return (registry, process) -> provider.create(registry, SINGLE, options, process);
+      return (registry, process) -> {
+        if (provider.create(registry, SINGLE, options, process) instanceof ScheduledReporter reporter) return reporter;
+        throw new ConfigException("plugin " + provider.name() + ": " + provider.getClass().getName()
+            + ".create returned null; it must return the reporter or throw");
+      };
     }
     var settings = new TreeMap<Object, Object>(element instanceof Map<?, ?> block ? block : Map.of("class", element));
     String name = String.valueOf(settings.remove("class"));

@@ -3,6 +3,9 @@ package nokv.metrics;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.codahale.metrics.MetricFilter;
+import com.codahale.metrics.MetricRegistry;
+import com.codahale.metrics.ScheduledReporter;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -17,6 +20,8 @@ import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.conformance.ServiceContract;
 import nokv.service.ServiceProvider;
+import nokv.spi.NodeConfig;
+import nokv.spi.Options;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -63,6 +68,26 @@ final class MetricsServiceTest extends ServiceContract {
       var refusal = assertThrows(ConfigException.class, () -> reportingTo(wrong).open(), wrong.toString());
       assertTrue(refusal.getMessage().startsWith("options: metrics.reporters names "), refusal.getMessage());
     }
+  }
+
+  @Test
+  @SuppressWarnings("NullAway") // The mistake of a plugin.
+  void aProviderThatReturnsNoReporterIsNamed() {
+    var provider = new ReporterProvider() {
+      @Override
+      public String name() {
+        return "nothing";
+      }
+
+      @Override
+      public ScheduledReporter create(MetricRegistry registry, MetricFilter filter, Options options, String process) {
+        return null;
+      }
+    };
+    NodeConfig config = NodeConfig.embedded("unused").with("metrics", "reporters", List.of("nothing"));
+    NamedReporter reporter = NamedReporter.all(config, List.of(provider)).getFirst();
+    var refusal = assertThrows(ConfigException.class, () -> reporter.create(new MetricRegistry(), ""));
+    assertTrue(refusal.getMessage().startsWith("plugin nothing: "), refusal.getMessage());
   }
 
   @Test
