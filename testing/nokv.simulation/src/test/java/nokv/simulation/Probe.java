@@ -40,6 +40,8 @@ public enum Probe {
   LOG_REMOVED("raftstore.log.LogBatch#remove"),
   LEADER_CANNOT_WRITE("raftstore.store.DiskHealth#transferLeadership"),
   FOLLOWER_OFFERS_MAJORITY("raftstore.store.DiskHealth#onOtherMajority"),
+  SLOW_LEADER_HANDS_OVER("raftstore.store.SlowLeaders#handOverBusyRegions"),
+  SLOW_PRIMARY_HANDS_OVER("raftstore.store.SlowLeaders#handOverPrimary"),
   APPEND_REFUSED("raftstore.store.loop.RaftLogWriter#onAppendFailed"),
 
   // Regions and snapshots
