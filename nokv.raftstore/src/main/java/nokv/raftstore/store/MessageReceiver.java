@@ -265,21 +265,26 @@ final class MessageReceiver {
     if (note.getEpoch().getConfVersion() <= peer.region().getEpoch().getConfVersion()) return;
     if (note.getMergedInto() == 0) peer.onRemovedByGroup();
     // The note will be repeated.
-    if (!peer.mayBeErased()) return;
-    // The region that merged this one may still have to apply that merge on this store, or even a split before it. It
-    // needs this peer then.
-    byte[] start = note.getStartKey().toByteArray();
-    boolean isNeeded = note.getMergedInto() != 0 && peers.all().stream().map(RegionPeer::region)
-        .anyMatch(each -> each.getId() != note.getRegionId() && RegionState.range(each).contains(start)
-            && each.getEpoch().getVersion() < note.getEpoch().getVersion());
-    if (isNeeded) return;
-    if (note.getMergedInto() != 0 && peers.removedRegions.isBrokenAt(start)) return;
+    if (!mayErase(peer, note)) return;
     // Keep the peer's own epoch. The epoch of the note may belong to a newer peer of the region on this store, which
     // must not be mistaken for this one.
     var last = peer.region().toBuilder().clearMerge().build();
     peer.applier.runAfterAll(() -> loop.post(() -> {
-      if (!peer.mayBeErased() || !peer.region().getEpoch().equals(last.getEpoch())) return;
+      if (!mayErase(peer, note) || !peer.region().getEpoch().equals(last.getEpoch())) return;
       peers.onRemoved(peer, new RegionState(last, peer.peerId, RegionState.Status.TOMBSTONE, peer.appliedIndex(), 0));
     }));
+  }
+
+  private boolean mayErase(RegionPeer peer, RaftMessage note) {
+    if (peer.isClosed() || !peer.mayBeErased()) return false;
+    // The snapshot of a region that has merged this one replaces these keys. An erasure would also hit the new ones.
+    if (peers.all().stream().anyMatch(each -> each != peer && each.snapshots.isReplacing(peer.region()))) return false;
+    if (note.getMergedInto() == 0) return true;
+    // The region that merged this one may still have to apply that merge on this store, or even a split before it. It
+    // needs this peer then.
+    byte[] start = note.getStartKey().toByteArray();
+    return !peers.removedRegions.isBrokenAt(start) && peers.all().stream().map(RegionPeer::region)
+        .noneMatch(each -> each.getId() != note.getRegionId() && RegionState.range(each).contains(start)
+            && each.getEpoch().getVersion() < note.getEpoch().getVersion());
   }
 }

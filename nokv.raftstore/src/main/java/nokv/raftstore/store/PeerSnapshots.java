@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import nokv.raftstore.net.MessageCodec;
 import nokv.raftstore.proto.Peer;
+import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SnapshotHeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.Ready;
@@ -167,6 +168,11 @@ final class PeerSnapshots {
 
   boolean isInstalling() {
     return deferredSteps != null;
+  }
+
+  /** Returns true if a received snapshot with keys of a region is being decided on or installed. */
+  boolean isReplacing(Region region) {
+    return offered != null && RegionState.overlap(offered.header.getRegion(), region);
   }
 
   /** Returns true if no received snapshot is being decided on or installed. */

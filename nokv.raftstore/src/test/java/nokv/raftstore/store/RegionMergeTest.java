@@ -276,6 +276,26 @@ class RegionMergeTest {
     }
   }
 
+  /** The old source learns of its end, but its applier stalls until a snapshot has begun to replace its keys. */
+  @ParameterizedTest
+  @ValueSource(longs = {1, 2, 3})
+  void theErasureOfAnOldSourceSparesTheSnapshotThatReplacesIt(long absent) {
+    for (long seed = 40; seed < LongRun.choose(42, 50); seed++) {
+      var cluster = mergedWithout(seed, absent);
+      cluster.administer(1, region -> RegionChangeTest.split("e", 9, 91L, 92L, 93L));
+      SimulatedStore away = cluster.stores.get((int) absent - 1);
+      long stored = away.store.peers.findActive(1).log.lastIndex();
+      while (cluster.leader(1).store.peers.findActive(1).log.truncatedIndex() <= stored) {
+        StoreTest.load(cluster, 3000, false);
+      }
+      cluster.heal();
+      cluster.await("the snapshot of the target", Duration.ofSeconds(60),
+          () -> !region(away, 1).hasMerge() && region(away, 1).getEpoch().getVersion() > 1);
+      away.stallAppliers(Duration.ofSeconds(5));
+      checkWhole(cluster);
+    }
+  }
+
   /**
    * The isolated store still has a peer of the source. It must end, although no other peer of its group exists that
    * could notify it.

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import nokv.engine.lsm.LsmEngineProvider;
 import nokv.raftstore.admin.ClusterId;
@@ -84,6 +85,7 @@ final class SimulatedStore {
   /** False = from its next start on, the engine lacks {@link StorageEngine#stage}. */
   boolean stagesVersions = true;
   private long stalledUntil;
+  private long appliersStalledUntil;
   private @Nullable Runnable beforeLocalRead;
   private HangingLog hangingLog = new HangingLog();
   final HangingLog applying = new HangingLog();
@@ -141,11 +143,13 @@ final class SimulatedStore {
     StorageEngine wrapped = hangingLog
         .over(applying.overApplying(
             stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null)));
-    store = Store.open(environment, environment.io(), environment.timer(), options, config(), wrapped,
+    var ofStore = new Environment(clock, stallable(life, () -> appliersStalledUntil), environment.background(), life,
+        environment.random(), environment.memory(), environment.metrics(), environment.syncs(), environment.events());
+    store = Store.open(ofStore, environment.io(), environment.timer(), options, config(), wrapped,
         RaftLogs.open(() -> wrapped, Store.cacheBytes(options, environment.memory())), known, own);
     regions = store.regionAccess();
     regions.listen(listener);
-    Executor reads = stallable(life);
+    Executor reads = stallable(life, () -> stalledUntil);
     commands = new TransactionScheduler(new Environment(slowed(clock), reads, environment.background(), life,
         environment.random(), environment.memory(), environment.metrics()), reads, watched(engine), regions,
         store.safePoint(),
@@ -167,11 +171,12 @@ final class SimulatedStore {
     ClusterId.initialize(environment, router, store.identities);
   }
 
-  /** Returns the executor of commands, whose tasks wait during a {@link #stallCommands stall}. */
-  private Executor stallable(Simulation.Node process) {
+  /** Returns an executor whose tasks wait for the end of a stall. */
+  private Executor stallable(Simulation.Node process, LongSupplier endNanos) {
     Executor io = environment.io();
     return task -> {
-      if (stalledUntil > world.nanos()) process.schedule(Duration.ofNanos(stalledUntil - world.nanos()), task);
+      long left = endNanos.getAsLong() - world.nanos();
+      if (left > 0) process.schedule(Duration.ofNanos(left), task);
       else io.execute(task);
     };
   }
@@ -215,6 +220,11 @@ final class SimulatedStore {
   /** Stalls the commands that begin within some time until its end, between their check and their evaluation. */
   void stallCommands(Duration time) {
     stalledUntil = world.nanos() + time.toNanos();
+  }
+
+  /** Stalls the tasks of the appliers, while the store loop and the engine go on. */
+  void stallAppliers(Duration time) {
+    appliersStalledUntil = world.nanos() + time.toNanos();
   }
 
   /** Stalls the next read of this process's own clients after its checks, while any events happen. */
