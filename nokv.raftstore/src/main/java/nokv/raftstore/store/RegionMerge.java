@@ -115,21 +115,24 @@ final class RegionMerge {
       startTick = loop.ticks();
     }
     RegionPeer other = peers.findActive(merge.getRegionId());
-    if (!merge.getSource()) {
+    if (other == null) {
+      if (!merge.getSource() && peer.leads()) driveWithoutSource(merge);
+    } else if (!merge.getSource()) {
       // The target's peer also drives the source's peer, which has nothing to check before it is prepared.
-      if (other != null) other.ticker.wake();
-      if (other != null && other.leads()) other.regionMerge.driveSource(peer.region());
-      if (peer.leads()) driveTarget(merge, other == null ? Region.getDefaultInstance() : other.region());
-    } else if (other != null && peer.leads() && !merge.getReady() && peer.isStoredOnAllPeers(merge.getPrepared())) {
+      other.ticker.wake();
+      if (other.leads()) other.regionMerge.driveSource(peer.region());
+      if (peer.leads()) driveTarget(merge, other.region());
+    } else if (peer.leads() && !merge.getReady() && peer.isStoredOnAllPeers(merge.getPrepared())) {
       propose(MergeStep.newBuilder().setKind(MergeStep.Kind.READY).setBegun(mergeIndex));
     }
   }
 
-  /**
-   * Next step of the target's leader.
-   *
-   * @param source empty if this store has no peer of it
-   */
+  /** Next step of a target's leader whose store has no peer of the source. It can only abort the merge, or end it. */
+  private void driveWithoutSource(Merge merge) {
+    driveTarget(merge, Region.getDefaultInstance());
+  }
+
+  /** Next step of the target's leader. */
   private void driveTarget(Merge merge, Region source) {
     boolean joined = source.getMerge().getSource() && source.getMerge().getBegun() == mergeIndex;
     // The source has moved past the merge only if its epoch is greater. A smaller one means that this store's peer

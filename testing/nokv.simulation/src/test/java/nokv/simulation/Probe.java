@@ -51,6 +51,7 @@ public enum Probe {
   MERGE_BEGINS("raftstore.store.RegionMerge#start"),
   MERGE_STEP("raftstore.store.region.RegionTransitions#applyMergeStep"),
   MERGE_COMMITS("raftstore.store.RegionPeer#catchUpForMerge"),
+  MERGE_LOSES_SOURCE("raftstore.store.RegionMerge#driveWithoutSource"),
   PEERS_CHANGED("raftstore.store.region.RegionTransitions#applyChange"),
   RANGE_OCCUPIED("raftstore.store.PeerRegistry#isLeftoverOfMerge"),
   PEER_ERASED("raftstore.store.PeerRegistry#erase"),
