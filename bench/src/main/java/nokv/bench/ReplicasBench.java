@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.LongAdder;
 import org.HdrHistogram.ConcurrentHistogram;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -27,6 +28,7 @@ final class ReplicasBench implements Callable<Integer> {
   private static final String COMMANDS = "commands";
   private static final int CLIENTS = 50;
   private static final int DELAYED_CLIENTS = 200;
+  private static final long ROUND_NANOS = 1_000_000_000;
   private static final String RANDOM = "__rand_int__";
 
   @Option(names = "--rows", split = ",", defaultValue = "set,get,incr,hset,set:16,mget,mset,hot-incr,job," + DELAY,
@@ -121,19 +123,25 @@ final class ReplicasBench implements Callable<Integer> {
     report.append(compared.rates());
   }
 
-  /** Runs a row for a second. The latencies show whether a server waits for a timer. */
+  /**
+   * Runs a row for a second. The rate counts only the replies within that second: the last WAITAOF may wait for a
+   * replica's periodic report, which would halve Redis's rate.
+   */
   private static Map<String, Double> load(int server, String row, int clients, boolean waits) throws Exception {
     List<String> words = GatewayBench.command(row);
     int depth = GatewayBench.depth(row);
     var micros = new ConcurrentHistogram(2);
+    var inTime = new LongAdder();
     long began = System.nanoTime();
     Callable<Void> client = () -> {
       try (var connection = new RespClient(server)) {
-        for (long sent; (sent = System.nanoTime()) - began < 1_000_000_000;) {
+        for (long sent; (sent = System.nanoTime()) - began < ROUND_NANOS;) {
           for (int i = 0; i < depth; i++) connection.send(withRandomKeys(words));
           if (waits) connection.send("WAITAOF", 1, 1, 0);
           connection.await();
-          micros.recordValue((System.nanoTime() - sent) / 1000);
+          long answered = System.nanoTime();
+          micros.recordValue((answered - sent) / 1000);
+          if (answered - began < ROUND_NANOS) inTime.add(depth);
         }
       }
       return null;
@@ -143,7 +151,7 @@ final class ReplicasBench implements Callable<Integer> {
     }
     double commands = (double) micros.getTotalCount() * depth;
     var figures = new HashMap<>(Report.percentiles(micros));
-    figures.putAll(Map.of(Report.RATE, commands / Figures.secondsSince(began), COMMANDS, commands));
+    figures.putAll(Map.of(Report.RATE, inTime.sum() * 1e9 / ROUND_NANOS, COMMANDS, commands));
     return figures;
   }
 
