@@ -17,7 +17,7 @@ record Headline(String question, String conditions, String block, Function<Table
 
   static final List<Headline> ALL = List.of(
       new Headline("What does a failover lose?",
-          "Acknowledged jobs lost when a partition cuts off the primary; fewer is better", FAULTS,
+          "Acknowledged jobs lost when the primary cannot replicate; fewer is better", FAULTS,
           table -> column(table, "cannot send", "lost").stream().filter(bar -> bar.label.endsWith("Sentinel"))
               .toList()),
       new Headline("How fast is a durable node for strings?", "SETs a second, 50 clients, every write fsynced", "redis",
@@ -25,10 +25,11 @@ record Headline(String question, String conditions, String block, Function<Table
       new Headline("How fast is it for collections?",
           "Relative throughput, median of 19 workloads, every write fsynced", "applications",
           table -> relativeRates(table, "(?!strings|load by|whole collection).*", 0)),
-      new Headline("What happens beyond memory?", "GETs a second from disk, 50 clients; Redis needs all data in memory",
+      new Headline("What happens beyond memory?",
+          "GETs a second, 50 clients, caches kept cold; Redis needs all in memory",
           "cold-gets", table -> rates(table, "cold-get:50")),
-      new Headline("What is the p99 under load?",
-          "Milliseconds for a durable SET beside a bulk load; lower is better", "steady-node",
+      new Headline("What is the p99 during a bulk load?",
+          "Milliseconds for a durable SET, in one run; lower is better", "steady-node",
           table -> column(table, "during the bulk load", "SET p99, ms")),
       new Headline("What do more machines give?", "Relative GET throughput; each store has a simulated slow disk",
           "scale-out", table -> relativeRates(table, "get", 1).reversed()));
