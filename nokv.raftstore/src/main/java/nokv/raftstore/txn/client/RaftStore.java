@@ -26,6 +26,7 @@ import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
@@ -36,12 +37,15 @@ import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.client.StoreChanges;
 import nokv.raftstore.key.RegionRange;
-import nokv.raftstore.proto.BatchRollback;
+import nokv.raftstore.proto.CheckTxnStatus;
+import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.RangeSize;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
+import nokv.raftstore.proto.TxnStatus;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
@@ -398,40 +402,48 @@ public final class RaftStore extends AbstractAsyncReader
     return atVersion(operation, start -> deleteRange(operation, family, range, start));
   }
 
+  /**
+   * Deletes a range that was within one region. The range must not follow a split or merge: a store recognizes a repeated
+   * request by its first key and start version, and would answer it with the outcome of the earlier range.
+   */
   private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range, long start) {
-    return operation.router.sendEach(List.of(range.start()), key -> key, (region, one) -> {
-      KeyRange part = RegionRange.clip(range, region);
-      var mutation = Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE)
-          .setKey(ProtoConversions.key(family, part.start()))
-          .setValue(ProtoConversions.end(part.end()));
-      return Request.newBuilder().setPrewrite(
-          Prewrite.newBuilder().addMutations(mutation).setPrimary(mutation.getKey()).setStartVersion(start)
-              .setOnePhase(true).setBlind(true));
-    }).thenCompose(answers -> {
-      var result = answers.getFirst().response().getPrewrite();
-      if (result.getErrorsCount() > 0) return retryDeleteRange(operation, family, range, start, result.getErrors(0));
-      byte[] end = RegionRange.clip(range, answers.getFirst().region()).end();
-      return end == null || ClusterReader.isAtOrAbove(end, range.end())
-          ? CompletableFuture.completedFuture(result.getCommitVersion())
-          : deleteRegions(operation, family, new KeyRange(end, range.end()));
-    });
+    Key first = ProtoConversions.key(family, range.start());
+    var mutation = Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(first)
+        .setValue(ProtoConversions.end(range.end()));
+    var delete = Request.newBuilder().setPrewrite(Prewrite.newBuilder().addMutations(mutation).setPrimary(first)
+        .setStartVersion(start).setOnePhase(true).setBlind(true));
+    // Reports whether a copy of the request has taken effect, and prevents a delayed one from doing so.
+    var cancel = Request.newBuilder().setCheckTxnStatus(
+        CheckTxnStatus.newBuilder().setPrimary(first).setStartVersion(start).setRollbackIfMissing(true));
+    return operation.router.sendEach(List.of(range.start()), key -> key,
+        (region, one) -> RegionRange.clip(range, region).equals(range) ? delete : cancel).thenCompose(answers -> {
+          Response response = answers.getFirst().response();
+          if (response.hasCheckTxnStatus()) return deleteAgain(operation, family, range, response);
+          var result = response.getPrewrite();
+          if (result.getErrorsCount() == 0) return CompletableFuture.completedFuture(result.getCommitVersion());
+          KeyError error = result.getErrors(0);
+          // A delayed copy is too old as well.
+          if (error.hasSnapshotTooOld()) return deleteRegions(operation, family, range);
+          if (!error.hasLocked() && !error.hasConflict()) throw ProtoConversions.toException(error);
+          CompletionStage<@Nullable Void> ready = error.hasLocked()
+              ? operation.awaitLock(error, 0)
+              : CompletableFuture.completedFuture(null);
+          return ready.thenCompose(ignored -> operation.router.send(range.start(), cancel))
+              .thenCompose(cancelled -> deleteAgain(operation, family, range, cancelled));
+        });
   }
 
-  /**
-   * Repeats a range delete that met a lock or a version above its start, with a newer start version. The rollback
-   * before it prevents a delayed copy of the refused request from taking effect.
-   */
-  private CompletionStage<Long> retryDeleteRange(Operation operation, int family, KeyRange range, long start,
-      KeyError error) {
-    if (!error.hasLocked() && !error.hasConflict() && !error.hasSnapshotTooOld())
-      return CompletableFuture.failedFuture(ProtoConversions.toException(error));
-    CompletionStage<@Nullable Void> ready = error.hasLocked()
-        ? operation.awaitLock(error, 0)
-        : CompletableFuture.completedFuture(null);
-    return ready.thenCompose(ignored -> operation.router.send(range.start(), Request.newBuilder()
-        .setBatchRollback(
-            BatchRollback.newBuilder().addKeys(ProtoConversions.key(family, range.start())).setStartVersion(start))))
-        .thenCompose(rolledBack -> deleteRange(operation, family, range));
+  /** Repeats a cancelled range delete with a newer start version, unless it had already taken effect. */
+  private CompletionStage<Long> deleteAgain(Operation operation, int family, KeyRange range, Response cancelled) {
+    TxnStatus status = cancelled.getCheckTxnStatus();
+    if (status.hasError()) throw ProtoConversions.toException(status.getError());
+    if (status.getForgotten()) {
+      throw new OutcomeUnknownException("a range may be deleted only in part, because the request took too long; "
+          + "delete it again");
+    }
+    return status.getState() == TxnStatus.State.COMMITTED
+        ? CompletableFuture.completedFuture(status.getCommitVersion())
+        : deleteRegions(operation, family, range);
   }
 
   // Snapshots and transactions
