@@ -448,14 +448,15 @@ final class PeerRegistry {
   /**
    * Returns true if the peer's region was merged into {@code by} elsewhere and no region on this store still has to
    * apply that merge. Such a region would end where the peer's region begins and have a smaller version than
-   * {@code by}. If {@code own} has data, it is the target of that merge itself.
+   * {@code by}, and not be merged into {@code by} as well. If {@code own} has data, it is the target of that merge
+   * itself.
    */
   private boolean isLeftoverOfMerge(RegionPeer peer, Region by, @Nullable RegionPeer own) {
     if (!RegionRange.hasMerged(by, peer.region()) || peer.appliedIndex() < peer.node.committed()) return false;
     if (own != null && own.appliedIndex() > 0) return true;
-    return peers.values().stream().filter(each -> each != own).map(RegionPeer::region).noneMatch(
-        each -> each.getEndKey().equals(peer.region().getStartKey()) && each.getEpoch().getVersion() < by.getEpoch()
-            .getVersion());
+    return peers.values().stream().filter(each -> each != own).map(RegionPeer::region)
+        .noneMatch(each -> each.getEndKey().equals(peer.region().getStartKey())
+            && each.getEpoch().getVersion() < by.getEpoch().getVersion() && !RegionRange.hasMerged(by, each));
   }
 
   // Removing peers

@@ -276,6 +276,29 @@ class RegionMergeTest {
     }
   }
 
+  /** Store 3 misses the split that creates the target, but prepares every source. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void anEmptyPeerGetsASnapshotThatReplacesAnyNumberOfSources(int sources) {
+    var script = new ScriptedCluster(1, 3, "e", "j", "m");
+    SimulatedCluster cluster = script.cluster;
+    for (long source : List.of(2L, 3L, 4L)) {
+      cluster.administer(source, region -> Request.newBuilder()
+          .setTransferLeader(TransferLeader.newBuilder().setPeer(script.peer(1, source).self())));
+    }
+    cluster.network.filter = (from, to, said) -> said instanceof Message sent
+        && (sent.to() == 103 || sent.from() == 93);
+    cluster.administer(1, region -> RegionChangeTest.split("c", 9, 91L, 92L, 93L));
+    cluster.administer(1, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
+    script.runUntil("an empty peer", () -> script.store(3).store.peers.findActive(9) != null);
+    for (int i = 0; i < sources; i++) cluster.administer(9, region -> merge(cluster, region));
+    assertEquals(0, script.peer(3, 9).appliedIndex());
+    cluster.network.filter = null;
+    script.runUntil("the snapshot", () -> script.peer(3, 9).appliedIndex() > 0);
+    checkWhole(cluster);
+    assertEquals(4 - sources, script.store(3).store.peers.regions().size());
+  }
+
   /** The old source learns of its end, but its applier stalls until a snapshot has begun to replace its keys. */
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
