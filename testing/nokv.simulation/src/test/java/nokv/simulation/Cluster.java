@@ -49,8 +49,8 @@ final class Cluster {
     this.tally = tally;
     world.network.delayNanos = settings.networkNanos;
     world.network.jitterNanos = world.oneIn(2) ? 0 : 20 * settings.networkNanos;
-    world.network.observer = new Rollbacks(world)::onRequest;
     versions = new Versions(world, settings);
+    world.network.observer = new Rollbacks(world, versions)::onRequest;
     raft = new RaftInvariants(world, (probe, host) -> reach(probe, machine(host)));
     for (int i = 0; i < settings.stores; i++) stores.add(add(Machine.Role.STORE));
     for (int i = 0; i < CLIENTS; i++) add(Machine.Role.CLIENT);

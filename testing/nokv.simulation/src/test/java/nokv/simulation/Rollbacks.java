@@ -19,40 +19,54 @@ import nokv.simulation.world.World;
  */
 final class Rollbacks {
   private final World world;
-  /** By transaction: groups of keys, in each of which at least one is rolled back. */
-  private final Map<Long, List<List<Key>>> reported = new HashMap<>();
+  private final Versions versions;
+  /** By the start version of the transaction. */
+  private final Map<Long, List<Report>> reported = new HashMap<>();
 
-  Rollbacks(World world) {
+  /**
+   * @param keys at least one of them is rolled back
+   * @param forgottenUpTo if the store has only forgotten the outcome, the transaction may have committed at a version
+   *     up to this one, which a prewrite can still find at another key; otherwise 0
+   */
+  private record Report(List<Key> keys, long forgottenUpTo) {}
+
+  Rollbacks(World world, Versions versions) {
     this.world = world;
+    this.versions = versions;
   }
 
   /** Called when a request arrives at a store. The result receives the response. */
   Consumer<Response> onRequest(Request request) {
-    if (!request.hasPrewrite() || !isRolledBack(request.getPrewrite())) return response -> record(request, response);
+    List<Report> reports = request.hasPrewrite() ? reportsOn(request.getPrewrite()) : List.of();
+    if (reports.isEmpty()) return response -> record(request, response);
     return response -> {
       if (!response.hasPrewrite() || response.getPrewrite().getErrorsCount() > 0) return;
+      long committed = response.getPrewrite().getCommitVersion();
+      if (committed != 0 && reports.stream().allMatch(each -> committed <= each.forgottenUpTo)) return;
       world.fail("transaction " + request.getPrewrite().getStartVersion() + " locks a key after its rollback");
     };
   }
 
-  private boolean isRolledBack(Prewrite prewrite) {
+  private List<Report> reportsOn(Prewrite prewrite) {
     return reported.getOrDefault(prewrite.getStartVersion(), List.of()).stream()
-        .anyMatch(keys -> prewrite.getMutationsList().stream().map(Mutation::getKey).toList().containsAll(keys));
+        .filter(each -> prewrite.getMutationsList().stream().map(Mutation::getKey).toList().containsAll(each.keys))
+        .toList();
   }
 
   private void record(Request request, Response response) {
     if (response.hasBatchRollback() && !response.getBatchRollback().hasError()) {
       for (Key key : request.getBatchRollback().getKeysList()) {
-        add(request.getBatchRollback().getStartVersion(), List.of(key));
+        add(request.getBatchRollback().getStartVersion(), List.of(key), 0);
       }
     } else if (response.getCheckTxnStatus().getState() == TxnStatus.State.ROLLED_BACK) {
-      add(request.getCheckTxnStatus().getStartVersion(), List.of(request.getCheckTxnStatus().getPrimary()));
+      add(request.getCheckTxnStatus().getStartVersion(), List.of(request.getCheckTxnStatus().getPrimary()),
+          response.getCheckTxnStatus().getForgotten() ? versions.newestApplied() : 0);
     } else if (response.getCheckSecondaryLocks().getRolledBack()) {
-      add(request.getCheckSecondaryLocks().getStartVersion(), request.getCheckSecondaryLocks().getKeysList());
+      add(request.getCheckSecondaryLocks().getStartVersion(), request.getCheckSecondaryLocks().getKeysList(), 0);
     }
   }
 
-  private void add(long start, List<Key> keys) {
-    reported.computeIfAbsent(start, _ -> new ArrayList<>()).add(keys);
+  private void add(long start, List<Key> keys, long forgottenUpTo) {
+    reported.computeIfAbsent(start, _ -> new ArrayList<>()).add(new Report(keys, forgottenUpTo));
   }
 }

@@ -138,6 +138,7 @@ final class Versions {
   /** The greatest timestamp, and the greatest timestamp or version, that a client has received. */
   private long lastTimestamp;
   private long present;
+  private long newestApplied;
 
   Versions(World world, Settings settings) {
     this.world = world;
@@ -249,6 +250,11 @@ final class Versions {
     present = Math.max(present, version);
   }
 
+  /** Returns the greatest version that any store has applied so far. */
+  long newestApplied() {
+    return newestApplied;
+  }
+
   /** Called whenever a store applies committed entries, also again after a restart. */
   void onApplied(EngineBatch batch) {
     added.clear();
@@ -256,6 +262,7 @@ final class Versions {
       if (entry.family() == ColumnFamily.LOCAL.id() && !added.isEmpty()) onState(RegionState.decode(entry.value()));
       if (entry.family() != FAMILY.id()) continue;
       long number = batch.versionOf(entry);
+      newestApplied = Math.max(newestApplied, number);
       switch (entry.kind()) {
         case PUT -> onApplied(entry, new Version(number, entry.value(), byValue.get(id(entry.value()))));
         case DELETE -> onApplied(entry, new Version(number, null, byStart.get(entry.startTimestamp())));
