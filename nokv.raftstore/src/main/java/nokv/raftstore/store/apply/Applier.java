@@ -314,7 +314,9 @@ public final class Applier {
       if (write.kind() == Kind.ROLLBACK) batch.setOutOfOrder();
       batch.add(write);
     }
-    if (state.status() != RegionState.Status.TOMBSTONE) addState(batch);
+    // A removed peer gets its tombstone only when its keys are erased.
+    if (state.status() == RegionState.Status.TOMBSTONE) state.with(RegionState.Status.ERASING).addTo(batch);
+    else addState(batch);
     for (RegionState region : newRegions) region.addTo(batch);
     for (RegionState region : mergedTombstones) region.addTo(batch);
   }
