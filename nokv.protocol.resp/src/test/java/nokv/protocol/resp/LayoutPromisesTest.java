@@ -28,6 +28,7 @@ import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -122,6 +123,7 @@ final class LayoutPromisesTest {
   /** Method: the limit has room for the values of one round, but not of two. */
   @ParameterizedTest
   @MethodSource("setups")
+  @Tag("slow")
   void endedValuesDoNotCountForMaxmemory(Setup with) throws IOException {
     start(with);
     if (with.level == Level.RAISED) server.raiseLevel();
@@ -159,6 +161,7 @@ final class LayoutPromisesTest {
    */
   @ParameterizedTest
   @MethodSource("setups")
+  @Tag("slow")
   void aValueInheritsNothingFromTheOneThatItReplaces(Setup with) throws IOException {
     start(with);
     String dump = createSources();
