@@ -403,8 +403,9 @@ public final class RaftStore extends AbstractAsyncReader
   }
 
   /**
-   * Deletes a range that was within one region. The range must not follow a split or merge: a store recognizes a repeated
-   * request by its first key and start version, and would answer it with the outcome of the earlier range.
+   * Deletes a range that was within one region. Every attempt sends the same range, even after a split or merge: a
+   * store recognizes a repeated request by its first key and start version, and would answer it with the outcome of the
+   * earlier range.
    */
   private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range, long start) {
     Key first = ProtoConversions.key(family, range.start());
