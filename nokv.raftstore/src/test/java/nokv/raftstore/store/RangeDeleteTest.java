@@ -1,13 +1,18 @@
 package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.WriteBatch;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Request;
@@ -94,6 +99,25 @@ class RangeDeleteTest {
     script.get(deleted);
     assertNull(get(script, A));
     assertArrayEquals(ONE, get(script, Z));
+    script.settle();
+  }
+
+  @Test
+  void aDeleteThatTheSafePointHasPassedReportsAnUnknownOutcomeAndCanBeRepeated() {
+    var script = withBothKeys();
+    var lost = new ArrayList<Object>();
+    script.cluster.network.filter = (from, to, said) -> isRangeDelete(said) && lost.add(said);
+    var deleted = deleteAll(script);
+    script.runUntil("the delete", () -> !lost.isEmpty());
+    long safePoint = script.get(script.cluster.oracle.next());
+    for (SimulatedStore store : script.cluster.stores) script.get(store.store.safePoint().raise(safePoint));
+    split(script);
+    script.cluster.network.filter = null;
+    var failure = assertThrows(CompletionException.class, () -> script.get(deleted));
+    assertInstanceOf(OutcomeUnknownException.class, failure.getCause());
+    assertTrue(failure.getMessage().contains("delete it again"), failure.getMessage());
+    script.get(deleteAll(script));
+    for (byte[] key : List.of(A, Z)) assertNull(get(script, key));
     script.settle();
   }
 }

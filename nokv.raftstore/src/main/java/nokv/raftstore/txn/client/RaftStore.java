@@ -26,7 +26,6 @@ import nokv.api.FeedStatus;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
-import nokv.api.OutcomeUnknownException;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
@@ -37,15 +36,9 @@ import nokv.api.WriteBatch;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.client.StoreChanges;
 import nokv.raftstore.key.RegionRange;
-import nokv.raftstore.proto.CheckTxnStatus;
-import nokv.raftstore.proto.Key;
-import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
-import nokv.raftstore.proto.Prewrite;
 import nokv.raftstore.proto.RangeSize;
 import nokv.raftstore.proto.Request;
-import nokv.raftstore.proto.Response;
-import nokv.raftstore.proto.TxnStatus;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
@@ -81,8 +74,6 @@ public final class RaftStore extends AbstractAsyncReader
       KeyHistory,
       KeyGroups.Sampler {
   private static final int BLIND_ATTEMPTS = 32;
-  /** Regions in which a range is deleted at a time. */
-  private static final int DELETED_REGIONS = 32;
   /** Stands for a version in reads of the newest committed state. */
   private static final long NEWEST = 0;
 
@@ -200,7 +191,8 @@ public final class RaftStore extends AbstractAsyncReader
     return atVersion(operationParts.begin(), work);
   }
 
-  private <T> CompletionStage<T> atVersion(Operation operation, LongFunction<CompletionStage<T>> work) {
+  /** Runs {@code work} at a new timestamp, which the safe point does not pass meanwhile. */
+  <T> CompletionStage<T> atVersion(Operation operation, LongFunction<CompletionStage<T>> work) {
     var pin = activeTimestamps.acquire();
     return operation.timestamp().thenCompose(RequestDeadline.inherit(work::apply))
         .whenComplete((done, error) -> pin.release());
@@ -341,7 +333,7 @@ public final class RaftStore extends AbstractAsyncReader
       List<Mutation> mutations = List.copyOf(sorted.values());
       if (ranges.isEmpty())
         return mutations.isEmpty() ? oracle.next() : writeBlind(operation, mutations);
-      return deleteRanges(operation, ranges, 0).thenCompose(
+      return new RangeDeleter(this).delete(operation, ranges).thenCompose(
           version -> mutations.isEmpty()
               ? CompletableFuture.completedFuture(version)
               : writeBlind(operation, mutations));
@@ -372,79 +364,6 @@ public final class RaftStore extends AbstractAsyncReader
           return CompletableFuture.<Long>failedFuture(new UnavailableException(
               "nothing was written before the deadline: " + Stages.cause(error).getMessage()));
         }).thenCompose(stage -> stage);
-  }
-
-  private CompletionStage<Long> deleteRanges(Operation operation, List<WriteBatch.DeleteRange> deletes, int from) {
-    var delete = deletes.get(from);
-    return deleteRegions(operation, delete.family().id(), delete.range())
-        .thenCompose(version -> from + 1 == deletes.size()
-            ? CompletableFuture.completedFuture(version)
-            : deleteRanges(operation, deletes, from + 1));
-  }
-
-  /**
-   * Deletes a range in several regions at a time. Each further group of regions has a time limit of its own, because
-   * there may be thousands. Completes with the greatest version.
-   */
-  private CompletionStage<Long> deleteRegions(Operation operation, int family, KeyRange range) {
-    return clusterReader.divide(range, DELETED_REGIONS).thenCompose(parts -> {
-      CompletionStage<Long> all = CompletableFuture.completedFuture(0L);
-      for (KeyRange part : parts) all = all.thenCombine(deleteRange(operation, family, part), Math::max);
-      byte[] end = parts.getLast().end();
-      return end == null || ClusterReader.isAtOrAbove(end, range.end())
-          ? all
-          : all.thenCompose(version -> deleteRegions(operationParts.begin(), family, new KeyRange(end, range.end()))
-              .thenApply(later -> Math.max(version, later)));
-    });
-  }
-
-  private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range) {
-    return atVersion(operation, start -> deleteRange(operation, family, range, start));
-  }
-
-  /**
-   * Deletes a range that was within one region. Every attempt sends the same range, even after a split or merge: a
-   * store recognizes a repeated request by its first key and start version, and would answer it with the outcome of the
-   * earlier range.
-   */
-  private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range, long start) {
-    Key first = ProtoConversions.key(family, range.start());
-    var mutation = Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(first)
-        .setValue(ProtoConversions.end(range.end()));
-    var delete = Request.newBuilder().setPrewrite(Prewrite.newBuilder().addMutations(mutation).setPrimary(first)
-        .setStartVersion(start).setOnePhase(true).setBlind(true));
-    // Reports whether a copy of the request has taken effect, and prevents a delayed one from doing so.
-    var cancel = Request.newBuilder().setCheckTxnStatus(
-        CheckTxnStatus.newBuilder().setPrimary(first).setStartVersion(start).setRollbackIfMissing(true));
-    return operation.router.sendEach(List.of(range.start()), key -> key,
-        (region, one) -> RegionRange.clip(range, region).equals(range) ? delete : cancel).thenCompose(answers -> {
-          Response response = answers.getFirst().response();
-          if (response.hasCheckTxnStatus()) return deleteAgain(operation, family, range, response);
-          var result = response.getPrewrite();
-          if (result.getErrorsCount() == 0) return CompletableFuture.completedFuture(result.getCommitVersion());
-          KeyError error = result.getErrors(0);
-          // A delayed copy is too old as well.
-          if (error.hasSnapshotTooOld()) return deleteRegions(operation, family, range);
-          if (!error.hasLocked() && !error.hasConflict()) throw ProtoConversions.toException(error);
-          CompletionStage<@Nullable Void> ready = error.hasLocked()
-              ? operation.awaitLock(error, 0)
-              : CompletableFuture.completedFuture(null);
-          return ready.thenCompose(ignored -> operation.router.send(range.start(), cancel))
-              .thenCompose(cancelled -> deleteAgain(operation, family, range, cancelled));
-        });
-  }
-
-  /** Repeats a cancelled range delete with a newer start version, unless it had already taken effect. */
-  private CompletionStage<Long> deleteAgain(Operation operation, int family, KeyRange range, Response cancelled) {
-    TxnStatus status = cancelled.getCheckTxnStatus();
-    if (status.hasError()) throw ProtoConversions.toException(status.getError());
-    if (status.getForgotten()) {
-      throw new OutcomeUnknownException("a range may be deleted only in part, because the request took too long; "
-          + "delete it again");
-    }
-    return status.getState() == TxnStatus.State.COMMITTED
-        ? CompletableFuture.completedFuture(status.getCommitVersion())
-        : deleteRegions(operation, family, range);
   }
 
   // Snapshots and transactions
