@@ -119,6 +119,9 @@ public final class FaultVfs implements Vfs {
       @Nullable PendingWrite write) {
     if (poweredOff) throw powerOffException(operation, path);
     for (FaultRule rule : rules) {
+      // An existing directory takes no further space.
+      if (rule.action == FaultRule.Action.FULL && operation == FileOperation.CREATE_DIRECTORIES && inner.exists(path))
+        continue;
       if (!rule.isDue(operation, path, orPath)) continue;
       metrics.counter("fault.injected").inc();
       metrics.counter("fault." + rule.action.configName.replace('-', '_')).inc();
@@ -268,10 +271,7 @@ public final class FaultVfs implements Vfs {
   @Override
   public AutoCloseable lock(String path) {
     injectFaults(FileOperation.LOCK, path);
-    return whilePowered(FileOperation.LOCK, path, () -> {
-      if (undoLog != null) undoLog.beforeCreate(path);
-      return inner.lock(path);
-    });
+    return whilePowered(FileOperation.LOCK, path, () -> undoLog == null ? inner.lock(path) : undoLog.lock(path));
   }
 
   @Override

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
  *     recorded paths below it are updated.
  *   - Deleted directory: it must be empty, so its hidden links move to the parent.
  *   - A directory that is deleted and recreated between two syncs of its parent counts as unchanged.
- *   - A killed process does not delete its hidden links. Listing a directory hides them and deletes unknown ones.
+ *   - A killed process does not delete its hidden links. A listing hides all links. It deletes the unknown ones only
+ *     below a directory that this process has locked, because elsewhere they may belong to a running process.
  *
  * A file counts as synced when it is first opened. Hard links created by an earlier process are not tracked. The lock
  * of this object guards all state. Each file's undo log has its own lock, which is acquired after this one.
@@ -59,6 +60,7 @@ final class PowerCutUndoLog {
   private final Map<String, FileUndoLog> filesByPath = new HashMap<>();
   /** The same files, and those that have lost their name. */
   private final Set<FileUndoLog> allFiles = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final List<String> lockedDirectories = new ArrayList<>();
   private long nextHiddenLink;
 
   PowerCutUndoLog(Vfs inner) {
@@ -139,7 +141,10 @@ final class PowerCutUndoLog {
       inner.delete(path); // throws the expected exception
       return;
     }
-    if (isDirectory(name)) moveHiddenLinksToParent(name);
+    if (isDirectory(name)) {
+      deleteUnknownLinks(name, inner.list(name));
+      moveHiddenLinksToParent(name);
+    }
     recordSyncedState(name);
     inner.delete(path);
     releaseIfUnused(filesByPath.remove(name));
@@ -207,18 +212,33 @@ final class PowerCutUndoLog {
     filesByPath.put(name, track(normalize(existing)));
   }
 
+  synchronized AutoCloseable lock(String path) {
+    beforeCreate(path);
+    AutoCloseable lock = inner.lock(path);
+    String directory = parent(normalize(path));
+    lockedDirectories.add(directory);
+    return () -> {
+      synchronized (this) {
+        lockedDirectories.remove(directory);
+      }
+      lock.close();
+    };
+  }
+
   synchronized List<String> list(String directory) {
-    var shown = new ArrayList<String>();
-    var strays = new ArrayList<String>();
-    for (String name : inner.list(directory)) (name.startsWith(HIDDEN_LINK_PREFIX) ? strays : shown).add(name);
-    if (!strays.isEmpty()) {
-      var known = new HashSet<String>();
-      for (ChangedName name : changedNames.values())
-        if (name.syncedState() instanceof SyncedState.LinkedFile linked) known.add(linked.hiddenLink());
-      for (String stray : strays)
-        if (!known.contains(resolve(normalize(directory), stray))) inner.delete(resolve(normalize(directory), stray));
-    }
-    return List.copyOf(shown);
+    String listed = normalize(directory);
+    List<String> names = inner.list(directory);
+    if (lockedDirectories.stream().anyMatch(locked -> resolve(listed, "").startsWith(resolve(locked, ""))))
+      deleteUnknownLinks(listed, names);
+    return names.stream().filter(name -> !name.startsWith(HIDDEN_LINK_PREFIX)).toList();
+  }
+
+  private void deleteUnknownLinks(String directory, List<String> names) {
+    var links = new HashSet<String>();
+    for (String name : names) if (name.startsWith(HIDDEN_LINK_PREFIX)) links.add(resolve(directory, name));
+    for (ChangedName name : changedNames.values())
+      if (name.syncedState() instanceof SyncedState.LinkedFile linked) links.remove(linked.hiddenLink());
+    links.forEach(inner::delete);
   }
 
   synchronized void syncDirectory(String directory) {

@@ -159,6 +159,15 @@ final class FaultRuleTest {
   }
 
   @Test
+  void aFullDiskFailsOnlyTheCreationOfAMissingDirectory() {
+    var disk = MemVfs.plain();
+    disk.createDirectories("wal");
+    var vfs = FaultVfs.over(disk, 1, List.of(Map.of("action", "full")));
+    vfs.createDirectories("wal");
+    assertEquals(VfsException.Cause.NO_SPACE, failure(() -> vfs.createDirectories("sst")).kind());
+  }
+
+  @Test
   void aFullDiskFailsATruncationIfTheRuleNamesIt() {
     var vfs = FaultVfs.over(MemVfs.plain(), 1, List.of(Map.of("action", "full", "op", "truncate")));
     try (var file = vfs.open("a", Mode.CREATE)) {

@@ -332,10 +332,51 @@ final class PowerCutTest {
     vfs.syncDirectory("");
     assertEquals(List.of("h"), disk.list(""));
     assertEquals(0, disk.openFiles());
-    vfs.delete("h");
-    var killed = FaultVfs.over(disk, 1, List.of(AT_TRIGGER), new MetricRegistry(), cuts::add);
-    assertEquals(List.of(), killed.list(""));
-    assertEquals(List.of(), disk.list(""), "the hidden links of a killed process are removed");
+  }
+
+  /** Returns a file system that has a hidden link in {@code store/sst}, and no other file there. */
+  private FaultVfs withHiddenLink(Vfs disk) {
+    var vfs = FaultVfs.over(disk, 1, List.of(AT_TRIGGER), new MetricRegistry(), cuts::add);
+    vfs.createDirectories("store/sst");
+    create(vfs, "store/sst/f", 10, 1);
+    vfs.syncDirectory("store/sst");
+    vfs.delete("store/sst/f");
+    assertEquals(1, disk.list("store/sst").size());
+    return vfs;
+  }
+
+  @Test
+  void theHiddenLinksOfAKilledProcessAreRemovedUnderTheLock() throws Exception {
+    var disk = MemVfs.plain();
+    withHiddenLink(disk);
+    var next = FaultVfs.over(disk, 1, List.of(AT_TRIGGER), new MetricRegistry(), cuts::add);
+    try (var _ = next.lock("store/LOCK")) {
+      assertEquals(List.of(), next.list("store/sst"));
+    }
+    assertEquals(List.of(), disk.list("store/sst"));
+  }
+
+  @Test
+  void theHiddenLinksOfAKilledProcessDoNotKeepADirectory() {
+    var disk = MemVfs.plain();
+    withHiddenLink(disk);
+    FaultVfs.over(disk, 1, List.of(AT_TRIGGER), new MetricRegistry(), cuts::add).delete("store/sst");
+    assertFalse(disk.exists("store/sst"));
+  }
+
+  @Test
+  void aProcessWithoutTheLockLeavesTheHiddenLinksOfARunningOne() throws Exception {
+    var disk = MemVfs.plain();
+    var command = FaultVfs.over(disk, 1, List.of(AT_TRIGGER), new MetricRegistry(), cuts::add);
+    var node = withHiddenLink(disk);
+    command.lock("store/LOCK").close();
+    command.createDirectories("sto");
+    try (var _ = command.lock("sto/LOCK")) {
+      assertEquals(List.of(), command.list("store/sst"));
+    }
+    assertEquals(1, disk.list("store/sst").size());
+    node.syncDirectory("store/sst");
+    assertEquals(List.of(), disk.list("store/sst"));
   }
 
   /**
