@@ -27,7 +27,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: whatever the store does, a blocked client is served once its key has an item, or gets the reply of its timeout.
- * Method: a gateway on a store where some steps of transactions fail.
+ * A failure changes neither the number of replies nor those that do not depend on the store. Method: a gateway on a
+ * store where some steps of transactions fail.
  */
 @Tag("extended")
 final class BlockingFailureTest {
@@ -110,6 +111,57 @@ final class BlockingFailureTest {
       assertTrue(waiting.reply().startsWith("-ERR Outcome unknown"));
       losesAnswers = false;
       assertEquals(":0\r\n", pusher.call("LLEN list"));
+    }
+  }
+
+  @Test
+  void commandsThatOnlyChangeTheConnectionGetTheirOwnReplyInABatchWithAnUnknownOutcome() throws IOException {
+    try (var served = TestServer.gateway(unreliable(openStore())); var client = served.client()) {
+      losesAnswers = true;
+      client.send("INCR a\r\nSELECT 3\r\nNOSUCH\r\nMULTI\r\nINCR b\r\n");
+      assertTrue(client.reply().startsWith("-ERR Outcome unknown"));
+      assertEquals("+OK\r\n", client.reply());
+      assertTrue(client.reply().startsWith("-ERR unknown command"));
+      assertEquals("+OK\r\n", client.reply());
+      assertEquals("+QUEUED\r\n", client.reply());
+      losesAnswers = false;
+      assertEquals("*1\r\n:1\r\n", client.call("EXEC"));
+
+      losesAnswers = true;
+      client.send("INCR a\r\nSUBSCRIBE news\r\n");
+      assertTrue(client.reply().startsWith("-ERR Outcome unknown"));
+      assertTrue(client.reply().contains("subscribe"));
+      try (var other = served.client()) {
+        assertEquals(":1\r\n", other.call("PUBLISH news x"));
+      }
+    }
+  }
+
+  /** A reply that the client does not expect would pass for that of its next command. */
+  @ParameterizedTest
+  @ValueSource(strings = {"INCR a", "GET " + TARGET, "INCR " + TARGET, "BLPOP list 0.01"})
+  void aCommandWhoseReplyIsSuppressedGetsNoErrorAndNoTimeout(String command) throws IOException {
+    try (var served = TestServer.gateway(unreliable(openStore())); var client = served.client()) {
+      losesAnswers = command.equals("INCR a");
+      fails = (method, key) -> method.startsWith("get") && key.contains(TARGET);
+      client.send("CLIENT REPLY OFF\r\n" + command + "\r\nCLIENT REPLY ON\r\n");
+      assertEquals("+OK\r\n", client.reply());
+      assertEquals("+PONG\r\n", client.call("PING"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aBlockedCommandWhoseReplyIsSuppressedIsServedSilently(boolean outcomeUnknown) throws IOException {
+    try (var served = TestServer.gateway(unreliable(openStore()));
+        var waiting = served.client();
+        var pusher = served.client()) {
+      waiting.send("CLIENT REPLY OFF\r\nBLPOP list 0\r\nCLIENT REPLY ON\r\n");
+      awaitBlocked(served);
+      losesAnswers = outcomeUnknown;
+      assertTrue(pusher.call("RPUSH list x").startsWith(outcomeUnknown ? "-ERR Outcome unknown" : ":1"));
+      assertEquals("+OK\r\n", waiting.reply());
+      assertEquals(":0\r\n", waiting.call("LLEN list"));
     }
   }
 

@@ -37,9 +37,9 @@ import org.jspecify.annotations.Nullable;
  *
  * After a conflict nothing has been written. Commands depend only on their request and the store, so the whole batch is
  * executed again. After any other failure (disk full, too large) the jobs go back to the queue, and the requests of a
- * single job are executed one by one, so that each gets its own reply. If the outcome is unknown, all requests get that
- * error and nothing is retried. A script whose read hangs ends its batch without an effect, and runs again alone when
- * the answer has come (`RerunException`).
+ * single job are executed one by one, so that each gets its own reply. If the outcome is unknown, all requests that
+ * depend on the batch get that error, and nothing is retried. A script whose read hangs ends its batch without an
+ * effect, and runs again alone when the answer has come (`RerunException`).
  *
  * A defect, including an `Error`, becomes the reply of the command that caused it; a dead thread would block its
  * connections.
@@ -310,9 +310,7 @@ final class BatchRun {
       executeSingly(part.getFirst(), turn);
       return true;
     }
-    for (PipelineSlice slice : part) {
-      for (int i = slice.from; i < slice.end; i++) runner.replyFailure(slice.pipeline.reply, failure);
-    }
+    for (PipelineSlice slice : part) commands.replyFailure(slice, failure);
     return true;
   }
 

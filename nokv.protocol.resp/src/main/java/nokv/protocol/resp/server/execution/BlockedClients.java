@@ -357,7 +357,7 @@ public final class BlockedClients {
   void failServed(Set<Waiter> served, NoKVException failure) {
     for (Waiter waiter : served) {
       waiter.pipeline.reply.rewind(waiter.mark);
-      runner.replyFailure(waiter.pipeline.reply, failure);
+      runner.replyFailure(waiter.request, waiter.pipeline.reply, failure);
     }
     resumeServed(served);
   }
@@ -381,7 +381,7 @@ public final class BlockedClients {
   private void complete(Waiter waiter, Consumer<ReplyWriter> reply) {
     remove(waiter);
     waiter.pipeline.reply.setResp3(waiter.request.resp3());
-    reply.accept(waiter.pipeline.reply);
+    if (!waiter.request.isMuted()) reply.accept(waiter.pipeline.reply);
     resumePipeline(waiter);
   }
 

@@ -396,6 +396,19 @@ public final class CommandBatch {
     if (failure instanceof OutcomeUnknownException || sweeps) keys.changes.outcomeUnknown();
   }
 
+  /**
+   * Replies the final failure to the requests of a slice. Those with a prepared reply, such as SELECT and MULTI, have
+   * taken effect on arrival, so they get that reply.
+   */
+  void replyFailure(PipelineSlice slice, NoKVException failure) {
+    for (int i = slice.from; i < slice.end; i++) {
+      Request request = slice.pipeline.requests.get(i);
+      if (request.prepared() != null) runner.execute(call, slice.pipeline, i);
+      else runner.replyFailure(request, slice.pipeline.reply, failure);
+    }
+    call.clear();
+  }
+
   /** Returns the keys that the last transaction on a cluster has read; null = any. */
   @Nullable
   List<ByteString> usedKeys() {

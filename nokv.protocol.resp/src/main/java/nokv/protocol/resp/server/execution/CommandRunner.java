@@ -112,6 +112,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
       call.setOrigin(null);
       session.executing = null;
     }
+    if (request.isMuted()) pipeline.reply.rewind(mark);
     return !call.isBlocked();
   }
 
@@ -316,11 +317,11 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     commandStats.countError(error);
   }
 
-  /** Replies the error of a command that failed in the store. */
-  void replyFailure(ReplyWriter reply, NoKVException failure) {
+  /** Replies the error of a request that failed in the store, unless CLIENT REPLY suppresses its reply. */
+  void replyFailure(Request request, ReplyWriter reply, NoKVException failure) {
     String text = StoreErrorReplies.toErrorReply(failure);
     countError(text);
-    reply.error(text);
+    if (!request.isMuted()) reply.error(text);
   }
 
   /** Returns a failure of the store as it is, and logs any other as a defect. */

@@ -108,6 +108,7 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
 
   private @Nullable RerunException executeNext(Pipeline pipeline, Call call,
       ClientMemoryLimiter.ReadReservation values) {
+    Request request = pipeline.requests.get(pipeline.next);
     long mark = pipeline.reply.mark();
     try {
       runner.execute(call, pipeline, pipeline.next);
@@ -118,12 +119,12 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
       long replied = pipeline.reply.mark() - mark;
       pipeline.reply.rewind(mark);
       if (!(e instanceof ClientMemoryException shortage && pipeline.awaitMemory(replied + shortage.missingBytes))) {
-        runner.replyFailure(pipeline.reply, e);
+        runner.replyFailure(request, pipeline.reply, e);
         RequestDeadline.onFailure(e);
       }
     } catch (RuntimeException | Error e) {
       pipeline.reply.rewind(mark);
-      runner.replyFailure(pipeline.reply, runner.toFailure(e));
+      runner.replyFailure(request, pipeline.reply, runner.toFailure(e));
     }
     values.endRequest();
     if (call.takeWait() instanceof Call.Wait wish) pipeline.continueAsWrite(wish.retryArguments());
