@@ -225,7 +225,10 @@ final class DiskSpace {
   /** Returns the warning about a full disk; null = there is none. */
   synchronized @Nullable String warning() {
     if (releasedFailure != null) return "the disk is full; only deletes are accepted";
-    return refusedBytes == 0 ? null : "the disk has no space for a write of " + refusedBytes + " bytes";
+    if (refusedBytes > 0) return "the disk has no space for a write of " + refusedBytes + " bytes";
+    return refusedBefore || flushFailure != null
+        ? "the disk has just refused a write for lack of space; if df shows free space, check the quota"
+        : null;
   }
 
   /** The greatest size of a memtable that can be flushed even if the disk is full by then. */

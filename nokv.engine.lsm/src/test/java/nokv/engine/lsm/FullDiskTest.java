@@ -3,11 +3,15 @@ package nokv.engine.lsm;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.Counter;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -31,8 +35,10 @@ import nokv.testkit.ManualClock;
 import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
 import nokv.vfs.MemVfs;
+import nokv.vfs.fault.FaultVfs;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -206,6 +212,25 @@ class FullDiskTest {
       assertEquals("disk-free", node.environment.events().after(0).getFirst().kind());
       assertNull(warning(node));
       assertTrue(put(node, 1, 4 << 20));
+    }
+  }
+
+  @Test
+  void aQuotaIsReportedWhileWritesAreRefusedAlthoughTheDiskShowsFreeSpace(@TempDir Path folder) throws IOException {
+    Path quota = folder.resolve("quota");
+    var disk = FaultVfs.over(MemVfs.plain(), 1, List.of(Map.of("action", "full", "while_exists", quota.toString())));
+    try (var node = new SingleThreadedNode(disk, 1, Map.of())) {
+      assertTrue(put(node, 1, 100));
+      Files.createFile(quota);
+      for (int second = 0; second < 5; second++) {
+        assertFalse(put(node, 1, 100));
+        node.fireTimers();
+        assertNotNull(warning(node));
+      }
+      Files.delete(quota);
+      for (int second = 0; second < 5; second++) node.fireTimers();
+      assertNull(warning(node));
+      assertTrue(put(node, 1, 100));
     }
   }
 
