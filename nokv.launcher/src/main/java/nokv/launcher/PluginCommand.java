@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
+import nokv.admin.client.AdminClient;
 import nokv.admin.client.CheckpointReader;
 import nokv.api.ColumnFamily;
 import nokv.api.ConfigException;
@@ -31,6 +32,7 @@ import nokv.spi.StorageEngineProvider;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.assembly.UnusedOptions;
 import nokv.spi.standby.StandbyRecord;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
@@ -112,7 +114,7 @@ final class PluginCommand {
         ? access.runOnCluster(action)
         : access.run(!command.readOnly(), action, node -> {
           boolean asksNode = !command.readOnly() || provider instanceof ServiceProvider;
-          if (asksNode && node.runCommand(name, given) instanceof Map<String, Object> result) return result;
+          if (asksNode && runOnNode(spec, node, command, given) instanceof Map<String, Object> result) return result;
           if (command.readOnly()) return CheckpointReader.read(config, node, action);
           throw new UnavailableException("the running node on " + node.address() + " does not offer " + name
               + "; stop it, and give its directory with --workdir DIR");
@@ -126,6 +128,24 @@ final class PluginCommand {
     }
     boolean json = Boolean.TRUE.equals(spec.findOption("--json").getValue());
     return ResultPrinter.print(spec.commandLine(), used, json);
+  }
+
+  /** Returns null if the node does not have the command. A signal ends only this process, which says so. */
+  private static @Nullable Map<String, Object> runOnNode(CommandSpec spec, AdminClient node, Command command,
+      Map<String, Object> arguments) {
+    if (command.readOnly()) return node.runCommand(command.name(), arguments);
+    var notice = new Thread(() -> warn(spec, "the running node on " + node.address() + " continues `" + command.name()
+        + "`; only stopping that node ends it early"));
+    Runtime.getRuntime().addShutdownHook(notice);
+    try {
+      return node.runCommand(command.name(), arguments);
+    } finally {
+      try {
+        Runtime.getRuntime().removeShutdownHook(notice);
+      } catch (IllegalStateException e) {
+        // The process is already ending.
+      }
+    }
   }
 
   private static void warn(CommandSpec spec, String text) {

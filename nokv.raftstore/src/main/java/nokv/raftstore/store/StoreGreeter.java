@@ -132,8 +132,8 @@ final class StoreGreeter {
 
   private void stopRemoved() {
     stop(new StoreRemovedException("store " + storeId + " was removed from the cluster of " + config.source()
-        + " with `store remove`, and its id is not used again. To add this machine, start it with a new id, an "
-        + "empty directory and, with --members, another port in --join-as"));
+        + " with `store remove` or `store replace`, and its id is not used again. To add this machine, start it with "
+        + "a new id, an empty directory and, with --members, another port in --join-as"));
   }
 
   /** Starts to take part in the cluster. */

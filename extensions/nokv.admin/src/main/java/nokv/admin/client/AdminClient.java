@@ -66,6 +66,7 @@ public final class AdminClient {
   private final int readTimeoutMillis;
   private final int heartbeatMillis;
   private volatile boolean hasHeartbeats;
+  private volatile boolean hasResponded;
 
   /** How long a request waits for the next byte of its response. */
   private enum Patience {
@@ -265,13 +266,21 @@ public final class AdminClient {
         }
       }
       String text = new String(answer.body(), StandardCharsets.UTF_8);
-      if (answer.status() < HttpURLConnection.HTTP_BAD_REQUEST) return parse(text, parser);
+      if (answer.status() < HttpURLConnection.HTTP_BAD_REQUEST) {
+        T result = parse(text, parser);
+        hasResponded = true;
+        return result;
+      }
       if (answer.status() == HttpURLConnection.HTTP_NOT_FOUND && !text.startsWith("unknown path")) return null;
       throw failure(answer.status(), page, text.strip());
     } catch (IOException | IllegalArgumentException e) {
       if (sent) {
         throw new OutcomeUnknownException("the connection to the running node (" + address
             + ") failed during the write, which may have taken effect; read the keys to find out", e);
+      }
+      if (hasResponded) {
+        throw new UnavailableException("the node on " + address + " no longer responds (" + e.getMessage()
+            + "); see its log, and start it again if it has stopped");
       }
       throw new UnavailableException(reason + "no node responds on " + address + " (" + e.getMessage()
           + "); give the address of a running node with -Dmetrics.listen_addr=HOST:PORT, or the directory of a stopped "

@@ -3,6 +3,7 @@ package nokv.admin.client;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -16,6 +17,7 @@ import nokv.api.ChangeBatch;
 import nokv.api.ColumnFamily;
 import nokv.api.Feed;
 import nokv.api.KeyRange;
+import nokv.api.UnavailableException;
 import nokv.service.AdminResponse;
 import nokv.service.AdminRoute;
 import nokv.service.Service;
@@ -72,6 +74,13 @@ final class SilentConnectionTest {
     link.silence();
     assertThrows(SocketTimeoutException.class, () -> client.post("/checkpoint/delete", "{}"));
     assertEquals(400, client.post("/checkpoint/delete", "{}").status());
+  }
+
+  @Test
+  void aNodeThatGoesAwayIsNotReportedAsAWrongAddress() throws IOException {
+    link.close();
+    String message = assertThrows(UnavailableException.class, client::stats).getMessage();
+    assertTrue(message.startsWith("the node on " + client.address() + " no longer responds"), message);
   }
 
   @Test

@@ -106,7 +106,11 @@ public final class FileImport {
         }
       }
       if (!manifest.toString().endsWith(".manifest")) {
-        if (!Files.isReadable(path)) throw new InvalidArgumentException(path.toAbsolutePath() + " cannot be read");
+        if (!Files.isReadable(path)) {
+          throw new InvalidArgumentException(path.toAbsolutePath() + (Files.notExists(path)
+              ? " does not exist"
+              : " cannot be read by the user " + System.getProperty("user.name") + "; check its permissions"));
+        }
         return List.of(path);
       }
       return parts(manifest);

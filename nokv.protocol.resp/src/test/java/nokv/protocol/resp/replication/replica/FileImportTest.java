@@ -330,4 +330,11 @@ final class FileImportTest {
       assertEquals(":0\r\n", client.call("EXISTS l"));
     }
   }
+
+  @Test
+  void aMissingFileIsCalledMissing(@TempDir Path empty) {
+    Path file = empty.resolve("dump.rdb");
+    assertEquals(file + " does not exist",
+        assertThrows(InvalidArgumentException.class, () -> FileImport.files(file)).getMessage());
+  }
 }
