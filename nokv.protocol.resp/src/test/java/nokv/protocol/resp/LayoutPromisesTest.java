@@ -225,6 +225,7 @@ final class LayoutPromisesTest {
 
   @ParameterizedTest
   @MethodSource("setups")
+  @Tag("slow")
   void commandsOfOtherTypesReadTheElements(Setup with) throws IOException {
     start(with);
     run(List.of("RPUSH one 1"));
