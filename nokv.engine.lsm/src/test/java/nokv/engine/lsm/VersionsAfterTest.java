@@ -15,6 +15,7 @@ import nokv.engine.lsm.read.AbstractCursor;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
+import nokv.testkit.LongRun;
 import nokv.testkit.Seeds;
 import nokv.vfs.MemVfs;
 import org.junit.jupiter.api.Test;
@@ -110,7 +111,7 @@ final class VersionsAfterTest {
   void theLaterVersionsAreThoseOfTheWholeHistory(long seed) {
     var random = new SplittableRandom(seed);
     try (var node = new SingleThreadedNode(MemVfs.plain(), seed, Map.of())) {
-      for (int version = 1; version <= 300; version++) {
+      for (int version = 1; version <= LongRun.choose(150, 300); version++) {
         node.write(randomBatch(random, version));
         if (random.nextInt(15) == 0) node.awaitThrottled(node.engine.flush());
         if (random.nextInt(60) == 0) node.await(node.engine.compact(keys(random.nextInt(100), 200)));
