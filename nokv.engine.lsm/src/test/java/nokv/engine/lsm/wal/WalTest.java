@@ -43,6 +43,8 @@ final class WalTest {
     final List<Long> replayed = new ArrayList<>();
     long next;
     long acknowledged;
+    /** The segment of the last acknowledged record; -1 = there is none. */
+    long acknowledgedSegment = -1;
     final SplittableRandom random;
 
     Run(Vfs vfs, long first, long nextIfEmpty, long seed) {
@@ -62,6 +64,7 @@ final class WalTest {
       if (!sync) return;
       wal.sync();
       acknowledged = next;
+      acknowledgedSegment = wal.position().segment();
     }
   }
 
@@ -123,6 +126,7 @@ final class WalTest {
 
   private static final class Progress {
     long acknowledged = 1;
+    long acknowledgedSegment = -1;
     long next = 1;
     long first;
   }
@@ -135,13 +139,10 @@ final class WalTest {
     vfs.createDirectories(DIRECTORY);
     vfs.syncDirectory(".");
     var run = new Run(vfs, 0, 1, seed);
-    var firstOf = new java.util.TreeMap<Long, Long>();
     try {
       for (int i = 0; i < 24; i++) {
         run.group(1 + i % 4, i % 7 == 6 ? 3000 : 300, seed % 2 == 0 ? i % 11 == 10 : i % 3 != 1);
         progress.next = run.next;
-        progress.acknowledged = run.acknowledged;
-        firstOf.putIfAbsent(run.wal.position().segment(), run.next);
         if (i % 8 == 7) {
           long first = run.wal.position().segment() - 1;
           run.wal.persistSegment(first);
@@ -152,6 +153,7 @@ final class WalTest {
     } finally {
       progress.next = Math.max(progress.next, run.next + 4);
       progress.acknowledged = run.acknowledged;
+      progress.acknowledgedSegment = run.acknowledgedSegment;
       run.wal.close();
     }
   }
@@ -206,7 +208,8 @@ final class WalTest {
     disk.syncDirectory(".");
     var second = new Run(disk, progress.first, progress.acknowledged, seed);
     assertConsecutive(second.replayed, where);
-    assertTrue(progress.acknowledged == 1 || !second.replayed.isEmpty(), where);
+    // The workload may have recycled all acknowledged records.
+    assertTrue(progress.acknowledgedSegment < progress.first || !second.replayed.isEmpty(), where);
     assertTrue(second.next >= progress.acknowledged && second.next <= progress.next, where + ": up to " + second.next
         + ", acknowledged " + progress.acknowledged);
     var expected = new ArrayList<>(second.replayed);
