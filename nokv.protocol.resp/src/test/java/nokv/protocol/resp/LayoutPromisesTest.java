@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: every layout keeps every promise. Method: a table, whose rows are in {@link Layout} and whose columns are the
@@ -264,6 +265,17 @@ final class LayoutPromisesTest {
     });
     String digest = run(List.of("DEBUG DIGEST"));
     assertEquals(digest, run(List.of("SWAPDB 0 1", "SWAPDB 1 0", "DEBUG DIGEST")));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"LMOVE k taken LEFT RIGHT", "LMOVE k k LEFT RIGHT", "RPOP k", "LTRIM k 1 -1"})
+  void aRemovalOnAFullDiskDoesNotConvertAListOfTheFirstLevel(String removal) throws IOException {
+    start(new Setup(Level.RAISED, false));
+    for (String key : List.of(KEY, "taken")) run(Layout.LIST_OF_LEAVES.create(key));
+    restartOnFullDisk();
+    long before = logBytes();
+    run(List.of(removal));
+    assertTrue(logBytes() - before < 4096, "it wrote " + (logBytes() - before));
   }
 
   /** A gateway of 0.3.0 copies no nodes. It may have stalled while the level was raised. */

@@ -227,6 +227,7 @@ public final class ListCommands {
     boolean same = Arrays.equals(call.arg(1), call.arg(2));
     var target = same ? source : RedisList.findOrCreate(call.keys, call.arg(2));
     byte[] item = source.pop(fromLeft);
+    target.keepRecords();
     target.push(toLeft, item);
     if (!same) source.save();
     target.save();

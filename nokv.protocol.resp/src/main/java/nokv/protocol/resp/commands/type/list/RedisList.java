@@ -30,7 +30,7 @@ public final class RedisList extends RedisCollection {
   private static final int SMALL_BYTES = 2 * END_BYTES;
   /** Beside a middle, a longer item gets a record of its own at once. */
   private static final int MAX_SHORT_ITEM_BYTES = ListMiddle.LEAF_BYTES / ListMiddle.MIN_LEAF_ITEMS;
-  /** The first change of a list of format version 1 packs up to so many items. */
+  /** The first change of a list of format version 1 packs up to so many items, see {@link #keepRecords}. */
   private static final int MAX_CONVERTED_ITEMS = 1024;
   /** If {@link #keep} removes so many items for each that stays, it may rewrite these instead. */
   private static final int ABANDONED_PER_KEPT = 4;
@@ -246,7 +246,13 @@ public final class RedisList extends RedisCollection {
     for (int i = 0; i < items.size(); i++) set(from + i, items.get(i));
   }
 
+  /** Leaves the items of format version 1 in their records. A removal or move must fit on a full disk. */
+  void keepRecords() {
+    converts = false;
+  }
+
   private void remove(long from, long count, boolean abandons) {
+    keepRecords();
     long to = from + count;
     long first = Math.max(from, front.size());
     long inMiddle = Math.min(to, backIndex()) - first;
