@@ -253,23 +253,18 @@ final class HostileClientsTest {
     try (var served = TestServer.inMemory();
         var speaking = served.client();
         var deaf = served.client();
-        var hearing = served.client();
-        var pool = Executors.newSingleThreadExecutor()) {
+        var hearing = served.client()) {
       assertEquals("+OK\r\n", speaking.call("CONFIG SET client-output-buffer-limit \"pubsub 1mb 0 0\""));
       deaf.call("SUBSCRIBE news");
       hearing.call("SUBSCRIBE news");
-      var heard = pool.submit(() -> {
-        for (int i = 0; i < messages; i++) hearing.reply();
-        return messages;
-      });
-      String text = "x".repeat(100_000);
-      int subscribers = 2;
+      String subscribers = "";
       for (int i = 0; i < messages; i++) {
-        String told = speaking.call("PUBLISH news " + text);
-        subscribers = Math.min(subscribers, told.charAt(1) - '0');
+        String text = "x".repeat(100_000) + i;
+        subscribers = speaking.call("PUBLISH news " + text);
+        // A subscriber that reads at its own pace can also fall behind by the limit, and is then rightly closed.
+        assertTrue(hearing.reply().endsWith("\r\n" + text + "\r\n"), "message " + i);
       }
-      assertEquals(messages, heard.get());
-      assertEquals(1, subscribers, "the one that does not read was cut");
+      assertEquals(":1\r\n", subscribers, "the one that does not read was cut");
       assertEquals(1, served.figure("connections_cut"));
     }
   }
