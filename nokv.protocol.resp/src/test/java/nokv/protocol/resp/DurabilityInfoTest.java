@@ -12,11 +12,13 @@ import nokv.spi.VfsException;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Goal: programs that ask INFO and CONFIG GET whether their writes are safe get true answers. */
+@Tag("extended")
 final class DurabilityInfoTest {
   private static String field(RawClient client, String name) throws IOException {
     return client.call("INFO persistence").lines().filter(line -> line.startsWith(name + ":")).findFirst()

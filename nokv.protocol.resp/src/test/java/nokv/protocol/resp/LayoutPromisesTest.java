@@ -39,6 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Goal: every layout keeps every promise. Method: a table, whose rows are in {@link Layout} and whose columns are the
  * tests. Each runs at both format levels, and on values that were written before the level was raised.
  */
+@Tag("extended")
 final class LayoutPromisesTest {
   private static final String KEY = "k";
   /** Every way to end the value of k. Their sources are created by {@link #createSources}. */
@@ -124,7 +125,6 @@ final class LayoutPromisesTest {
   /** Method: the limit has room for the values of one round, but not of two. */
   @ParameterizedTest
   @MethodSource("setups")
-  @Tag("slow")
   void endedValuesDoNotCountForMaxmemory(Setup with) throws IOException {
     start(with);
     if (with.level == Level.RAISED) server.raiseLevel();
@@ -162,7 +162,6 @@ final class LayoutPromisesTest {
    */
   @ParameterizedTest
   @MethodSource("setups")
-  @Tag("slow")
   void aValueInheritsNothingFromTheOneThatItReplaces(Setup with) throws IOException {
     start(with);
     String dump = createSources();
@@ -226,7 +225,6 @@ final class LayoutPromisesTest {
 
   @ParameterizedTest
   @MethodSource("setups")
-  @Tag("slow")
   void commandsOfOtherTypesReadTheElements(Setup with) throws IOException {
     start(with);
     run(List.of("RPUSH one 1"));

@@ -16,9 +16,11 @@ import nokv.protocol.resp.TestServer;
 import nokv.spi.EventLog;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.internal.version.GatewayLevels;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+@Tag("extended")
 final class KnownFormatLevelTest {
   private static boolean writesCompactLayouts(TestServer server) {
     return ((RespFrontend) server.frontend()).components().writingKeyspaces().get().unobserved().writesCompactLayouts();
