@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.store.liveness.StoreLiveness;
+import nokv.raftstore.store.loop.RaftLogWriter;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.spi.EventLog;
@@ -20,7 +21,8 @@ import nokv.spi.EventLog;
  * - The limit is longer than two appends that almost count as hanging. Stores with slower or full disks are not present
  *   (StoreLiveness), and without a majority of present stores the leader stays and serves reads.
  * - Entries in flight extend the limit. Those of all regions count, because they share the connections.
- * - So do two of the slowest syncs that a follower reports. Followers that hang by turns always leave a majority.
+ * - So do two of the slowest syncs that a follower reports. Followers that hang by turns always leave a majority, but
+ *   only if each is present for half of its sync. A longer sync may be a hang that is over, and counts only in part.
  * - The time of a snapshot does not count if there is no majority without its receiver, unless the leader's own
  *   disk fails: the snapshot may hang too, and another leader can send it.
  * - The limit doubles each time, until the region commits again.
@@ -38,6 +40,8 @@ final class StalledLeaders {
   private static final int DECLINE_ELECTIONS = 50;
   private static final int MAX_DECLINE_DOUBLINGS = 3;
   private static final int MAX_DOUBLINGS = 6;
+  /** The most that a follower's sync counts, in election timeouts. */
+  private static final int MAX_SYNC_ELECTIONS = 2 * RaftLogWriter.HANGING_ELECTIONS;
   private static final long SLOWEST_BYTES_PER_SECOND = 1 << 20;
 
   /** The wait of a region for its next commit. */
@@ -142,8 +146,9 @@ final class StalledLeaders {
   }
 
   private long slowestSyncMillis(RegionPeer peer) {
-    return peer.region().getPeersList().stream().map(Peer::getStoreId).filter(liveness::isPresent)
+    long reported = peer.region().getPeersList().stream().map(Peer::getStoreId).filter(liveness::isPresent)
         .mapToLong(peers.followers::syncMillis).max().orElse(0);
+    return Math.min(reported, options.tick().toMillis() * options.electionTicks() * MAX_SYNC_ELECTIONS);
   }
 
   private long bytesInFlight(RegionPeer peer) {

@@ -177,6 +177,24 @@ final class StalledLeadersTest {
     assertTrue(elections() > 0);
   }
 
+  /** The follower goes on reporting that sync, because it gets no entry that would cause another. */
+  @ParameterizedTest
+  @CsvSource({"40, sound", "40, full", "40, hangs", "300, sound", "300, full"})
+  void aFollowersPastHangDoesNotKeepAStalledLeader(int hangSeconds, String leadersDisk) {
+    script.store(2).hangLog(true);
+    script.get(write(10));
+    script.pass(Duration.ofSeconds(hangSeconds));
+    script.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
+    script.store(2).hangLog(false);
+    if (leadersDisk.equals("full")) script.store(1).fillDisk();
+    script.store(1).hangLog(leadersDisk.equals("hangs"));
+    write(10);
+    script.pass(Duration.ofSeconds(25));
+    assertTrue(script.leader(1) > 1);
+    script.get(write(10));
+    script.store(1).hangLog(false);
+  }
+
   /** Above five election timeouts, a store leaves its groups in each sync and returns after it. */
   @ParameterizedTest
   @CsvSource({"3000, 3000", "7000, 7000", "7000, 9000", "9000, 7000", "12000, 11000"})

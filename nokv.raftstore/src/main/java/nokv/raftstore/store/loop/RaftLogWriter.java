@@ -23,10 +23,10 @@ import org.jspecify.annotations.Nullable;
  * is space. Used by the store loop only.
  */
 public final class RaftLogWriter {
-  private static final Duration RETRY_DELAY = Duration.ofMillis(100);
   /** Election timeouts after which an append counts as hanging. */
-  private static final int HANGING_ELECTIONS = 5;
+  public static final int HANGING_ELECTIONS = 5;
 
+  private static final Duration RETRY_DELAY = Duration.ofMillis(100);
   /** A backlog goes into the reserve of a full disk in parts of this size, between which the logs are truncated. */
   private static final int FULL_DISK_BYTES = 16 << 10;
 
