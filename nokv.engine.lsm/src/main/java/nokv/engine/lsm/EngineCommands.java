@@ -20,6 +20,7 @@ import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.TableReader;
 import nokv.engine.lsm.table.ValueHeader;
+import nokv.engine.lsm.read.BatchRangeDeletes;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.Command;
@@ -280,11 +281,7 @@ final class EngineCommands {
             if (type != BatchRecord.TYPE) return true;
             BatchRecord batch = BatchRecord.of(payload);
             if (batch.sequence() <= manifest.flushedSequence()) return true;
-            while (batch.next()) {
-              ValuePointer pointer = batch.pointer();
-              if (pointer != null && !values.verify(pointer)) return false;
-            }
-            return true;
+            return BatchRangeDeletes.survivingPointers(batch).stream().allMatch(values::verify);
           });
     }
   }

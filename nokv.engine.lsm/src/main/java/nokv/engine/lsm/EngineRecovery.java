@@ -31,6 +31,7 @@ import nokv.engine.lsm.repair.LostFileDirectory;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.table.TableReader;
+import nokv.engine.lsm.read.BatchRangeDeletes;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.EngineLog;
@@ -267,12 +268,16 @@ final class EngineRecovery {
     BatchRecord batch = BatchRecord.of(payload);
     if (batch.sequence() <= lastSequence) return true;
     boolean deletesRanges = false;
+    boolean hasPointers = false;
     while (batch.next()) {
       deletesRanges |= batch.kind() == Kind.DELETE_RANGE;
-      ValuePointer pointer = batch.pointer();
-      if (pointer == null) continue;
-      if (!durable && !values.verify(pointer)) return false;
-      addLiveValues(ValueStore.Live.of(pointer));
+      hasPointers |= batch.pointer() != null;
+    }
+    if (hasPointers) {
+      for (ValuePointer pointer : BatchRangeDeletes.survivingPointers(batch)) {
+        if (!durable && !values.verify(pointer)) return false;
+        addLiveValues(ValueStore.Live.of(pointer));
+      }
     }
     memtableFor(payload.byteSize(), position.segment()).apply(batch, deletesRanges);
     lastSequence = batch.sequence();

@@ -13,7 +13,6 @@ import nokv.engine.lsm.memtable.WriteOrderIterator;
 import nokv.engine.lsm.memtable.WrittenKeys;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.PointLookup;
-import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.spi.EngineBatch;
@@ -76,7 +75,7 @@ public final class FlushableMemtable extends RefCounted {
   public void apply(EngineBatch batch, @Nullable ValuePointer @Nullable [] pointers, long sequence) {
     if (batch.outOfOrder()) memtable.setOutOfOrder();
     List<EngineBatch.Entry> entries = batch.entries();
-    var later = new PendingRangeTombstones();
+    var later = new BatchRangeDeletes();
     for (EngineBatch.Entry e : entries) {
       if (e.kind() == Kind.DELETE_RANGE) later.add(e.family(), e.key(), e.value(), batch.versionOf(e));
     }
@@ -100,12 +99,11 @@ public final class FlushableMemtable extends RefCounted {
    */
   public void apply(BatchRecord batch, boolean deletesRanges) {
     if (batch.outOfOrder()) memtable.setOutOfOrder();
-    var later = new PendingRangeTombstones();
     if (batch.count() == 1 && !deletesRanges) {
       // Common case: one entry, and the reader is still positioned on it.
       add(batch, batch.key());
     } else {
-      if (deletesRanges) addRangeTombstones(batch.rewind(), later);
+      var later = deletesRanges ? BatchRangeDeletes.of(batch) : new BatchRangeDeletes();
       batch.rewind();
       while (batch.next()) {
         byte[] key = batch.key();
@@ -129,12 +127,6 @@ public final class FlushableMemtable extends RefCounted {
     }
   }
 
-  private static void addRangeTombstones(BatchRecord r, PendingRangeTombstones to) {
-    while (r.next()) {
-      if (r.kind() == Kind.DELETE_RANGE) to.add(r.family(), r.key(), r.value(), r.version());
-    }
-  }
-
   private void add(int family, byte[] key, long version, long sequence, Kind kind, long start, long expiry,
       byte[] value, @Nullable ValuePointer pointer) {
     if (kind == Kind.DELETE_RANGE) {
@@ -145,27 +137,6 @@ public final class FlushableMemtable extends RefCounted {
       memtable.addPointer(family, key, version, sequence, kind, start, expiry, pointer);
       var segment = new SegmentId(pointer.bucket(), pointer.segment());
       if (referencedSegments.add(segment)) segmentRefCounts.add(segment);
-    }
-  }
-
-  /** The range deletes of a batch that follow the current entry. */
-  private static final class PendingRangeTombstones {
-    private RangeTombstoneIndex tombstones = RangeTombstoneIndex.NONE;
-    private int count;
-    private int position;
-
-    /** Adds a range delete, with its negative position in place of the sequence: later ones have lower numbers. */
-    void add(int family, byte[] start, byte[] end, long version) {
-      tombstones = tombstones.with(new RangeTombstone(family, start, end, version, -count++));
-    }
-
-    void advance() {
-      position++;
-    }
-
-    boolean covers(int family, byte[] key, long version) {
-      RangeTombstone newest = tombstones.newestCovering(family, key, version, -position);
-      return newest != null && newest.version() == version;
     }
   }
 

@@ -6,13 +6,13 @@ import java.util.List;
 import nokv.api.CorruptException;
 import nokv.engine.lsm.level.StoreDirectory;
 import nokv.engine.lsm.manifest.SyncWatermark;
+import nokv.engine.lsm.read.BatchRangeDeletes;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
 import nokv.engine.lsm.wal.WalRepair;
 import nokv.engine.lsm.wal.WalSalvage;
 import nokv.engine.lsm.wal.WalVisitor;
 import nokv.spi.EngineLog;
-import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
 import nokv.spi.VfsFile;
@@ -83,14 +83,10 @@ final class LogRepair {
     if (type != BatchRecord.TYPE) return true;
     BatchRecord batch = BatchRecord.of(payload);
     if (batch.sequence() <= flushedSequence) return true;
-    while (batch.next()) {
-      ValuePointer pointer = batch.pointer();
-      if (pointer == null || values.verify(pointer)) continue;
-      // Records that were not synced end here, as after a power loss.
-      if (!durable) return false;
-      withLostValues.add(position);
-      return true;
-    }
+    if (BatchRangeDeletes.survivingPointers(batch).stream().allMatch(values::verify)) return true;
+    // Records that were not synced end here, as after a power loss.
+    if (!durable) return false;
+    withLostValues.add(position);
     return true;
   }
 

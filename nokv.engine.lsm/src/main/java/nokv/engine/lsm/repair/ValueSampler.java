@@ -11,6 +11,7 @@ import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.TableReader;
+import nokv.engine.lsm.read.BatchRangeDeletes;
 import nokv.engine.lsm.wal.BatchRecord;
 import nokv.engine.lsm.wal.Wal;
 import nokv.engine.lsm.wal.WalSalvage;
@@ -73,9 +74,7 @@ public final class ValueSampler {
         if (type != BatchRecord.TYPE) return true;
         BatchRecord batch = BatchRecord.of(payload);
         if (batch.sequence() <= flushedSequence) return true;
-        while (batch.next()) {
-          if (batch.pointer() instanceof ValuePointer pointer) add(synced ? durable : unsynced, pointer);
-        }
+        for (var pointer : BatchRangeDeletes.survivingPointers(batch)) add(synced ? durable : unsynced, pointer);
         return true;
       });
     } catch (CorruptException | VfsException _) {

@@ -20,6 +20,7 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
+import nokv.engine.lsm.BatchThatDeletesItsValueTest;
 import nokv.engine.lsm.EngineOpeningTest;
 import nokv.engine.lsm.SingleThreadedNode;
 import nokv.engine.lsm.level.StoreDirectory;
@@ -160,6 +161,14 @@ class StoreRepairTest {
     assertEquals(List.of(), result.get("lost"));
     assertEquals(true, result.get("ok"));
     sameAsBefore(disk, "sound");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"always", "none"})
+  void aValueThatItsOwnBatchDeletesIsNoLoss(String sync) {
+    MemVfs disk = BatchThatDeletesItsValueTest.closedStore(sync);
+    assertEquals(List.of(), repair(disk).get("lost"));
+    BatchThatDeletesItsValueTest.assertOpensWhole(disk);
   }
 
   @ParameterizedTest
