@@ -61,7 +61,9 @@ final class DataLimit {
 
   /** Returns true if commands that add data must be refused. */
   boolean refusesData() {
-    return excessBytes() > 0 && (full || settings.evictionPolicy().order() == EvictionPolicy.Order.NONE) && !isStale();
+    if (excessBytes() <= 0 || !full && settings.evictionPolicy().order() != EvictionPolicy.Order.NONE) return false;
+    // A pass may just have ended: it corrects the size before the size becomes trusted.
+    return !isStale() && excessBytes() > 0;
   }
 
   private boolean isStale() {
@@ -143,7 +145,8 @@ final class DataLimit {
       if (!known) return;
       unreportedBytes.set(0);
       unreportedShrinksMillis.set(DataSize.NEVER);
-      links.reportData(new DataReport(size.bytes(), unreportedKeys.getAndSet(0), evicting, full, isStale()));
+      boolean stale = isStale(); // before the size, as in refusesData
+      links.reportData(new DataReport(size.bytes(), unreportedKeys.getAndSet(0), evicting, full, stale));
     } else {
       long bytes = unreportedBytes.getAndSet(0);
       long shrinksMillis = unreportedShrinksMillis.getAndSet(DataSize.NEVER);

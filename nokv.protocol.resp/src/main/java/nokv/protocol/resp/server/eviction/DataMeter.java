@@ -84,7 +84,9 @@ final class DataMeter {
   }
 
   private boolean isStale() {
-    return passing && wasStale || hasDrifted() || size.shrinksMillis() <= clock.millis();
+    if (passing && wasStale || hasDrifted() || size.shrinksMillis() <= clock.millis()) return true;
+    // A pass that has begun meanwhile has cleared the other signs.
+    return passing && wasStale;
   }
 
   /** Returns true if the last pass has found the data near the limit, or above it. */

@@ -4,10 +4,13 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
 import nokv.protocol.resp.TestServer;
 import nokv.protocol.resp.commands.storage.data.DataSize;
+import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.server.ServerComponents;
+import nokv.spi.Environment;
 import org.junit.jupiter.api.Test;
 
 final class DataLimitTest {
@@ -25,6 +28,34 @@ final class DataLimitTest {
       assertTrue(limit.lags());
       client.call("CONFIG SET maxmemory 0");
       assertFalse(limit.lags());
+    }
+  }
+
+  /** Method: a writer asks without a pause while another thread begins and ends the pass that corrects the estimate. */
+  @Test
+  void expiredDataJustifyNoRefusalWhileAPassBeginsOrEnds() throws IOException {
+    try (var server = TestServer.inMemory(false, "maxmemory", "1MiB", "maxmemory_policy", "noeviction")) {
+      ServerComponents parts = RedisReplication.of(server.frontend()).context().server();
+      Environment environment = server.threads().environment();
+      var size = new DataSize();
+      var scan = new KeyScan(new Keyspace(server.store(), environment.clock()));
+      var meter = new DataMeter(parts.context().settings(), size, scan, environment.clock());
+      var limit = new DataLimit(parts.context().settings(), size, meter::isTrusted, parts.links(), environment.timer(),
+          parts.metrics());
+      limit.correct(2 << 20);
+      assertTrue(limit.refusesData());
+      for (int pass = 0; pass < 2000; pass++) {
+        size.set(2 << 20);
+        size.expectDecrease(1);
+        var measured = CompletableFuture.runAsync(() -> {
+          while (!meter.step(true)) {}
+          meter.endPass(limit);
+        }, environment.io());
+        boolean refused = false;
+        while (!measured.isDone()) refused |= limit.refusesData();
+        measured.join();
+        assertFalse(refused, "pass " + pass);
+      }
     }
   }
 }
