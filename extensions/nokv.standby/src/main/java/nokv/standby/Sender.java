@@ -72,9 +72,9 @@ final class Sender implements Source {
     if (closed) throw new ClosedException("the source is stopping");
     var feed = new SourceFeed(store, request.standby());
     Position position = request.standby().position();
-    if (position.version() == 0) {
+    if (position.confirmed() == 0) {
       checkLevel(request);
-      Position first = feed.create(environment.random().getAsLong(), request.newestLevel());
+      Position first = feed.begin(environment.random().getAsLong(), request.newestLevel());
       return new Page(first, Page.Kind.PART, store.now(), List.of(), level);
     }
     HistoryHold.State hold = feed.check();

@@ -23,12 +23,17 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
   }
 
   /**
-   * Creates the feed, and returns the position at which the first copy begins. Keeps a feed that exists: another
-   * gateway of the standby may have received its position.
+   * Returns the position at which the first copy begins, in two calls. The first creates the feed and offers a position
+   * that is not confirmed. The second confirms the offer, or makes a new one if the feed has ended in between.
+   *
+   * <p>A new feed holds the start of its transaction. If this process stalls before the commit, the safe point of a
+   * cluster passes that version, and the cluster ends the feed. So the offer is the version of the commit, which the
+   * safe point cannot pass while the feed exists. The feed moves there only in the second call, because another gateway
+   * of the standby may have stored an earlier offer.
    *
    * @param random becomes the ID of a store that has none
    */
-  Position create(long random, int standbyLevel) {
+  Position begin(long random, int standbyLevel) {
     byte[] own = store.unwrap(StandbyStore.class).map(StandbyStore::unguarded).orElse(store)
         .get(ColumnFamily.STANDBY, StandbyRecord.key());
     if (StandbyRecord.unpromoted(own) instanceof StandbyRecord record) {
@@ -39,10 +44,18 @@ record SourceFeed(KvStore store, StandbyRecord standby) {
     long sourceId = decode(existing == null ? id : existing);
     try (var transaction = store.begin()) {
       long held = hold().read(transaction) instanceof HistoryHold.State feed ? feed.held() : 0;
-      long version = held == 0 ? transaction.startTimestamp() : held;
-      hold().keep(transaction, version, standbyLevel);
-      return new Position(sourceId, version, transaction.commit(), CopiedData.FAMILIES.getFirst().id(), new byte[0]);
+      long offered = standby.position().version();
+      if (held != 0 && held <= offered) {
+        hold().keep(transaction, offered, standbyLevel);
+        return atFirstKey(sourceId, offered, transaction.commit());
+      }
+      hold().keep(transaction, held == 0 ? transaction.startTimestamp() : held, standbyLevel);
+      return atFirstKey(sourceId, transaction.commit(), 0);
     }
+  }
+
+  private static Position atFirstKey(long sourceId, long version, long confirmed) {
+    return new Position(sourceId, version, confirmed, CopiedData.FAMILIES.getFirst().id(), new byte[0]);
   }
 
   private static byte[] encode(long id) {

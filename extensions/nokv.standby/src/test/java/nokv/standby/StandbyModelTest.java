@@ -11,6 +11,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +37,7 @@ import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
 import nokv.spi.Environment;
 import nokv.spi.NodeConfig;
+import nokv.spi.feed.FeedRecord;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord.Position;
@@ -103,6 +105,59 @@ final class StandbyModelTest {
       pair.crashSource(0);
       String message = assertThrows(FeedEndedException.class, pair::read).getMessage();
       assertTrue(String.valueOf(message).contains("may have lost writes"), message);
+    }
+  }
+
+  /** A cluster ends the feed of a process that has stalled while it created the feed. */
+  @Test
+  void aStandbyWhoseFeedEndsBeforeItHasDataGetsANewFeed() {
+    try (var pair = new Pair(0, CONFIG)) {
+      for (int i = 0; i < 3; i++) {
+        pair.applier.apply(pair.read());
+        pair.endFeedBelow(pair.write());
+      }
+      pair.catchUp();
+      assertEquals(pair.history.lastEntry().getValue(), Pair.contents(pair.standby));
+    }
+  }
+
+  @Test
+  void theFirstCopyNeedsNoVersionFromBeforeItsFeedWasStored() {
+    try (var pair = new Pair(0, CONFIG)) {
+      pair.write();
+      pair.applier.apply(pair.read());
+      long stored = Objects.requireNonNull(pair.hold()).written();
+      pair.applier.apply(pair.read());
+      pair.endFeedBelow(stored);
+      pair.catchUp();
+      assertEquals(pair.history.lastEntry().getValue(), Pair.contents(pair.standby));
+    }
+  }
+
+  /** The standby may have stored a part of the page, so a copy of a later version would keep deleted keys. */
+  @Test
+  void aStandbyWhoseFeedEndsAfterDataWereSentStops() {
+    try (var pair = new Pair(0, CONFIG)) {
+      pair.write();
+      for (Page page; (page = pair.read()).writes().isEmpty();) pair.applier.apply(page);
+      pair.endFeedBelow(pair.write());
+      assertThrows(FeedEndedException.class, pair::read);
+    }
+  }
+
+  @Test
+  void lateRequestsOfAnotherGatewayDoNotMoveTheFeedPastTheFirstCopy() {
+    try (var pair = new Pair(0, CONFIG)) {
+      var earlier = new ArrayList<Source.Request>();
+      for (int i = 0; i < 20; i++) pair.write();
+      while (pair.standby.record().phase() == Phase.COPYING) {
+        earlier.add(pair.request());
+        pair.applier.apply(pair.read());
+        pair.write();
+        for (Source.Request late : earlier) pair.sender.read(late);
+      }
+      pair.catchUp();
+      assertEquals(pair.history.lastEntry().getValue(), Pair.contents(pair.standby));
     }
   }
 
@@ -374,7 +429,8 @@ final class StandbyModelTest {
       standby.put(new byte[] {1}, new byte[] {1});
     }
 
-    void write() {
+    /** Returns the version of the commit. */
+    long write() {
       var batch = new WriteBatch();
       for (int left = 1 + random.nextInt(5); left > 0; left--) {
         ColumnFamily family = FAMILIES.get(random.nextInt(FAMILIES.size()));
@@ -395,6 +451,20 @@ final class StandbyModelTest {
       Map<String, String> state = contents(source.store);
       state.remove("5/\4");
       history.put(version, state);
+      return version;
+    }
+
+    HistoryHold.@Nullable State hold() {
+      return new HistoryHold(standby.record().feed()).read(source.store);
+    }
+
+    /** Does what a cluster does when its safe point has reached a version. */
+    void endFeedBelow(long version) {
+      source.store.transact(transaction -> {
+        byte[] key = standby.record().feed().getBytes(UTF_8);
+        FeedRecord feed = FeedRecord.decode(Objects.requireNonNull(transaction.get(ColumnFamily.FEED, key)));
+        if (feed.held() < version) transaction.put(ColumnFamily.FEED, key, feed.ended(version).encode());
+      });
     }
 
     private static byte[] key(int number) {
@@ -412,9 +482,12 @@ final class StandbyModelTest {
       return contents;
     }
 
+    Source.Request request() {
+      return new Source.Request(standby.record(), 1, applier.pages(), durable, false, FormatLevel.NEWEST);
+    }
+
     Page read() {
-      var request = new Source.Request(standby.record(), 1, applier.pages(), durable, false, FormatLevel.NEWEST);
-      return Page.decode(sender.read(request).encode());
+      return Page.decode(sender.read(request()).encode());
     }
 
     /** The first round that reaches the present may have begun earlier. */

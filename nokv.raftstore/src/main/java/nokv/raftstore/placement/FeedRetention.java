@@ -69,14 +69,13 @@ final class FeedRetention {
       for (var feed : held.entrySet()) {
         long version = feed.getValue();
         if (version == 0) continue;
+        // Even a feed that is to end counts, because its reader may just be storing a later position.
+        lowest = Math.min(lowest, version);
         if (version < safePoint) {
           // Until its first position was stored, only the reader's connection kept the versions.
-          ending.add(end(feed.getKey(), Math.max(safePoint, target),
+          ending.add(end(feed.getKey(), safePoint,
               "had no connection for longer than raft.client_lease when it began"));
-          continue;
-        }
-        lowest = Math.min(lowest, version);
-        if (version < oldestAllowed) {
+        } else if (version < oldestAllowed) {
           ending.add(end(feed.getKey(), oldestAllowed, "is more than raft.feed_history_size behind on a store"));
         } else if (version < target && now - version > Timestamp.of(maxAge.toMillis(), 0)) {
           ending.add(end(feed.getKey(), target, "was not read for longer than raft.feed_history"));

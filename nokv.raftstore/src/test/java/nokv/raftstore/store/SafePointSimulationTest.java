@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import nokv.api.ChangeBatch;
@@ -25,6 +26,7 @@ import nokv.raftstore.client.Router;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.txn.client.ClusterChangeSource;
 import nokv.raftstore.txn.client.RaftStore;
+import nokv.spi.feed.FeedRecord;
 import nokv.spi.feed.Feeds;
 import nokv.spi.txn.Stages;
 import nokv.testkit.Simulation;
@@ -228,6 +230,28 @@ final class SafePointSimulationTest {
     feed.close();
     try (Feed continued = feeds().open("copy", FAMILY, KeyRange.ALL)) {
       assertEquals(30 * KEYS, get(continued.nextAsync()).changes().size());
+    }
+  }
+
+  /** Its reader may be moving the feed to that commit, as a standby does before its first copy. */
+  @Test
+  void aFeedThatBeginsBelowTheSafePointEndsWithoutLosingVersionsAfterItsCommit() {
+    var seldom = new PlacementOptions(PLACEMENT.report(), PLACEMENT.lease(), PLACEMENT.maxSnapshotAge(), Duration.ZERO,
+        PLACEMENT.feedHistory(), PLACEMENT.lease().multipliedBy(5), PLACEMENT.goneAfter(), 0);
+    cluster = new SimulatedCluster(6, 3, Map.of(), seldom, "d");
+    cluster.start();
+    client = cluster.world.start();
+    store = open(client);
+    long early = get(store.writeAsync(new WriteBatch().put(FAMILY, key(0), number(0))));
+    byte[] late = FeedRecord.keeping(FAMILY, KeyRange.ALL, early).encode();
+    pass(seldom.interval().multipliedBy(2));
+    // The feeds are stored at different times between two moves.
+    for (int i = 0; i < 3; i++) {
+      long stored = get(store.writeAsync(new WriteBatch().put(ColumnFamily.FEED, key(i), late)));
+      pass(seldom.interval().plus(seldom.lease().multipliedBy(2)));
+      var ended = FeedRecord.decode(Objects.requireNonNull(get(store.getAsync(ColumnFamily.FEED, key(i)))));
+      assertEquals(0, ended.held());
+      assertTrue(ended.oldest() < stored, "the feed has lost versions after its commit");
     }
   }
 

@@ -72,7 +72,7 @@ public record StandbyRecord(Phase phase, long id, String source, Position positi
    * @param sourceId random; identifies the source
    * @param version a version of the source; 0 = it has no feed for this standby yet
    * @param confirmed version of a write of the feed's record that followed every change received. A source that lacks
-   *     this write may have lost such changes
+   *     this write may have lost such changes. 0 = no data have been sent yet, and the version may still change
    * @param family during the first copy, the column family in which it continues
    * @param key during the first copy, the key at which it continues
    */

@@ -105,6 +105,7 @@ public enum Probe {
   DISK_ERROR,
   DISK_LOST,
   BACKUP_RESTORED,
+  STANDBY_FEED_WRITTEN("standby.HistoryHold#keep"),
   STANDBY_READ,
 
   // The Redis front
