@@ -115,6 +115,13 @@ final class DelayedStore extends ForwardingKvStore implements BatchReader, Regio
   }
 
   @Override
+  public List<byte[]> multiGet(ColumnFamily family, List<byte[]> keys) {
+    try (Snapshot state = snapshot()) {
+      return state.multiGet(family, keys);
+    }
+  }
+
+  @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     return later(() -> inner.write(batch));
   }

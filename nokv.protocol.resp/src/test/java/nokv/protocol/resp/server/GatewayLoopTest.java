@@ -156,6 +156,10 @@ final class GatewayLoopTest {
       for (int i = 0; i < clients.size(); i++) {
         if (i % 5 != 0) assertEquals("*2\r\n$-1\r\n$-1\r\n", clients.get(i).reply());
       }
+      Await.until("a stalled read is sent again, alone", () -> cluster.stalledReads.get() > clients.size() / 5);
+      for (int i = 0; i < clients.size(); i += 5) assertEquals(0, clients.get(i).socket().getInputStream().available());
+      cluster.leader.complete(null);
+      for (int i = 0; i < clients.size(); i += 5) assertEquals("*2\r\n$-1\r\n$-1\r\n", clients.get(i).reply());
     } finally {
       for (RawClient client : clients) client.close();
     }
