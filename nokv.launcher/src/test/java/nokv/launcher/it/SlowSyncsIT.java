@@ -26,6 +26,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Isolated("measures the latency of reads")
 final class SlowSyncsIT {
   private static final long READ_LIMIT_MILLIS = 1_000;
+  /**
+   * Within a second after the first front has started, each store logs its format level ({@code FormatFence}). A write
+   * behind that sync takes three syncs, which is more than a prewrite gets of the default deadline.
+   */
+  private static final long START_MILLIS = 3_000;
   private static final List<String> DATA = List.of("MSET a 1 z 2", "HSET h f 1", "RPUSH l 1 2", "SADD s 1", "SADD t 1",
       "ZADD y 1 m", "XADD x 1-1 f 1", "SET e 1 EX 100000", "PFADD p a");
   /** The keys lie in both regions. A scan waits for the commits in its range, so these have a narrow one. */
@@ -54,6 +59,7 @@ final class SlowSyncsIT {
       // A change of leaders pauses reads for some syncs.
       Await.until("the leaders are in place", () -> leadingStores(machines) == (machines.inStores ? 1 : 2));
       for (RawClient each : readers) read(each, expected);
+      Thread.sleep(START_MILLIS);
 
       long incomplete = incompleteListsOfGateways(machines);
       machines.setSlowSyncs(true);
