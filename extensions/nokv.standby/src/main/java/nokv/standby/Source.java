@@ -17,7 +17,7 @@ interface Source extends AutoCloseable {
   record Request(StandbyRecord standby, long follower, int page, long acknowledged, boolean waits, int newestLevel) {}
 
   /**
-   * Returns the next page. Creates the feed of a standby that has no position yet. Blocks.
+   * Returns the next page. Creates the feed of a standby that has no confirmed position yet. Blocks.
    *
    * @throws nokv.api.FeedEndedException if the source no longer has what follows the position
    * @throws nokv.api.InvalidArgumentException if this store cannot be the source of this standby
