@@ -160,6 +160,8 @@ final class UnusedOptionsTest {
       raft.feed_history = 1h             | set txn.feed_history instead   | txn.feed_history = 1h
       CLUSTER engine.key_write_limit = 9 | a cluster; remove it           | engine.key_write_limit = 9
       engine.sync_interval = 1s          | sync is not interval | engine { sync_interval = 1s, sync = interval }
+      resp.write_lanes = 4               | batch of writes; remove it     | resp.io_threads = 4
+      resp.write_lanes = 0               | batch of writes; remove it     | resp.io_threads = 0
       standby.password = p               | standby.source is not set      | standby { password = p, source = s }
       metrics.csv_interval = 1s          | metrics.csv_dir is not set     | metrics { csv_interval = 1s, csv_dir = d }
       metrics.report_interval = 1s | reporters is not set | metrics { report_interval = 1s, reporters = [graphite] }

@@ -28,9 +28,8 @@ import java.util.function.LongSupplier;
  * @param random source of seeds; each part draws one at startup and creates its own generator from it
  * @param memory the node's memory budget
  * @param metrics registry for all metrics, named {@code group.name} in lower snake case
- * @param syncs executor for syncs, for reads that miss the page cache, and for the lanes of Redis writes. These keep
- *     their thread until they end, so the threads must not carry virtual threads; the submitters bound the number of
- *     tasks
+ * @param syncs executor for syncs, and for reads that miss the page cache. These block their thread until the device
+ *     answers, so the threads must not carry virtual threads; the submitters bound the number of tasks
  * @param events receives what an operator should know of
  */
 public record Environment(Clock clock, Executor io, Executor background, Timer timer, LongSupplier random,

@@ -145,16 +145,6 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
         NodeConfig.embedded("unused"), new Environment.Owned(manual, threads));
   }
 
-  /** Starts a server with a module, whose timer is real whatever its clock shows. Leaves the store open. */
-  static TestServer withClock(KvStore store, Clock clock, RedisModule module, NodeConfig config) {
-    var threads = Environment.system(2, 64 << 20, new MetricRegistry());
-    Environment real = threads.environment();
-    var timed = new Environment(clock, real.io(), real.background(), real.timer(), real.random(), real.memory(),
-        real.metrics());
-    return open(PluginRegistry.installed().with(RedisModule.class, module).get(ProtocolFrontendProvider.class, "resp"),
-        store, false, false, config, new Environment.Owned(timed, threads));
-  }
-
   /** Starts a server whose caches use nearly the whole heap, so that the memory for clients is at its minimum. */
   public static TestServer withLittleMemory() {
     var threads = Environment.system(2, Long.MAX_VALUE, new MetricRegistry());

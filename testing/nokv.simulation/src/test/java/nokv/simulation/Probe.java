@@ -110,8 +110,6 @@ public enum Probe {
 
   // The Redis front
   READS_COMBINED("protocol.resp.server.execution.CommandRunner#runCombinedReads"),
-  LANES_MERGED("protocol.resp.server.execution.Lane#addTo"),
-  SCRIPT_IN_LANE("protocol.resp.commands.script.LaneScripts#run"),
 
   // The end of a history
   SERVES_BESIDE_ILL_STORE,

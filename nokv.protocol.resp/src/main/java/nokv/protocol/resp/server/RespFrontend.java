@@ -61,7 +61,6 @@ import nokv.protocol.resp.server.execution.CommandBatch;
 import nokv.protocol.resp.server.execution.CommandPreprocessor;
 import nokv.protocol.resp.server.execution.CommandRunner;
 import nokv.protocol.resp.server.execution.CutOffGuard;
-import nokv.protocol.resp.server.execution.Lanes;
 import nokv.protocol.resp.server.execution.OperatorQueries;
 import nokv.protocol.resp.server.execution.PipelineExecutor;
 import nokv.protocol.resp.server.execution.ReadExecutor;
@@ -249,8 +248,6 @@ public final class RespFrontend implements ProtocolFrontend {
     final GarbageCollector collector = new GarbageCollector(store, environment, this::newWritingKeyspace,
         betweenCommands, metrics.collectionsReclaimed, metrics.collectionsLazilyFreed);
     final StoreLocation location = StoreLocation.of(store, unguarded(), sharedStore);
-    final Lanes lanes = new Lanes(options.writeLanes(), location, RespFrontend.this::newKeyspace, runner,
-        clients.memory);
     final WriteExecutor writes = new WriteExecutor(location, runner, blocked, links.turns(), this::newBatch,
         evictor::lags);
     final ClientPause pause = new ClientPause(scripts, writes, sharedStore ? links.pause() : null, environment,
@@ -259,7 +256,7 @@ public final class RespFrontend implements ProtocolFrontend {
         pause, new ReadExecutor(runner, clients.memory), writes);
 
     private CommandBatch newBatch() {
-      return new CommandBatch(location, newWritingKeyspace(), blocked, lanes, runner, clients.memory);
+      return new CommandBatch(location, newWritingKeyspace(), blocked, runner, clients.memory);
     }
 
     private Keyspace newWritingKeyspace() {

@@ -11,7 +11,7 @@ import nokv.spi.Options;
 import org.jspecify.annotations.Nullable;
 
 /** The checked options of the config file's {@code resp} block. Each option is described at its declaration. */
-public record RespOptions(String host, int port, int ioThreads, int writeLanes, long maxConnections,
+public record RespOptions(String host, int port, int ioThreads, long maxConnections,
     long maxBulkBytes, long maxArguments, long maxRequestBytes, long inFlightBytes,
     long outputLimitBytes, Duration idleTimeout, Duration closeTimeout, String password, List<String> users,
     String keyEvents, long maxMemoryBytes, String maxMemoryPolicy, ClusterMode cluster, String advertisedAddress,
@@ -30,8 +30,7 @@ public record RespOptions(String host, int port, int ioThreads, int writeLanes, 
               + "which leaves processors for clients on the same machine, syncs and compaction.")
           .within("0", "64"),
       Option.of("write_lanes", Option.Type.INTEGER, "1",
-          "Number of threads that may execute one batch of writes, at most 64. 0 = one for each processor. Raise it if "
-              + "scripts or commands such as SUNIONSTORE keep one processor busy while others are idle.")
+          "Has no effect: one thread executes each batch of writes. It is accepted for the config files of 0.5.0.")
           .within("0", "64"),
       Option.of("max_connections", Option.Type.INTEGER, "10000",
           "Maximum number of connections. Further ones get the error \"max number of clients reached\" and are closed. "
@@ -118,7 +117,7 @@ public record RespOptions(String host, int port, int ioThreads, int writeLanes, 
     int colon = address.lastIndexOf(':');
     String host = address.substring(0, colon).replaceAll("[\\[\\]]", "");
     return new RespOptions(host, Integer.parseInt(address.substring(colon + 1)), ioThreads(options),
-        writeLanes(options), integerWithin(options, "max_connections", 1, 1_000_000),
+        integerWithin(options, "max_connections", 1, 1_000_000),
         sizeWithin(options, "max_bulk", 1024, 512L << 20),
         integerWithin(options, "max_arguments", 16, Integer.MAX_VALUE),
         sizeWithin(options, "max_request", 64 << 10, 4L << 30),
@@ -184,11 +183,6 @@ public record RespOptions(String host, int port, int ioThreads, int writeLanes, 
   private static int ioThreads(Options options) {
     int given = (int) integerWithin(options, "io_threads", 0, 64);
     return given > 0 ? given : Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 64);
-  }
-
-  private static int writeLanes(Options options) {
-    int given = (int) integerWithin(options, "write_lanes", 0, 64);
-    return given > 0 ? given : Math.min(Runtime.getRuntime().availableProcessors(), 64);
   }
 
   private static long integerWithin(Options options, String name, long min, long max) {

@@ -171,10 +171,13 @@ public record UnusedOptions(List<String> keys, String reason, boolean protectsDa
           case "metrics.csv_dir", "metrics.jmx", "metrics.log_interval", "metrics.reporters" -> unlessRuns("metrics");
           case "metrics.csv_interval" -> unlessSet(block, "csv_dir");
           case "metrics.report_interval" -> unlessSet(block, "reporters");
+          case "resp.write_lanes" -> "one thread executes each batch of writes; remove it";
           case "standby.password" -> unlessSet(block, "source");
           default -> null;
         };
-        if (reason != null && isSet(block, name)) found.add(new UnusedOptions(List.of(key), reason, false));
+        // 0 turns the other options off, but asked for the most lanes.
+        boolean given = isSet(block, name) || key.equals("resp.write_lanes");
+        if (reason != null && given) found.add(new UnusedOptions(List.of(key), reason, false));
       }
       return found;
     }

@@ -1,6 +1,5 @@
 package nokv.protocol.resp.commands.call;
 
-import com.codahale.metrics.Counter;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,7 +42,6 @@ public abstract class Call implements RedisCall {
   private @Nullable ReplyWriter reply;
   private @Nullable Request request;
   private @Nullable Client client;
-  private @Nullable Origin origin;
   private boolean blockable;
   private @Nullable ByteString written;
   private @Nullable Wait awaited;
@@ -66,12 +64,6 @@ public abstract class Call implements RedisCall {
       long retryMillis, Consumer<ReplyWriter> timeoutReply,
       @Nullable Supplier<CompletionStage<Consumer<ReplyWriter>>> work, @Nullable Preparation preparation) {}
 
-  /** Where the current request comes from. */
-  public interface Origin {
-    /** Returns the request's place among the replies of its connection: a {@code ReplyPlace}. */
-    Object place();
-  }
-
   protected Call(CommandContext context, Keyspace keys) {
     this.context = context;
     this.keys = keys;
@@ -85,7 +77,6 @@ public abstract class Call implements RedisCall {
     request = origin.request;
     reply = origin.reply;
     client = origin.client;
-    this.origin = origin.origin;
     blockable = origin.blockable;
     written = origin.written;
     prepared = origin.prepared;
@@ -107,16 +98,6 @@ public abstract class Call implements RedisCall {
   public Call setClient(Client client) {
     this.client = client;
     return this;
-  }
-
-  /** Sets the origin of the next request; null = no connection waits for its reply. */
-  public void setOrigin(@Nullable Origin next) {
-    origin = next;
-  }
-
-  /** See {@link Origin#place}; null = the request has none. */
-  public @Nullable Object place() {
-    return origin == null ? null : origin.place();
   }
 
   /** Announces the next requests, so that the records of their keys are read together. */
@@ -389,18 +370,6 @@ public abstract class Call implements RedisCall {
 
   public @Nullable Entry entry(int i) {
     return keys.entry(arg(i));
-  }
-
-  /** Counts or logs something. In a lane, whose work may be dropped and done again, that follows the commit. */
-  public void report(Runnable action) {
-    if (keys.limit.isInLane()) changes.afterCommit(action);
-    else action.run();
-  }
-
-  /** Like {@link #report}, for one more in a counter. */
-  public void count(Counter counter) {
-    if (keys.limit.isInLane()) changes.afterCommit(counter::inc);
-    else counter.inc();
   }
 
   /** Adds a keyspace event for a key of the selected database. */

@@ -54,8 +54,6 @@ public enum Flag {
   OVERWRITES,
   /** Its first argument is not the code of a script, but its digest; but the name of a function. */
   BY_DIGEST, BY_NAME,
-  /** Reads keys that follow from a pattern, and are not declared. */
-  FOLLOWS_PATTERNS,
   /** A scan with the option NOVALUES; with NOSCORES. */
   SHOWS_VALUES, SHOWS_SCORES,
   /** Follow from the group: a command on scripts, on streams, or one that only describes keys of any type. */

@@ -48,10 +48,6 @@ public record KeySpec(@org.jspecify.annotations.Nullable String keyword, int ind
     return !flags.contains("not_key");
   }
 
-  boolean isReadOnly() {
-    return flags.contains("RO");
-  }
-
   /** Returns true if the positions of the first and the last key describe all keys. */
   boolean isRange() {
     return keyword == null && !counted;

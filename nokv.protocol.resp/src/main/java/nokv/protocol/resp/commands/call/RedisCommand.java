@@ -118,25 +118,6 @@ public record RedisCommand(String name, int arity, Set<Flag> flags, List<KeySpec
     return has(Flag.SCRIPTING) && !keySpecs.isEmpty();
   }
 
-  /** Returns true if a call depends on nothing but its declared keys, and never waits for them. */
-  public boolean fitsLane(byte[][] args, Access given) {
-    if (keySpecs.isEmpty()) return given == Access.NONE && has(Flag.FAST);
-    // The streams of changes share their history.
-    for (byte[] argument : args) if (ChangesName.isOne(argument)) return false;
-    boolean blocks = has(Flag.STREAM) ? hasBlockOption(args) : has(Flag.BLOCKING);
-    return given.compareTo(Access.ALONE) < 0 && !blocks && !has(Flag.WATCHES) && !has(Flag.BY_NAME)
-        && !has(Flag.FOLLOWS_PATTERNS);
-  }
-
-  /** Returns true for XREAD or XREADGROUP with BLOCK. */
-  public boolean hasBlockOption(byte[][] args) {
-    if (!has(Flag.STREAM) || !has(Flag.BLOCKING)) return false;
-    for (int i = 1; i < args.length && !ByteString.isWord(args[i], "STREAMS"); i++) {
-      if (ByteString.isWord(args[i], "BLOCK")) return true;
-    }
-    return false;
-  }
-
   // Key positions as COMMAND shows them for clients without support for key specifications
 
   private boolean hasSingleRange() {

@@ -1,7 +1,6 @@
 package nokv.protocol.resp.commands.call;
 
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
 import nokv.protocol.resp.wire.RequestParser;
 import org.jspecify.annotations.Nullable;
@@ -39,10 +38,11 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
 
   /**
    * Returns true if the request is short as long as it reads few elements, see {@link Flag#SHORT}. This depends on the
-   * queued commands for EXEC, and on earlier runs for a script that may write. A read-only one finds out as it begins.
+   * queued commands for EXEC, and on earlier runs for a script that may write.
    */
   public boolean isShort() {
     return command != null && command.has(Flag.SHORT) && access != Access.SCRIPT
+        && !(access == Access.READ && command.has(Flag.SCRIPTING))
         && (transaction == null || transaction.isPrompt());
   }
 
@@ -64,15 +64,6 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     for (Request each : transaction.requests) each.forEachKey(action);
   }
 
-  /** Passes each declared key that the request may write to an action. */
-  public void forEachWrittenKey(Consumer<byte[]> action) {
-    if (command == null) return;
-    for (KeySpec spec : command.keySpecs()) {
-      if (!spec.isReadOnly()) spec.forEachKey(args, position -> action.accept(args[position]));
-    }
-    for (Request each : queued()) each.forEachWrittenKey(action);
-  }
-
   /** Returns the requests of EXEC. WATCH has none: the event loop may still be adding to its transaction. */
   public List<Request> queued() {
     return transaction != null && command != null && command.has(Flag.EXECUTES_QUEUE)
@@ -85,13 +76,6 @@ public record Request(@Nullable RedisCommand command, byte[][] args, Access acce
     if (command == null || prepared != null) return true;
     if (command.has(Flag.EXECUTES_QUEUE)) return queued().stream().allMatch(Request::isConfined);
     return !command.has(Flag.SCRIPTING) && (command.mayStepAside() || access == Access.READ);
-  }
-
-  /** Returns true if the request may run beside those of its batch on other keys. A script is checked as it runs. */
-  public boolean fitsLane() {
-    if (command == null) return true;
-    if (command.has(Flag.EXECUTES_QUEUE)) return queued().stream().allMatch(Request::fitsLane);
-    return prepared == null && command.fitsLane(args, access);
   }
 
   /** Returns true if the request has no effect besides its reply. */

@@ -18,7 +18,6 @@ public final class ElementLimit {
   private Plan plan = Plan.ALONE;
   /** The elements that the command or request may still work on; negative = it has exceeded the limit. */
   private int left = UNLIMITED;
-  private boolean inLane;
   private long batchElements;
   private long startNanos;
 
@@ -27,17 +26,6 @@ public final class ElementLimit {
     this.plan = plan;
     left = plan == Plan.LOOP ? LOOP_ELEMENTS : UNLIMITED;
     batchElements = 0;
-    inLane = false;
-  }
-
-  /** Like {@link #begin}, for commands beside which other lanes execute other keys of the same batch. */
-  public void beginLane(Plan shared) {
-    begin(shared);
-    inLane = true;
-  }
-
-  public boolean isInLane() {
-    return inLane;
   }
 
   public void remove() {

@@ -63,7 +63,7 @@ final class FunctionLibraries {
 
   FunctionLibraries(ScriptRunner runner) {
     this.runner = runner;
-    this.sandbox = runner.newSandbox(Long.MAX_VALUE);
+    this.sandbox = runner.newSandbox();
   }
 
   int libraryCount() {

@@ -3,7 +3,6 @@ package nokv.protocol.resp.commands.script;
 import static nokv.protocol.resp.commands.script.LuaError.badArgument;
 
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.ToIntFunction;
@@ -17,8 +16,6 @@ final class JsonLibrary {
   enum InvalidNumbers {
     REFUSE, KEEP, NULL
   }
-
-  private static final byte[] DEFAULTS = new JsonLibrary(() -> {}).settings();
 
   private final Runnable progress;
   private final ByteBuilder builder = new ByteBuilder();
@@ -73,10 +70,6 @@ final class JsonLibrary {
     ByteBuffer bytes = ByteBuffer.allocate(all.length * Integer.BYTES);
     bytes.asIntBuffer().put(all);
     return bytes.array();
-  }
-
-  boolean hasDefaults() {
-    return Arrays.equals(settings(), DEFAULTS);
   }
 
   /** Takes over a result of {@link #settings()}. */

@@ -95,25 +95,21 @@ public final class LuaSandbox implements AutoCloseable {
   private final int runLibrary;
   /** The functions of all libraries that cjson.new has made, by name. */
   private final Map<String, Long> newJsonFunctions = new HashMap<>();
-  private final JsonLibrary cjson;
-  private volatile boolean hasSettings;
-  private boolean wasShortOfMemory;
   private long random;
   private int values;
   private volatile long usedBytes;
   private @Nullable RuntimeException failure;
 
-  /** @param maxBytes limit for large blocks; the state may have a lower one */
-  LuaSandbox(ScriptRunner scripts, long seed, long maxBytes) {
+  LuaSandbox(ScriptRunner scripts, long seed) {
     this.scripts = scripts;
     lua = LuaNativeLoader.createState();
     natives = lua.getLuaNatives();
     stack = new LuaStack(natives, lua.getPointer(), arena.allocate(BUFFER_BYTES));
-    allocator = new LuaAllocator(stack, arena, Math.min(maxBytes, MAX_PEAK_BYTES), this::mustStop);
+    allocator = new LuaAllocator(stack, arena, MAX_PEAK_BYTES, this::mustStop);
     random = seed & RANDOM_MASK;
     lua.openLibraries();
     int functions = createHostFunctions();
-    cjson = pushJson(stack, (name, body) -> pushFunction(stack, body));
+    pushJson(stack, (name, body) -> pushFunction(stack, body));
     int json = lua.ref();
     pushMsgpack();
     int msgpack = lua.ref();
@@ -128,16 +124,6 @@ public final class LuaSandbox implements AutoCloseable {
   /** Returns the size of the Lua state after the last script. Thread-safe. */
   long usedBytes() {
     return usedBytes;
-  }
-
-  /** Returns true once a script has set a seed or changed cjson, on which later ones may rely. Thread-safe. */
-  boolean hasSettings() {
-    return hasSettings;
-  }
-
-  /** Returns true once a script was refused memory. */
-  boolean wasShortOfMemory() {
-    return wasShortOfMemory;
   }
 
   /** Runs a file of this package with these arguments, and returns a reference to its result. */
@@ -196,7 +182,6 @@ public final class LuaSandbox implements AutoCloseable {
     });
     defineFunction("randomseed", at -> {
       random = ((long) at.number(1) << 16) + 0x330E & RANDOM_MASK;
-      hasSettings = true;
       return 0;
     });
     defineFunction("wrap", this::wrap);
@@ -251,14 +236,12 @@ public final class LuaSandbox implements AutoCloseable {
    *
    * @param push pushes a function, given its name and body
    */
-  private JsonLibrary pushJson(LuaStack at, BiConsumer<String, ToIntFunction<LuaStack>> push) {
-    var library = new JsonLibrary(this::countValue);
-    var functions = library.functions();
+  private void pushJson(LuaStack at, BiConsumer<String, ToIntFunction<LuaStack>> push) {
+    var functions = new JsonLibrary(this::countValue).functions();
     functions.put("new", this::newJson);
     pushLibrary(at, functions, push, Map.of("_NAME", "cjson", "_VERSION", "2.1.0"));
     at.pushNull();
     at.setField(-2, "null");
-    return library;
   }
 
   /**
@@ -560,8 +543,6 @@ public final class LuaSandbox implements AutoCloseable {
   /** Frees the memory of a large script, because it would count against the limit of the next ones. */
   private void reset() {
     stack.size(0);
-    if (!cjson.hasDefaults()) hasSettings = true;
-    wasShortOfMemory |= allocator.hasRefused();
     allocator.end();
     int kilobytes = stack.usedKilobytes();
     // Each collection only halves the buffer in which Lua joins strings.

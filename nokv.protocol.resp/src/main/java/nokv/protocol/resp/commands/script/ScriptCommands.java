@@ -49,26 +49,16 @@ public final class ScriptCommands {
 
   void eval(Call call) {
     int firstArgument = firstArgument(call, RedisError.NOT_INTEGER);
-    if (call.keys.limit.isInLane()) runInLane(call, scripts.digest(call.arg(1)), firstArgument);
-    else scripts.runLocked(call, () -> scripts.run(call, shared.load(call, call.arg(1), false), firstArgument));
+    scripts.runLocked(call, () -> scripts.run(call, shared.load(call, call.arg(1), false), firstArgument));
   }
 
   void evalsha(Call call) {
     int firstArgument = firstArgument(call, RedisError.NOT_INTEGER);
     String sha = digest(call.args());
-    if (call.keys.limit.isInLane()) {
-      runInLane(call, sha, firstArgument);
-      return;
-    }
     scripts.runLocked(call, () -> {
       shared.compile(sha);
       scripts.run(call, sha, firstArgument);
     });
-  }
-
-  private void runInLane(Call call, String sha, int firstArgument) {
-    if (!shared.isSettled(sha)) call.keys.limit.exceed();
-    scripts.runInLane(call, sha, firstArgument);
   }
 
   void load(Call call) {

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Holds the cached scripts and the function libraries, each in a Lua state, and runs them one at a time, except
- * in {@link LaneScripts}. Thread-safe, but the methods that use those two states belong into {@link #runLocked}.
+ * Holds the cached scripts and the function libraries, each in a Lua state, and runs them one at a time. Thread-safe,
+ * but the methods that use a Lua state belong into {@link #runLocked}.
  */
 public final class ScriptExecutor {
   private static final Logger LOG = LoggerFactory.getLogger(ScriptExecutor.class);
@@ -32,8 +32,6 @@ public final class ScriptExecutor {
   private static final long CACHE_BYTES = Math.min(32 << 20, (LuaSandbox.MAX_KILOBYTES << 10) / 8);
   /** Maximum number of cached scripts, each of which takes about 256 bytes of the heap. */
   private static final long CACHE_SCRIPTS = HeapGuard.share(32) / 256;
-  /** What a compiled script takes besides its code. */
-  private static final int KEPT_OVERHEAD_BYTES = 128;
   /** Maximum length of a script whose digest is remembered. */
   private static final int MAX_REMEMBERED_BYTES = 16 << 10;
 
@@ -69,22 +67,17 @@ public final class ScriptExecutor {
    * A cached script.
    *
    * @param number its reference in the Lua state
-   * @param code null = it is not kept, and the script does not run in lanes
    * @param flags null = the script has no shebang line
    */
-  record CachedScript(String sha, int number, byte @Nullable [] code, @Nullable Set<String> flags, int bytes,
-      ShortRuns runs) {}
+  record CachedScript(String sha, int number, @Nullable Set<String> flags, int bytes, ShortRuns runs) {}
 
   private record CodeDigest(byte[] code, String sha) {}
 
   private final ScriptRunner runner;
-  private final LaneScripts lanes;
   private final ReentrantLock lock = new ReentrantLock();
   private final Map<String, CachedScript> cache = java.util.Collections
       .synchronizedMap(new LinkedHashMap<>(16, 0.75f, true));
   private long cacheBytes;
-  /** The size of the scripts whose code is kept for lanes. */
-  private long keptBytes;
   /** Digests of code that EVAL has sent, by hash: clients send the same code again. Threads may overwrite a slot. */
   private final @Nullable CodeDigest[] digests = new CodeDigest[64];
   private volatile @Nullable LuaSandbox sandbox;
@@ -95,7 +88,6 @@ public final class ScriptExecutor {
 
   public ScriptExecutor(ScriptHost server, CommandContext context, long outputLimitBytes) {
     this.runner = new ScriptRunner(this, server, context, outputLimitBytes);
-    this.lanes = new LaneScripts(() -> new ScriptRunner(this, server, context, outputLimitBytes));
   }
 
   /** Runs a command's work with the Lua states. An event loop does not wait for them: the command moves to a task. */
@@ -138,7 +130,7 @@ public final class ScriptExecutor {
   private LuaSandbox sandbox() {
     LuaSandbox current = sandbox;
     if (current == null) {
-      current = runner.newSandbox(Long.MAX_VALUE);
+      current = runner.newSandbox();
       sandbox = current;
     }
     return current;
@@ -178,9 +170,7 @@ public final class ScriptExecutor {
     if (cache.get(sha) != null) return sha;
     Shebang.ScriptHeader header = Shebang.parseScript(code);
     int number = sandbox().compile(code, header.codeStart());
-    byte[] kept = code.length <= LaneScripts.MAX_CODE_BYTES && keptBytes < LaneScripts.MAX_KEPT_BYTES ? code : null;
-    if (kept != null) keptBytes += KEPT_OVERHEAD_BYTES + code.length;
-    cache.put(sha, new CachedScript(sha, number, kept, header.flags(), code.length, new ShortRuns()));
+    cache.put(sha, new CachedScript(sha, number, header.flags(), code.length, new ShortRuns()));
     cacheBytes += code.length;
     synchronized (cache) {
       Iterator<CachedScript> oldest = cache.values().iterator();
@@ -188,7 +178,6 @@ public final class ScriptExecutor {
         CachedScript forgotten = oldest.next();
         oldest.remove();
         cacheBytes -= forgotten.bytes;
-        if (forgotten.code != null) keptBytes -= KEPT_OVERHEAD_BYTES + forgotten.bytes;
         sandbox().releaseReference(forgotten.number);
       }
     }
@@ -238,8 +227,6 @@ public final class ScriptExecutor {
   void flush() {
     cache.clear();
     cacheBytes = 0;
-    keptBytes = 0;
-    lanes.flush();
     if (sandbox != null) sandbox.close();
     sandbox = null;
   }
@@ -284,16 +271,6 @@ public final class ScriptExecutor {
 
   // ---- without the lock
 
-  /** Runs a cached script in a lane. Ends the lanes if only this object's own Lua state can run it. */
-  void runInLane(Call call, String sha, int firstArgument) {
-    CachedScript script = cache.get(sha);
-    if (script == null || script.code == null || sandbox instanceof LuaSandbox own && own.hasSettings()) {
-      call.keys.limit.exceed();
-    } else {
-      lanes.run(call, script, script.code, firstArgument);
-    }
-  }
-
   /** Returns the error for other commands while a script exceeds the time limit, or null. */
   public @Nullable RedisError busyError() {
     return runner.busyError();
@@ -331,7 +308,7 @@ public final class ScriptExecutor {
     if (!runner.isRunning() && FunctionLibraries.exist(call)) tryRefreshLibraries(call);
     LuaSandbox state = sandbox;
     FunctionLibraries loaded = libraries;
-    long scriptStateBytes = (state == null ? 0 : state.usedBytes()) + lanes.usedBytes();
+    long scriptStateBytes = state == null ? 0 : state.usedBytes();
     long cachedBytes = 0;
     synchronized (cache) {
       for (CachedScript each : cache.values()) cachedBytes += each.bytes;
@@ -353,7 +330,6 @@ public final class ScriptExecutor {
 
   /** Frees the memory of all scripts, unless one still runs. */
   public void close() {
-    lanes.close();
     if (runner.isRunning()) return;
     lock.lock();
     runAndUnlock(() -> {

@@ -3,7 +3,6 @@ package nokv.protocol.resp.commands.script;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -20,10 +19,10 @@ import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
-import nokv.protocol.resp.commands.limit.ElementLimit;
 import nokv.protocol.resp.commands.limit.TimeSlice;
 import nokv.protocol.resp.commands.script.ScriptExecutor.CachedScript;
 import nokv.protocol.resp.commands.script.ScriptExecutor.ScriptHost;
+import nokv.protocol.resp.wire.ByteString;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
@@ -45,12 +44,9 @@ final class ScriptRunner {
   private static final Logger LOG = LoggerFactory.getLogger(ScriptRunner.class);
   /** Time limit for loading a library, which only registers functions. */
   private static final long LOAD_MILLIS = 500;
-  private static final int FIRST_KEY = 3;
   private static final int MAX_RETAINED_BUFFER_BYTES = 1 << 20;
   /** Time limit for a script on an event loop. */
   private static final long MAX_LOOP_NANOS = 1_000_000;
-  /** Time limit in a lane on a task. No client can kill a script there, and it causes no BUSY. */
-  private static final long MAX_LANE_NANOS = 10_000_000;
 
   /** As long as a Sentinel waits by default until it takes a busy Redis for down. */
   private static final long OVERDUE_MILLIS = 30_000;
@@ -68,8 +64,6 @@ final class ScriptRunner {
     final boolean readOnly;
     final long startMillis;
     final long startNanos;
-    /** The index of its first argument after the keys. */
-    int firstArgument;
     int db;
     boolean resp3;
     boolean hasRead;
@@ -109,9 +103,9 @@ final class ScriptRunner {
     this.outputLimitBytes = outputLimitBytes;
   }
 
-  /** Creates a Lua state whose scripts this object runs, with at most so much memory. */
-  LuaSandbox newSandbox(long maxBytes) {
-    return new LuaSandbox(this, context.random(), maxBytes);
+  /** Creates a Lua state whose scripts this object runs. */
+  LuaSandbox newSandbox() {
+    return new LuaSandbox(this, context.random());
   }
 
   /**
@@ -154,14 +148,12 @@ final class ScriptRunner {
       boolean readOnly, boolean refusesData, int firstArgument) {
     Request request = call.request();
     if (!killed.isEmpty() && killed.get(request.args()) instanceof RedisError error) throw error;
-    if (call.keys.limit.isOnLoop() && !runs.isShort()) call.keys.limit.exceed();
     ReplyWriter reply = call.reply();
     var run = new RunningScript(call, request, name, function, readOnly, context.clock());
     run.rejectsDenyOom = refusesData;
-    run.firstArgument = firstArgument;
     running = run;
     try {
-      on.run(number, function, name, request.args(), FIRST_KEY, firstArgument, reply, () -> {
+      on.run(number, function, name, request.args(), 3, firstArgument, reply, () -> {
         reply.setResp3(request.resp3());
         return run.resp3;
       });
@@ -177,7 +169,7 @@ final class ScriptRunner {
     } finally {
       running = null;
       boolean givenUp = call.keys.limit.isExceeded();
-      if (!run.missed && !call.keys.limit.isInLane()) runs.add(context.clock().nanos() - run.startNanos, givenUp);
+      if (!run.missed) runs.add(context.clock().nanos() - run.startNanos, givenUp);
       if (!givenUp) call.begin(request, reply);
     }
   }
@@ -187,23 +179,10 @@ final class ScriptRunner {
     return context.clock().nanos() / 1e9;
   }
 
-  /** Makes the write executor run the script again elsewhere if it takes too long for an event loop or a lane. */
-  private void checkTime(RunningScript run) {
-    ElementLimit limit = run.call.keys.limit;
-    if (!limit.isOnLoop() && !limit.isInLane()) return;
-    if (context.clock().nanos() - run.startNanos > (limit.isOnLoop() ? MAX_LOOP_NANOS : MAX_LANE_NANOS)) limit.exceed();
-  }
-
-  /** Returns true if a command of the script uses no key that another lane may have. */
-  private static boolean staysInLane(RunningScript run, RedisCommand command, byte[][] args) {
-    if (!command.fitsLane(args, command.access().apply(args))) return false;
-    byte[][] declared = Objects.requireNonNull(run.request).args();
-    for (int position : command.keys(args)) {
-      int found = FIRST_KEY;
-      while (found < run.firstArgument && !Arrays.equals(declared[found], args[position])) found++;
-      if (found == run.firstArgument) return false;
-    }
-    return true;
+  /** Makes the write executor run the script again on another thread if it takes too long for an event loop. */
+  private void checkLoopTime(RunningScript run) {
+    if (run.call.keys.limit.isOnLoop() && context.clock().nanos() - run.startNanos > MAX_LOOP_NANOS)
+      run.call.keys.limit.exceed();
   }
 
   /** Runs a library's code, which registers its functions. */
@@ -235,7 +214,6 @@ final class ScriptRunner {
       if (command == null) throw new RedisError("ERR Unknown Redis command called from script");
       check(run, command, args);
     } catch (RedisError e) {
-      leaveLane(run);
       server.onRejected(command, e.text());
       throw e;
     }
@@ -248,8 +226,7 @@ final class ScriptRunner {
     if (command.has(Flag.SELECTS)) return select(run, command, args[1]);
     var request = new Request(command, args, Access.ALONE, run.db, run.resp3, null, null);
     if (run.call.keys.limit.isOnLoop() && !request.isPrompt()) run.call.keys.limit.exceed();
-    if (run.call.keys.limit.isInLane() && !staysInLane(run, command, args)) run.call.keys.limit.exceed();
-    checkTime(run);
+    checkLoopTime(run);
     var reply = new ReplyWriter(replies.clear(), outputLimitBytes);
     Call call = run.call.begin(request, reply);
     TimeSlice.runPinned(() -> server.executeCall(call));
@@ -259,19 +236,14 @@ final class ScriptRunner {
     return encoded;
   }
 
-  /** Call it before a refusal is logged or counted: the work of lanes may be dropped, and done again. */
-  private static void leaveLane(RunningScript run) {
-    if (run.call.keys.limit.isInLane()) run.call.keys.limit.exceed();
-  }
-
   private byte[] select(RunningScript run, RedisCommand command, byte[] index) {
     try {
       run.db = KeyCommands.database(RedisNumbers.parseInteger(index));
     } catch (RedisError e) {
-      run.call.report(() -> server.onSelect(command, e.text()));
+      server.onSelect(command, e.text());
       throw e;
     }
-    run.call.report(() -> server.onSelect(command, null));
+    server.onSelect(command, null);
     return "+OK\r\n".getBytes(StandardCharsets.ISO_8859_1);
   }
 
@@ -289,12 +261,11 @@ final class ScriptRunner {
       throw new RedisError("ERR This Redis command is not allowed from script");
     }
     if (run.call.client() instanceof Principal user) {
-      if (run.call.keys.limit.isInLane() && user.user().rights().check(command, args) != null) leaveLane(run);
       AclDenial denial = user.check(command, args, AclLog.Context.LUA);
       if (denial != null) throw denial.toScriptError();
       if (command.has(Flag.WRITE) && context.settings().refusesWrites()) throw context.settings().readOnlyError();
     }
-    if (command.hasBlockOption(args)) {
+    if (usesBlockOption(command, args)) {
       throw new RedisError("ERR " + command.name() + " command is not allowed with BLOCK option from scripts");
     }
     if (mayWrite(command) && run.readOnly) {
@@ -304,6 +275,14 @@ final class ScriptRunner {
     if (run.rejectsDenyOom && !run.hasWritten && command.has(Flag.DENYOOM)) {
       throw new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
     }
+  }
+
+  private static boolean usesBlockOption(RedisCommand command, byte[][] args) {
+    if (!command.has(Flag.STREAM) || !command.has(Flag.BLOCKING)) return false;
+    for (int i = 1; i < args.length && !ByteString.isWord(args[i], "STREAMS"); i++) {
+      if (ByteString.isWord(args[i], "BLOCK")) return true;
+    }
+    return false;
   }
 
   /** Returns true if the user may run this command; null = unknown command. */
@@ -328,7 +307,7 @@ final class ScriptRunner {
     if (run == null) return null;
     run.endedByStop = scripts.isStopping();
     if (run.endedByStop) return "The server is stopping.";
-    checkTime(run);
+    checkLoopTime(run);
     long millis = context.clock().millis() - run.startMillis;
     if (run.request == null) return millis > LOAD_MILLIS ? "FUNCTION LOAD timeout" : null;
     long threshold = context.settings().busyReplyThresholdMillis();
@@ -337,10 +316,6 @@ final class ScriptRunner {
   }
 
   void log(int level, String text) {
-    if (running instanceof RunningScript run) run.call.report(() -> writeLog(level, text));
-  }
-
-  private static void writeLog(int level, String text) {
     if (level <= 1) LOG.debug("script: {}", text);
     else if (level == 2) LOG.info("script: {}", text);
     else LOG.warn("script: {}", text);

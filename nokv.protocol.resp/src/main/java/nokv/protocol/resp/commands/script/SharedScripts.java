@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Makes the script caches of all gateways act as one. Gateways exchange the source code. The event loop that receives
  * it cannot wait for a running script, so the next command that needs the Lua state compiles or flushes. All
- * methods that take a call or compile need {@link ScriptExecutor#runLocked}.
+ * methods but {@link #exists} need {@link ScriptExecutor#runLocked}.
  */
 final class SharedScripts {
   private final ScriptExecutor compiled;
@@ -41,11 +41,6 @@ final class SharedScripts {
 
   boolean exists(String sha) {
     return sources != null && sources.get(sha) != null || !isStale() && compiled.isCached(sha);
-  }
-
-  /** Returns true if running a compiled script needs neither a flush nor a message to other gateways. */
-  boolean isSettled(String sha) {
-    return sources == null || !isStale() && sources.get(sha) != null;
   }
 
   void flush(Call call) {

@@ -13,7 +13,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
-import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.storage.data.Preparation;
 import nokv.protocol.resp.server.statistics.RequestTimes;
@@ -24,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * A pipeline: the requests that one connection has sent together, and the buffer for their replies, in the same order.
  * Built by the event loop, executed by one thread at a time, then handed back.
  */
-public final class Pipeline implements Call.Origin {
+public final class Pipeline {
   /** Maximum number of requests whose keys are read together. */
   public static final int MAX_PREFETCH = 64;
   /** Maximum number of requests in a prompt pipeline that read elements of collections. */
@@ -121,7 +120,7 @@ public final class Pipeline implements Call.Origin {
     place = null;
   }
 
-  @Override
+  /** Returns the place of the command that is being executed. */
   public ReplyPlace place() {
     if (place == null) place = new ReplyPlace(this, commandMark, Objects.requireNonNull(command));
     return place;

@@ -25,16 +25,16 @@ public final class ReplyPlace {
   }
 
   private final Pipeline pipeline;
+  private final long start;
   private final boolean transaction;
   private final boolean resp3;
-  private long start;
   private long end;
 
   /**
    * @param start of the command's reply
    * @param request the command. The reply to EXEC is an array that a message must not interrupt
    */
-  public ReplyPlace(Pipeline pipeline, long start, Request request) {
+  ReplyPlace(Pipeline pipeline, long start, Request request) {
     this.pipeline = pipeline;
     this.start = start;
     this.transaction = request.transaction() != null;
@@ -44,16 +44,6 @@ public final class ReplyPlace {
 
   public Connection connection() {
     return pipeline.connection;
-  }
-
-  public Pipeline pipeline() {
-    return pipeline;
-  }
-
-  /** Sets both ends of a reply that was written elsewhere, and then copied. */
-  public void moveTo(long startMark, long endMark) {
-    start = startMark;
-    end = endMark;
   }
 
   /** Sets the end of the command's reply. */

@@ -5,6 +5,7 @@ import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.storage.data.ChangeListener;
 import nokv.protocol.resp.commands.storage.data.ChangeSet;
+import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.settings.KeyspaceEventFlags;
 import nokv.protocol.resp.settings.ServerSettings;
 
@@ -44,7 +45,10 @@ public record KeyNotifier(ServerSettings settings, PubSub pubSub, ChangeListener
     if (call.changes.hasChanged()) {
       boolean timed = false;
       for (ChangeListener each : listeners) timed |= each.needsTime();
-      ChangeSet.Command command = call.changes.addCommand(call.place(), timed ? call.view.readMillis() : 0);
+      Object source = call.client() instanceof Session session && session.executing != null
+          ? session.executing.place()
+          : null;
+      ChangeSet.Command command = call.changes.addCommand(source, timed ? call.view.readMillis() : 0);
       call.changes.afterCommit(() -> {
         for (ChangeListener each : listeners) each.onChanged(command);
       });

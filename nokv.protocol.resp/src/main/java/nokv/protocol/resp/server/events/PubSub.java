@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -202,13 +203,14 @@ public final class PubSub {
    * place of the command.
    */
   void publish(Call call, boolean shard, byte[] channel, byte[] message) {
-    ReplyPlace place = call.place() instanceof ReplyPlace given ? given : null;
-    List<Consumer<ReplyWriter>> own = place == null
+    Pipeline pipeline = call.client() instanceof Session session ? session.executing : null;
+    List<Consumer<ReplyWriter>> own = pipeline == null
         ? List.of()
-        : messages(subscriptions.getOrDefault(place.connection(), Set.of()), shard, channel, message);
+        : messages(subscriptions.getOrDefault(pipeline.connection, Set.of()), shard, channel, message);
+    ReplyPlace place = own.isEmpty() ? null : Objects.requireNonNull(pipeline).place();
     call.changes.afterCommit(() -> {
       if (place != null) for (Consumer<ReplyWriter> each : own) place.send(false, each);
-      publish(shard, channel, message, place == null ? null : place.pipeline());
+      publish(shard, channel, message, pipeline);
     });
   }
 

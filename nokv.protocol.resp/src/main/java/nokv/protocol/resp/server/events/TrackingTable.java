@@ -212,7 +212,7 @@ public final class TrackingTable implements ChangeListener {
     if (command.flushedDatabase() != ChangeSet.Command.NONE) invalidateAll(place);
     var changed = new LinkedHashSet<ByteString>();
     for (ChangeSet.Change change : command.changes()) changed.add(new ByteString(change.key()));
-    boolean first = command.isFirst();
+    boolean first = command.number() == 0;
     for (ByteString key : changed) {
       invalidate(key, place);
       if (first) broadcast(writersByKey(command.commit()));

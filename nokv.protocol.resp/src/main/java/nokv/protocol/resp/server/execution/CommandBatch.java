@@ -48,8 +48,6 @@ import org.jspecify.annotations.Nullable;
  * A write cannot be taken back, so if the request has already written, the batch begins again without it. A whole batch
  * moves from an event loop to a task if a request takes too long for the loop, or needs more from another process.
  *
- * Requests on different keys may execute at the same time, with the same result (`Lanes`).
- *
  * Requests that wait for a key are served directly after the command that wrote it, in the same transaction.
  */
 /**
@@ -69,7 +67,6 @@ public final class CommandBatch {
   private final KvStore store;
   private final Keyspace keys;
   private final BlockedClients blocked;
-  private final Lanes lanes;
   private final Call call;
 
   private List<PipelineSlice> slices = List.of();
@@ -96,8 +93,8 @@ public final class CommandBatch {
   /** How long a script may wait for a read. Doubles when that has ended it, so that it succeeds on a slow cluster. */
   private long patienceMillis = 500;
 
-  public CommandBatch(StoreLocation location, Keyspace keys, BlockedClients blocked, Lanes lanes,
-      CommandRunner runner, ClientMemoryLimiter memory) {
+  public CommandBatch(StoreLocation location, Keyspace keys, BlockedClients blocked, CommandRunner runner,
+      ClientMemoryLimiter memory) {
     this.context = runner.context();
     this.runner = runner;
     this.memory = memory;
@@ -105,7 +102,6 @@ public final class CommandBatch {
     this.store = location.store();
     this.keys = keys;
     this.blocked = blocked;
-    this.lanes = lanes;
     this.call = new ServerCall(context, keys);
     this.waiters = new BatchWaiters(blocked, runner, call);
   }
@@ -219,33 +215,6 @@ public final class CommandBatch {
     if (plan == Plan.ALONE) keys.changes.recordAllCommands();
     keys.limit.begin(plan);
     keys.heap.begin(memory.headroomBytes());
-    if (!executeInLanes() && !executeInOrder()) return false;
-    keys.limit.remove();
-    if (plan == Plan.LOOP) MemoryOnly.run(() -> keys.changes.complete(keys));
-    else keys.changes.complete(keys);
-    keys.stage();
-    return true;
-  }
-
-  /** Returns true if the batch reads memory only, and writes to a transaction that shows its writes. */
-  private boolean suitsLanes() {
-    return transaction != null && written != null && plan.isShared() && readsHere;
-  }
-
-  private boolean executeInLanes() {
-    int count = suitsLanes() && location.isCurrent() ? lanes.planner.lanesFor(requestCount()) : 1;
-    return count > 1 && !(serves && slices.stream().anyMatch(waiters::hasAwaitedKey))
-        && lanes.execute(slices, count, plan, keys);
-  }
-
-  private int requestCount() {
-    int count = 0;
-    for (PipelineSlice slice : slices) count += slice.to - slice.from;
-    return count;
-  }
-
-  private boolean executeInOrder() {
-    startNanos = context.clock().nanos();
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
     try {
@@ -253,13 +222,15 @@ public final class CommandBatch {
     } finally {
       values.end();
     }
-    if (suitsLanes() && written != null) {
-      lanes.planner.onExecuted(requestCount(), context.clock().nanos() - startNanos, written.size());
-    }
+    keys.limit.remove();
+    if (plan == Plan.LOOP) MemoryOnly.run(() -> keys.changes.complete(keys));
+    else keys.changes.complete(keys);
+    keys.stage();
     return true;
   }
 
   private boolean executeSlices(ClientMemoryLimiter.ReadReservation values) {
+    if (limitsTime) startNanos = context.clock().nanos();
     boolean begun = false;
     for (int at = 0; at < slices.size(); at++) {
       PipelineSlice slice = slices.get(at);

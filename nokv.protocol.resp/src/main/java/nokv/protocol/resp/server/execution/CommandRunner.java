@@ -63,7 +63,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     session.executing = pipeline;
     pipeline.beginCommand(request);
     try {
-      call.setClient(session).setOrigin(pipeline);
+      call.setClient(session);
       execute(call.beginBlockable(request, pipeline.reply, null));
       if (request.isMuted()) pipeline.reply.rewind(mark);
     } catch (ReplyWriter.OutputLimitException e) {
@@ -80,7 +80,6 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
       pipeline.reply.error(NO_MEMORY);
     } finally {
       pipeline.endCommand();
-      call.setOrigin(null);
       session.executing = null;
     }
   }
@@ -97,7 +96,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     session.executing = pipeline;
     pipeline.beginCommand(request);
     try {
-      call.setClient(session).setOrigin(pipeline);
+      call.setClient(session);
       run(call.beginBlockable(request, pipeline.reply, written));
     } catch (RedisError e) {
       if (e == RedisError.WRONG_TYPE) return false;
@@ -109,7 +108,6 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
     } finally {
       call.view.unpinSnapshot();
       pipeline.endCommand();
-      call.setOrigin(null);
       session.executing = null;
     }
     if (request.isMuted()) pipeline.reply.rewind(mark);
@@ -128,7 +126,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
         call.reply().encoded(prepared);
       }
     } catch (RedisError e) {
-      if (!e.isCounted()) call.report(() -> countError(e.text()));
+      if (!e.isCounted()) countError(e.text());
       call.reply().rewind(mark);
       call.reply().error(e == RedisError.WRONG_TYPE ? wrongType(call) : e.text());
     } finally {
@@ -269,8 +267,7 @@ public record CommandRunner(CommandContext context, ServerMetrics metrics, Comma
   private void record(Call call, RedisCommand command, long nanos, long replyBytes, boolean failed) {
     ServerSettings settings = context.settings();
     Clock clock = context.clock();
-    if (call.keys.limit.isInLane()) call.report(() -> commandStats.countExecuted(command, nanos, failed));
-    else commandStats.countExecuted(command, nanos, failed);
+    commandStats.countExecuted(command, nanos, failed);
     long requestBytes = RequestParser.length(call.args());
     if (!command.has(Flag.SKIP_SLOWLOG)) {
       log(commandLog.slow, call, nanos / 1000, settings.slowLogMicros(), "slowlog-max-len");

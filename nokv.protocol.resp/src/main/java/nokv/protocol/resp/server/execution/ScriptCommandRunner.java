@@ -29,7 +29,7 @@ public record ScriptCommandRunner(Supplier<CommandTable> table, CommandRunner ru
 
   @Override
   public void onCommand(Call call, int db, RedisCommand command, byte[][] args) {
-    call.count(runner.metrics().commands);
+    runner.metrics().commands.inc();
     // Only the attempt that is committed is shown.
     Monitors monitors = runner.monitors();
     if (monitors.isActive()) call.changes.afterCommit(() -> monitors.publish(db, "lua", command, args));

@@ -15,8 +15,6 @@ public final class ServerMetrics {
   public final Counter commands;
   public final Counter errors;
   public final Counter conflicts;
-  /** Batches whose requests were executed in several lanes. */
-  public final Counter parallelBatches;
   public final Counter connections;
   public final Counter connectionsTotal;
   public final Counter connectionsRejected;
@@ -69,7 +67,7 @@ public final class ServerMetrics {
     commands = counter(registry, "commands");
     errors = counter(registry, "errors");
     conflicts = counter(registry, "conflicts");
-    parallelBatches = counter(registry, "parallel_batches");
+    counter(registry, "parallel_batches"); // stays at zero, but its name is released
     keyspaceHits = counter(registry, "keyspace_hits");
     keyspaceMisses = counter(registry, "keyspace_misses");
     expiredKeys = counter(registry, "expired_keys");

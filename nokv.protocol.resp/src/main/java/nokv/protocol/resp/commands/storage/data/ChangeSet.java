@@ -2,7 +2,6 @@ package nokv.protocol.resp.commands.storage.data;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
@@ -36,19 +35,14 @@ public final class ChangeSet {
   /**
    * What one command has changed.
    *
+   * @param number counts the commands of the commit that have changed keys, from 0
    * @param source identifies the command for answers to its client: a {@code ReplyPlace}; null = it has none
    * @param flushedDatabase -1 = all, {@link #NONE} = none
    * @param readMillis the store's time for which the command has read the keys; 0 = no listener needs it
    */
-  public record Command(ChangeSet commit, @Nullable Object source, List<Change> changes, int flushedDatabase,
-      long readMillis) {
+  public record Command(ChangeSet commit, int number, @Nullable Object source, List<Change> changes,
+      int flushedDatabase, long readMillis) {
     public static final int NONE = -2;
-
-    /** Returns true if no earlier command of the commit has changed keys. */
-    @SuppressWarnings("ReferenceEquality")
-    public boolean isFirst() {
-      return commit.commands.isEmpty() || commit.commands.getFirst() == this;
-    }
   }
 
   /** The keyspace events of the current command. */
@@ -56,8 +50,6 @@ public final class ChangeSet {
   public final Growth growth;
   public final Removals removals = new Removals();
   private final CommitListener listener;
-  /** The set that is committed; another one if this is a part of it. */
-  private ChangeSet whole = this;
   private boolean open;
   private final List<Runnable> actions = new ArrayList<>();
   private final List<Change> changes = new ArrayList<>();
@@ -149,40 +141,6 @@ public final class ChangeSet {
   /** Call it if it is unknown whether the commit, or a part of it, has taken effect. */
   public void outcomeUnknown() {
     listener.onUnknownOutcome();
-  }
-
-  // ---- parts of a commit, whose commands use different keys
-
-  /** Makes this set record what another one does, which will take it over. Only reads the other. */
-  public void beginPartOf(ChangeSet commit) {
-    whole = commit;
-    records = commit.records == null ? null : new WrittenRecords();
-    recordsKeys = commit.recordsKeys;
-  }
-
-  /** Returns the present position among the actions and commands. */
-  public long mark() {
-    return (long) actions.size() << Integer.SIZE | commands.size();
-  }
-
-  /** Appends the actions and commands of a part between two of its {@link #mark}s. */
-  public void addEffectsOf(ChangeSet part, long from, long to) {
-    if (from == to) return;
-    actions.addAll(part.actions.subList((int) (from >> Integer.SIZE), (int) (to >> Integer.SIZE)));
-    commands.addAll(part.commands.subList((int) from, (int) to));
-  }
-
-  /** Adds all else that a part has recorded. */
-  public void addWritesOf(ChangeSet part) {
-    effects++;
-    changes.addAll(part.changes);
-    writtenKeys.addAll(part.writtenKeys);
-    orphans.addAll(part.orphans);
-    garbage.addAll(part.garbage);
-    expiredFields += part.expiredFields;
-    growth.addAll(part.growth);
-    removals.addAll(part.removals);
-    if (records != null) records.writes().putAll(Objects.requireNonNull(part.records).writes());
   }
 
   // ---- what listeners read
@@ -391,7 +349,7 @@ public final class ChangeSet {
   /** Adds what the command has changed to {@link #commands}. */
   public Command addCommand(@Nullable Object source, long readMillis) {
     effects++;
-    var command = new Command(whole, source, List.copyOf(changes.subList(firstChange, changes.size())),
+    var command = new Command(this, commands.size(), source, List.copyOf(changes.subList(firstChange, changes.size())),
         flushedDatabase, readMillis);
     if (!command.changes.isEmpty()) commands.add(command);
     return command;

@@ -45,14 +45,6 @@ public final class Growth {
     shrinksMillis = DataSize.NEVER;
   }
 
-  /** Adds the growth by writes of other keys. */
-  void addAll(Growth other) {
-    largeWrites.putAll(other.largeWrites);
-    late.addAll(other.late);
-    bytes += other.bytes;
-    shrinksMillis = Math.min(shrinksMillis, other.shrinksMillis);
-  }
-
   void onCommitted() {
     if (largeWrites.isEmpty()) return;
     // A collection goes last, so that none of its own elements takes its slot.

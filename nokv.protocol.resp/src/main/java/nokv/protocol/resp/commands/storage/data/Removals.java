@@ -43,13 +43,6 @@ public final class Removals {
     requestOtherBytes = 0;
   }
 
-  /** Adds the requests that another object has counted. */
-  void addAll(Removals other) {
-    other.endRequest();
-    removes |= other.removes;
-    adds |= other.adds;
-  }
-
   /** Marks the transaction, if it only removes. Call it after the last write. */
   void mark(StoreView view) {
     endRequest();

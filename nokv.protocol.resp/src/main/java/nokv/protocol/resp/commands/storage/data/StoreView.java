@@ -179,11 +179,6 @@ public final class StoreView {
     return currentMillis;
   }
 
-  /** Gives the transaction the time of another one that has the same start. */
-  public void setNow(long millis) {
-    currentMillis = millis;
-  }
-
   /** Returns the store's time that decides whether a key has expired for the reads of this command. */
   public long readMillis() {
     if (transaction != null) return Timestamp.physicalMillis(transaction.startTimestamp());

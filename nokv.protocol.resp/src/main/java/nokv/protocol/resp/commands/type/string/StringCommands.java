@@ -72,12 +72,12 @@ final class StringCommands {
     if (record != null) Metadata.check(record, Type.STRING);
     if (record != null && Metadata.hasElements(record)) {
       StringValue string = StringValue.find(call.keys, call.arg(1));
-      call.count(string == null ? call.context.misses() : call.context.hits());
+      (string == null ? call.context.misses() : call.context.hits()).inc();
       if (string == null) call.reply().nil();
       else call.reply().bulk(string.bytes());
       return;
     }
-    call.count(record == null ? call.context.misses() : call.context.hits());
+    (record == null ? call.context.misses() : call.context.hits()).inc();
     if (record == null) call.reply().nil();
     else call.reply().bulk(record, Metadata.STRING_OFFSET, Metadata.stringLength(record));
   }

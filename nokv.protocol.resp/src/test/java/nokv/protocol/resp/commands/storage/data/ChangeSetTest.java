@@ -33,7 +33,7 @@ final class ChangeSetTest {
     if (!changes.hasChanged()) return;
     String events = String.join(", ", changes.events.list().stream().map(KeyEvents.Event::name).toList());
     ChangeSet.Command command = changes.addCommand(null, 0);
-    changes.afterCommit(() -> log.add(changes.commands().indexOf(command) + ": " + events + " " + key));
+    changes.afterCommit(() -> log.add(command.number() + ": " + events + " " + key));
   }
 
   @Test
