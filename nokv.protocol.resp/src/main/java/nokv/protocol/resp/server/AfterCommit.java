@@ -34,13 +34,14 @@ record AfterCommit(CommitListener replicas, ServerMetrics metrics, KeyEvictor ev
     metrics.expiredFields.inc(changes.expiredFields());
     evictor.onCommitted(changes);
     collector.onCommitted(changes);
-    if (changes.hasServedWaiters() || blocked.count() == 0) return;
+    if (blocked.count() == 0) return;
     if (changes.hasFlushed()) blocked.retryAll();
-    else for (ChangeSet.Change each : changes.changedKeys()) blocked.onWritten(each.database(), each.key());
+    else changes.forEachUnservedKey(blocked::retryOnce);
   }
 
   @Override
   public void onUnknownOutcome() {
     replicas.onUnknownOutcome();
+    blocked.retryAll();
   }
 }

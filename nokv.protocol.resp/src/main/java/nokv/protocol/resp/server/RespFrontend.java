@@ -292,7 +292,7 @@ public final class RespFrontend implements ProtocolFrontend {
     return new CommandContext(environment, options.maxBulkBytes(), clients.settings,
         new ScanCursors(links.caches().cursors),
         new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
-        new KeyChanges(store, environment, key -> blocked().onChanges(key), key -> blocked().isAwaited(key)),
+        new KeyChanges(store, environment, key -> blocked().retryOnce(key), key -> blocked().isAwaited(key)),
         metrics.keyspaceHits, metrics.keyspaceMisses);
   }
 

@@ -178,7 +178,6 @@ final class ChangeApplier {
     try {
       keys.useTransaction(transaction);
       keys.heap.begin(HeapGuard.share(8));
-      keys.changes.recordKeys(context.server().blocked().count() > 0);
       if (inSteps) keys.changes.recordWrites(null); // too many for the memory: replicas get a new copy instead
       for (executed = 0; executed < together.size(); executed++) {
         if (executed % PREFETCHED_CHANGES == 0) prefetch(together, executed);

@@ -82,8 +82,6 @@ record TransactionCommands(AbsentKeyWatches watches, CommandRunner runner) {
       for (Request request : queued.requests) runner.execute(call.begin(request, call.reply()));
       call.begin(exec, call.reply());
     }
-    // Last, because a request with an effect can leave its batch only by beginning the batch again.
-    if (queued.isWatching()) call.changes.afterCommit(() -> watches.remove(queued));
   }
 
   private static boolean hasChanged(Call call, MultiState queued) {

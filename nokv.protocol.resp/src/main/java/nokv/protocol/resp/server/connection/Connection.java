@@ -22,6 +22,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
+import nokv.protocol.resp.commands.call.MultiState;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.ReplyWriter;
@@ -280,6 +281,14 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   /** Delays the replies to the pending requests until a stage has completed. Called while a request is parsed. */
   public void delayPendingReplies(CompletionStage<?> stage) {
     reader.nextPipeline().await(stage);
+  }
+
+  /**
+   * Ends the watches of a transaction when the pending requests are answered or dropped, whatever their outcome. Called
+   * while its EXEC is parsed.
+   */
+  public void endWatchesWithPipeline(MultiState transaction) {
+    reader.nextPipeline().addWatcher(transaction);
   }
 
   /** Accepts no further requests; the connection is closed after the replies to the pending ones. */

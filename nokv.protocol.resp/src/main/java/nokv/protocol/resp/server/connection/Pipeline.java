@@ -13,6 +13,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import nokv.protocol.resp.commands.call.Access;
+import nokv.protocol.resp.commands.call.MultiState;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.commands.storage.data.Preparation;
 import nokv.protocol.resp.server.statistics.RequestTimes;
@@ -79,6 +80,8 @@ public final class Pipeline {
   private @Nullable CompletionStage<?> awaitedStage;
   /** The replies are dropped, and the connection is closed after the execution. */
   boolean unanswered;
+  /** The transactions with watches whose EXEC is among the requests; null = none. */
+  private @Nullable List<MultiState> watchers;
 
   Pipeline(Connection connection, ReplyWriter reply, long startNanos) {
     this.connection = connection;
@@ -94,6 +97,16 @@ public final class Pipeline {
     if (request.isShort()) shortRequests++;
     prompt &= request.isPrompt() && shortRequests <= MAX_SHORT_REQUESTS;
     waitsOnCluster |= request.isTracked() || prompt && request.isShort() && request.runsScript();
+  }
+
+  void addWatcher(MultiState transaction) {
+    if (watchers == null) watchers = new ArrayList<>();
+    watchers.add(transaction);
+  }
+
+  /** Call it when no further request of the pipeline will be executed. */
+  void endWatches(ConnectionListener listener) {
+    if (watchers != null) watchers.forEach(listener::onDiscarded);
   }
 
   /**

@@ -59,6 +59,7 @@ final class PipelineDispatcher {
       return;
     }
     executing = null;
+    pipeline.endWatches(server.listener());
     connection.session().lastActiveNanos = now;
     connection.session().lastReplyBytes = pipeline.reply.mark();
     server.listener().onExecuted();

@@ -144,7 +144,9 @@ final class RequestReader {
     dropPartialRequest();
     Pipeline rest = pending;
     pending = null;
-    if (rest != null) rest.reply.release();
+    if (rest == null) return;
+    rest.reply.release();
+    rest.endWatches(server.listener());
   }
 
   /** Drops the partial request and the open transaction, which the client will not complete. */

@@ -142,6 +142,12 @@ final class BatchWaiters {
     return answered;
   }
 
+  /** Spares the waiters that have seen the writes of the transaction another execution after its commit. */
+  void reportServedKeys() {
+    seenChanges.keySet().forEach(keys.changes::addServedKey);
+    for (BlockedClients.Waiter waiter : parked) waiter.keys.forEach(keys.changes::addServedKey);
+  }
+
   void onCommitted() {
     blocked.resumeServed(served);
   }

@@ -45,7 +45,8 @@ import org.jspecify.annotations.Nullable;
  * after that command and inside the same transaction (`CommandBatch`), so no other command can come between, each
  * waiter sees the effect of the one before it, and a failed transaction leaves them all waiting. A waiter that still
  * finds nothing keeps its place. The writes of a waiter (BLMOVE) trigger others in turn. An EXEC or a script counts as
- * one command and triggers waiters at its end.
+ * one command and triggers waiters at its end. After every commit, the waiters of the written keys that it has not
+ * served run in a transaction of their own (`AfterCommit`).
  *
  * A key has one queue for each demand: what a request waits for, such as the new entries of one consumer group. Waiters
  * are executed in order of arrival, across the queues. When one finds nothing, the rest of its queue would not either,
@@ -403,14 +404,9 @@ public final class BlockedClients {
 
   // Writes of other gateways
 
-  /** Executes the waiters of a key again that was written at another gateway, or evicted. */
+  /** Executes the waiters of a key again that was written at another gateway. */
   public void onWritten(int database, byte[] key) {
     retryOnce(new ByteString(RedisKey.metadata(key, database)));
-  }
-
-  /** Executes the waiters of a stream of changes again, by its encoded key, because it may have entries for them. */
-  public void onChanges(ByteString stream) {
-    retryOnce(stream);
   }
 
   /** Writes to any key may have been missed: executes all waiters again, and polls if that is necessary from now on. */
@@ -429,8 +425,8 @@ public final class BlockedClients {
     });
   }
 
-  /** Executes the waiters of a key again, unless that is about to happen. */
-  void retryOnce(ByteString key) {
+  /** Executes the waiters of a key again, by its encoded key, unless that is about to happen. */
+  public void retryOnce(ByteString key) {
     synchronized (this) {
       if (closed || !waiters.containsKey(key) || !retried.add(key)) return;
     }

@@ -78,6 +78,7 @@ public final class CommandBatch {
   /** True if the batch writes whole databases, and so does not serve blocked requests. */
   private boolean sweeps;
   private boolean limitsTime;
+  /** True if the transaction serves the requests that are blocked on the keys which it writes. */
   private boolean serves;
   /** One of these has the writes, until the commit begins. */
   private @Nullable Transaction transaction;
@@ -142,11 +143,17 @@ public final class CommandBatch {
     }
     sweeps = access == Access.SWEEP;
     limitsTime = access.compareTo(Access.SERIAL) >= 0;
-    serves = !blocked.isEmpty() && (limitsTime || slices.stream().anyMatch(waiters::hasAwaitedKey));
-    if (access.compareTo(Access.BLIND) <= 0 && !reads && !serves || sweeps) return null;
+    serves = false;
+    if (access.compareTo(Access.BLIND) <= 0 && !reads || sweeps) return null;
     boolean serializable = access.compareTo(Access.SERIAL) >= 0
-        || !location.hasWriter() && (serves || !slices.stream().allMatch(PipelineSlice::hasOneKey));
+        || !location.hasWriter() && !slices.stream().allMatch(this::keepsToOneKey);
+    serves = !blocked.isEmpty() && (serializable || location.hasWriter());
     return serializable ? TransactionOptions.SERIALIZABLE : TransactionOptions.READ_WRITE;
+  }
+
+  /** A request that is blocked on the slice's key may use further keys when the slice serves it. */
+  private boolean keepsToOneKey(PipelineSlice slice) {
+    return slice.hasOneKey() && (blocked.isEmpty() || !waiters.hasAwaitedKey(slice));
   }
 
   private void use(Transaction begun) {
@@ -211,7 +218,7 @@ public final class CommandBatch {
    * @throws RerunException if it must be rewound and repeated on a task
    */
   boolean execute() {
-    keys.changes.recordKeys(serves && transaction != null);
+    keys.changes.recordKeys(serves);
     if (plan == Plan.ALONE) keys.changes.recordAllCommands();
     keys.limit.begin(plan);
     keys.heap.begin(memory.headroomBytes());
@@ -333,7 +340,7 @@ public final class CommandBatch {
   /** Sends the events and messages of a committed attempt, and resumes the requests that it has served. */
   void settle() {
     // Beside a command that runs alone, others may have begun to wait for its keys.
-    if (plan != Plan.ALONE && !sweeps) keys.changes.setWaitersServed();
+    if (plan != Plan.ALONE) waiters.reportServedKeys();
     try {
       keys.changes.committed(Stages.await(committing));
     } catch (RuntimeException | Error e) {

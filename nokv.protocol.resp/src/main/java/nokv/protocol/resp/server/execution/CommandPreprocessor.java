@@ -258,11 +258,10 @@ public final class CommandPreprocessor implements RequestFactory {
    */
   private Request exec(Connection connection, RedisCommand command, byte[][] args) {
     Session session = connection.session();
+    if (!session.inMulti) return countAndRefuse("ERR EXEC without MULTI");
     MultiState queued = session.transaction();
-    boolean multi = session.inMulti;
     session.discardTransaction();
-    if (!multi || queued.failed) watches.remove(queued);
-    if (!multi) return countAndRefuse("ERR EXEC without MULTI");
+    if (queued.isWatching()) connection.endWatchesWithPipeline(queued);
     if (queued.failed) return countAndRefuse("EXECABORT Transaction discarded because of previous errors.");
     List<Request> planned = List.copyOf(queued.requests);
     queued.requests.clear();

@@ -1,7 +1,10 @@
 package nokv.protocol.resp.commands.storage.data;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
@@ -10,6 +13,7 @@ import nokv.api.WriteBatch;
 import nokv.protocol.resp.commands.storage.record.Garbage;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
+import nokv.protocol.resp.wire.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,12 +58,13 @@ public final class ChangeSet {
   private final List<Runnable> actions = new ArrayList<>();
   private final List<Change> changes = new ArrayList<>();
   private final List<byte[]> writtenKeys = new ArrayList<>();
+  private final List<byte[]> deletedKeys = new ArrayList<>();
+  private final Set<ByteString> servedKeys = new HashSet<>();
   private final List<Command> commands = new ArrayList<>();
   private final List<List<KeyRange>> orphans = new ArrayList<>();
   private final List<Garbage> garbage = new ArrayList<>();
   private @Nullable WrittenRecords records;
   private boolean recordsKeys;
-  private boolean servedWaiters;
   private boolean flushed;
   private boolean recordsAllCommands;
   /** Raised first by every method that records something, see {@link Keyspace#effects}. */
@@ -82,12 +87,13 @@ public final class ChangeSet {
 
   void begin() {
     open = true;
-    servedWaiters = false;
     flushed = false;
     recordsAllCommands = false;
     actions.clear();
     changes.clear();
     writtenKeys.clear();
+    deletedKeys.clear();
+    servedKeys.clear();
     commands.clear();
     orphans.clear();
     garbage.clear();
@@ -136,6 +142,7 @@ public final class ChangeSet {
     actions.clear(); // they and the commands may hold large requests
     commands.clear();
     writtenKeys.clear();
+    deletedKeys.clear();
   }
 
   /** Call it if it is unknown whether the commit, or a part of it, has taken effect. */
@@ -173,13 +180,19 @@ public final class ChangeSet {
     return recordsKeys;
   }
 
-  /** Notes that the commit itself serves all requests that are blocked on its keys. */
-  public void setWaitersServed() {
-    servedWaiters = true;
+  /** Notes that the requests which are blocked on a key, encoded, have seen what the commit writes to it. */
+  public void addServedKey(ByteString key) {
+    servedKeys.add(key);
   }
 
-  public boolean hasServedWaiters() {
-    return servedWaiters;
+  /** Passes each encoded key that the commit has written or deleted, unless it has served the requests on that key. */
+  public void forEachUnservedKey(Consumer<ByteString> action) {
+    for (List<byte[]> keys : List.of(writtenKeys, deletedKeys)) {
+      for (byte[] encoded : keys) {
+        var key = new ByteString(encoded);
+        if (!servedKeys.contains(key)) action.accept(key);
+      }
+    }
   }
 
   /** Returns true if the commit deletes a whole database. */
@@ -233,7 +246,7 @@ public final class ChangeSet {
   void add(StoreView view, byte[] encoded, byte @Nullable [] value, long expiryMillis, boolean isMetadata) {
     effects++;
     if (records != null) records.add(view.transaction, encoded, value, expiryMillis);
-    if (isMetadata && value != null) writtenKeys.add(encoded);
+    if (isMetadata) (value == null ? deletedKeys : writtenKeys).add(encoded);
     growth.add(view, encoded, value, isMetadata);
   }
 
