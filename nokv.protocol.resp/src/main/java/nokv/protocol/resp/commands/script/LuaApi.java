@@ -28,7 +28,7 @@ final class LuaApi {
 
   private static final ValueLayout.OfLong LONG = ValueLayout.JAVA_LONG;
   private static final ValueLayout.OfDouble DOUBLE = ValueLayout.JAVA_DOUBLE;
-  private static final FunctionDescriptor CRITICAL = FunctionDescriptor.of(LONG, LONG, LONG, LONG);
+  static final FunctionDescriptor CRITICAL = FunctionDescriptor.of(LONG, LONG, LONG, LONG);
   private static final FunctionDescriptor CRITICAL_DOUBLE = FunctionDescriptor.of(DOUBLE, LONG, LONG, DOUBLE);
   private static final FunctionDescriptor NORMAL = LuaNativeLoader.SIGNATURE;
   private static final MemorySegment MEMORY = allMemory();

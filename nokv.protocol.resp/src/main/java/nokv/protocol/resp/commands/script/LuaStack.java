@@ -87,9 +87,14 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
 
   /** Calls the function below its arguments. Returns false, with the error on the top, if it fails. */
   boolean protectedCall(int arguments, int results) {
-    return (LuaApi.AVAILABLE
-        ? (int) call(LuaApi.PROTECTED_CALL, state, arguments, results, 0)
-        : natives.lua_pcall(state, arguments, results, 0)) == 0;
+    long locale = LuaLocale.enter();
+    try {
+      return (LuaApi.AVAILABLE
+          ? (int) call(LuaApi.PROTECTED_CALL, state, arguments, results, 0)
+          : natives.lua_pcall(state, arguments, results, 0)) == 0;
+    } finally {
+      LuaLocale.leave(locale);
+    }
   }
 
   int type(int i) {
@@ -269,9 +274,11 @@ record LuaStack(LuaNatives natives, long state, MemorySegment buffer) {
    */
   boolean load(ByteBuffer code, String name) {
     collector(STOP_COLLECTOR);
+    long locale = LuaLocale.enter();
     try {
       return natives.luaJ_loadbuffer(state, code, code.remaining(), name) == 0;
     } finally {
+      LuaLocale.leave(locale);
       collector(RESTART_COLLECTOR);
     }
   }
