@@ -4,12 +4,14 @@ import static nokv.protocol.resp.commands.call.RedisCommand.Handler.withoutChang
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
+import nokv.protocol.resp.commands.call.CursorTable.Cursor;
 import nokv.protocol.resp.commands.call.KeyAccessLog;
 import nokv.protocol.resp.commands.call.KeySpec;
 import nokv.protocol.resp.commands.call.ScanCursors;
@@ -302,24 +304,34 @@ public final class KeyCommands {
     var options = ScanOptions.parse(call, 2, true);
     Glob pattern = options.pattern();
     var range = KeyRange.prefix(RedisKey.prefix(pattern == null ? new byte[0] : pattern.literalPrefix()));
-    byte[] start = call.context.scans().position(cursor, positions(call, range));
-    if (start == null) {
-      ScanOptions.replyUnchanged(call, cursor);
+    var keys = new ScannedKeys(call, range);
+    Cursor page = call.context.scans().resolve(call, cursor, keys);
+    if (page == null) {
+      ScanOptions.reply(call, cursor, List.of());
       return;
     }
     var found = new ArrayList<byte[]>();
-    byte[] rest = rest(range, start) instanceof KeyRange left ? scan(call, left, options, found) : null;
-    ScanOptions.reply(call, rest, found);
+    byte[] rest = rest(range, page.position()) instanceof KeyRange left
+        ? scan(call, left, page.progress().pageSize(options.count()), options, found)
+        : null;
+    ScanOptions.reply(call, rest == null ? 0 : call.context.scans().next(call, page, options.count(), rest, keys),
+        found);
   }
 
-  /** Returns the positions of a scan over the keys of a range. */
-  public static ScanCursors.Positions positions(Call call, KeyRange range) {
-    return (start, visitor) -> {
+  /** The keys of the selected database within an encoded range. */
+  public record ScannedKeys(Call call, KeyRange range) implements ScanCursors.Elements {
+    @Override
+    public void visit(byte[] start, Predicate<byte[]> visitor) {
       if (!(rest(range, start) instanceof KeyRange left)) return;
       try (KeyIterator iterator = call.keys.keyIterator(left)) {
         while (iterator.next()) if (!visitor.test(iterator.encodedKey())) return;
       }
-    };
+    }
+
+    @Override
+    public long size(long sinceMillis) {
+      return call.context.scans().keyCounter.size(call.keys.database(), sinceMillis);
+    }
   }
 
   /** Returns the part of a range from a position on; null = it is empty. */
@@ -330,14 +342,15 @@ public final class KeyCommands {
   }
 
   /**
-   * Examines up to COUNT keys and collects the matching ones.
+   * Examines up to {@code size} keys and collects the matching ones.
    *
    * @return position to continue at, or null at the end
    */
-  private static byte @Nullable [] scan(Call call, KeyRange range, ScanOptions options, List<byte[]> found) {
+  private static byte @Nullable [] scan(Call call, KeyRange range, long size, ScanOptions options,
+      List<byte[]> found) {
     try (KeyIterator iterator = call.keys.keyIterator(range)) {
       for (long seen = 0; iterator.next(); seen++) {
-        if (seen == options.count()) return iterator.encodedKey();
+        if (seen == size) return iterator.encodedKey();
         byte[] key = iterator.key();
         if (options.matches(key)
             && (options.type() == null || Metadata.typeName(iterator.record()).equalsIgnoreCase(options.type()))) {

@@ -290,10 +290,14 @@ public final class RespFrontend implements ProtocolFrontend {
 
   private CommandContext newContext(Supplier<Map<String, Object>> nodeStats) {
     return new CommandContext(environment, options.maxBulkBytes(), clients.settings,
-        new ScanCursors(links.caches().cursors),
+        new ScanCursors(links.caches().cursors, this::countKeys, environment.clock()),
         new KeyAccessLog(), new KeyFrequencies(nodeStats, environment.clock()), new AccessSketch(),
         new KeyChanges(store, environment, key -> blocked().retryOnce(key), key -> blocked().isAwaited(key)),
         metrics.keyspaceHits, metrics.keyspaceMisses);
+  }
+
+  private long countKeys(int database, long sinceMillis) {
+    return components.keyCounts().sizeSince(database, sinceMillis);
   }
 
   private ServerComponents newComponents() {

@@ -12,6 +12,8 @@ import java.net.ServerSocket;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.protocol.resp.TestServer;
@@ -83,6 +85,21 @@ final class ConnectionPoolTest {
       assertEquals(200, found, scan);
       assertTrue(pages >= 20, scan);
     }
+  }
+
+  /** Method: twice as many members arrive as a call reads. */
+  @Test
+  void aScanAtTwoGatewaysOvertakesAscendingNames() throws IOException {
+    List<RawClient> pool = List.of(startGateway(), startGateway());
+    String cursor = "0";
+    int calls = 0;
+    do {
+      assertTrue(calls < 100, "no end");
+      int first = 1_000_000 + 400 * calls;
+      pool.getFirst().call(
+          IntStream.range(first, first + 400).mapToObj(i -> " m" + i).collect(Collectors.joining("", "SADD s", "")));
+      cursor = pool.get(calls++ % 2).call("SSCAN s " + cursor + " COUNT 200").lines().toList().get(2);
+    } while (!cursor.equals("0"));
   }
 
   @Test

@@ -1,113 +1,130 @@
 package nokv.protocol.resp.commands.call;
 
-import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.function.Predicate;
+import nokv.protocol.resp.commands.call.CursorTable.Cursor;
+import nokv.protocol.resp.wire.RedisError;
+import nokv.spi.Clock;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Maps the cursor numbers of SCAN, HSCAN, SSCAN and ZSCAN to positions between encoded keys. The number is a hash of
- * the position, so the same position has the same number at every gateway.
+/*
+ * How cursors work
  *
- * <p>A client may keep a number beyond a restart, or until the cache has dropped it. The position is then searched: it
- * is the key with that hash. Each call searches a bounded part, and until the key is found, replies an empty page with
- * the same number. Only if the key is gone does the scan begin again, which repeats keys but skips none. To begin again
- * every time would never end a scan that takes longer than the time between two restarts. Thread-safe.
+ * A scan goes through its elements in order, and its cursor is a hash of the element at which it continues. So the same
+ * position has the same number at every gateway, and after a restart.
+ *
+ * - CursorTable maps the numbers back to positions.
+ * - The position of a forgotten number is the first element with that hash, which CursorSearches finds. Until then, the
+ *   replies are empty pages with the same number. To begin again every time would never end a scan that takes longer
+ *   than the time between two restarts.
+ * - If no element has the hash, the scan begins again, which repeats elements but skips none.
+ * - ScanProgress enlarges the pages of a scan that new elements outrun.
+ *
+ * A number has 46 bits, because Lua prints 14 digits. It cannot have 31: a forgotten number whose element is gone would
+ * match another one among ten million in one case of 200, and the scan could skip what lies between. With the 45 bits
+ * that vary, it is one case of three million.
+ *
+ * Bit 31 is always set. A number that a client has cut to 32 bits is then negative, or above the cursors of Redis, and
+ * is refused. As an unknown number, it would begin the scan again with each call.
  */
+
+/** Gives out and resolves the cursors of SCAN, HSCAN, SSCAN, ZSCAN and CLUSTERSCAN. Thread-safe. */
 public final class ScanCursors {
-  private static final int SEARCHED_POSITIONS = 20_000;
-  private static final int SEARCHED_BYTES = 4 << 20;
-  private static final int MAX_SEARCHES = 64;
-  private static final int HASH_BITS = 53;
-  /** Hardly any hash is below this, but the cursors of Redis are. */
-  private static final long MIN_SEARCHED_NUMBER = 1L << 32;
-  private static final byte[] FIRST = {};
+  static final byte[] FIRST = {};
+  private static final int NUMBER_BITS = 46;
+  /** Of the numbers up to 0.5.0. Their lower bits are the same hash. */
+  private static final int OLD_NUMBER_BITS = 53;
+  private static final long SEARCH_BYTES = 1 << 20;
+  private static final long FNV_BASIS = 0xcbf29ce484222325L;
+  private static final RedisError CUT = new RedisError(
+      "ERR invalid cursor: it was cut to 32 bits; keep cursors as text or as 64-bit integers, and begin again with 0");
 
-  /** The positions of a scan. */
-  @FunctionalInterface
-  public interface Positions {
-    /** Passes those from {@code start} on to a visitor, in order, until it returns false. */
+  /** What a scan goes through. */
+  public interface Elements {
+    /** Passes the positions from {@code start} on to a visitor, in order, until it returns false. */
     void visit(byte[] start, Predicate<byte[]> visitor);
-  }
 
-  private final SharedCache cache;
-  /** The last position that the search for a number has visited; empty = it has failed. Guarded by itself. */
-  private final LinkedHashMap<Long, byte[]> searches = new LinkedHashMap<>(16, 0.75f, true);
+    /** Returns about their number at a time of the store, or later; negative = ask again. Does not wait. */
+    long size(long sinceMillis);
 
-  public ScanCursors(SharedCache cache) {
-    this.cache = cache;
-  }
-
-  /** Returns the number of a position; never 0. All gateways know it when the call replies. */
-  public long number(Call call, byte[] position) {
-    long number = hash(position);
-    while (!cache.add(call, Long.toString(number), position)) number++;
-    synchronized (searches) {
-      searches.remove(number);
+    /** Returns the key of the collection, so that equal elements of two keys have different cursors. */
+    default byte[] owner() {
+      return FIRST;
     }
+  }
+
+  /** Counts the keys of a database, see {@link Elements#size}. */
+  @FunctionalInterface
+  public interface KeyCounter {
+    long size(int database, long sinceMillis);
+  }
+
+  public final KeyCounter keyCounter;
+  private final CursorTable table;
+  private final CursorSearches searches;
+
+  public ScanCursors(CursorTable table, KeyCounter keyCounter, Clock clock) {
+    this.table = table;
+    this.keyCounter = keyCounter;
+    this.searches = new CursorSearches(SEARCH_BYTES, clock);
+  }
+
+  /**
+   * Returns where the page for a number begins; null = the next call continues the search for it.
+   *
+   * @throws RedisError if the client has cut the number
+   */
+  public @Nullable Cursor resolve(Call call, long number, Elements elements) {
+    if (isCut(number)) throw CUT;
+    // 0, and the cursors of other servers
+    if (number >>> Integer.SIZE == 0 || number >>> OLD_NUMBER_BITS != 0) return begin(call, FIRST);
+    if (table.use(number) instanceof Cursor known) return known;
+    long seed = hash(FNV_BASIS, elements.owner());
+    long sought = shorten(number);
+    byte[] found = searches.search(number, elements, position -> number(seed, position) == sought, call.now());
+    if (found == null) return null;
+    Cursor cursor = begin(call, found);
+    table.onAdded(number, cursor); // the command may run again
+    table.onUsed(number);
+    return cursor;
+  }
+
+  private static Cursor begin(Call call, byte[] position) {
+    return new Cursor(position, ScanProgress.begin(call.now()));
+  }
+
+  /**
+   * Returns the number for the next page; never 0. All gateways know it when the call replies.
+   *
+   * @param page where this page has begun
+   * @param count its COUNT
+   * @param rest the first position after it
+   */
+  public long next(Call call, Cursor page, long count, byte[] rest, Elements elements) {
+    var cursor = new Cursor(rest, page.progress().after(count, elements, call.now()));
+    long number = number(hash(FNV_BASIS, elements.owner()), rest);
+    while (!table.add(call, number, cursor)) number = shorten(number + 1);
     return number;
   }
 
-  /** Returns the position of a number, for 0 the first one; null = the next call continues the search for it. */
-  public byte @Nullable [] position(long number, Positions positions) {
-    if (number == 0) return FIRST;
-    if (cache.get(Long.toString(number)) instanceof byte[] known) return known;
-    if (number < MIN_SEARCHED_NUMBER || number >>> HASH_BITS != 0) return FIRST;
-    byte[] reached;
-    synchronized (searches) {
-      reached = searches.get(number);
-    }
-    if (reached != null && (reached.length == 0 || hash(reached) == number)) return reached;
-    var search = new Search(number, reached == null ? FIRST : reached);
-    try {
-      positions.visit(search.last, search);
-      if (!search.isFound && !search.isPaused) search.last = FIRST;
-      return search.isPaused ? null : search.last;
-    } finally {
-      // Also after a failure: a command may run again, and one that times out must still advance.
-      if (search.hasVisited || reached != null) remember(number, search.last);
-    }
+  /** Returns true for what remains of a number as an int: with a sign, without one, or as the greatest int. */
+  private static boolean isCut(long number) {
+    return number >= Integer.MIN_VALUE && number < -1 || number >= Integer.MAX_VALUE && number < 1L << Integer.SIZE;
   }
 
-  private void remember(long number, byte[] position) {
-    synchronized (searches) {
-      searches.put(number, position);
-      if (searches.size() > MAX_SEARCHES) searches.pollFirstEntry();
-    }
+  private static long number(long seed, byte[] position) {
+    long hash = hash(seed, position);
+    return shorten(hash ^ hash >>> 29);
   }
 
-  /** The part of a search that one call does. */
-  private static final class Search implements Predicate<byte[]> {
-    private final long number;
-    private byte[] last;
-    private int count;
-    private long bytes;
-    private boolean hasVisited;
-    private boolean isFound;
-    private boolean isPaused;
-
-    Search(long number, byte[] start) {
-      this.number = number;
-      this.last = start;
-    }
-
-    @Override
-    public boolean test(byte[] position) {
-      if (Arrays.equals(position, last)) return true;
-      last = position;
-      hasVisited = true;
-      bytes += position.length;
-      isFound = hash(position) == number;
-      isPaused = !isFound && (++count == SEARCHED_POSITIONS || bytes >= SEARCHED_BYTES);
-      return !isFound && !isPaused;
-    }
+  private static long shorten(long hash) {
+    long number = hash & (1L << NUMBER_BITS) - 1 | 1L << 31;
+    return number >>> Integer.SIZE == 0 ? number | 1L << Integer.SIZE : number;
   }
 
-  /** FNV-1a with 63 bits, of which 53 are kept, because JavaScript and Lua clients read numbers as doubles. */
-  private static long hash(byte[] position) {
-    long hash = 0xcbf29ce484222325L;
-    for (byte b : position) hash = (hash ^ (b & 0xff)) * 0x100000001b3L;
-    hash = (hash ^ hash >>> 29) & (1L << HASH_BITS) - 1;
-    return hash == 0 ? 1 : hash;
+  /** FNV-1a. */
+  private static long hash(long seed, byte[] bytes) {
+    long hash = seed;
+    for (byte b : bytes) hash = (hash ^ (b & 0xff)) * 0x100000001b3L;
+    return hash;
   }
 }

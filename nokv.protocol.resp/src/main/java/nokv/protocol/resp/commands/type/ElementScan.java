@@ -2,11 +2,14 @@ package nokv.protocol.resp.commands.type;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.call.Access;
 import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.commands.call.CursorTable.Cursor;
+import nokv.protocol.resp.commands.call.ScanCursors;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +33,7 @@ public class ElementScan {
 
   /** Replies elements that are a single page in an order of their own. */
   public void replyAll(List<byte[]> names) {
-    ScanOptions.reply(call, null, names.stream().filter(options()::matches).toList());
+    ScanOptions.reply(call, 0, names.stream().filter(options()::matches).toList());
   }
 
   public ScanOptions options() {
@@ -44,33 +47,51 @@ public class ElementScan {
    */
   public void replyPage(@Nullable RedisCollection collection, byte kind, @Nullable UnaryOperator<byte[]> shown) {
     if (collection == null) {
-      ScanOptions.reply(call, null, List.of()); // as in Redis, whatever the options
+      ScanOptions.reply(call, 0, List.of()); // as in Redis, whatever the options
       return;
     }
     ScanOptions options = options();
     boolean singlePage = collection.isInline();
-    byte[] start = call.context.scans().position(singlePage ? 0 : cursor, (from, visitor) -> {
-      try (var iterator = collection.iterator(kind, KeyRange.from(from), Direction.FORWARD)) {
-        while (iterator.next()) if (!visitor.test(iterator.element())) return;
-      }
-    });
-    if (start == null) {
-      ScanOptions.replyUnchanged(call, cursor);
+    var elements = new CollectionElements(collection, kind);
+    Cursor page = call.context.scans().resolve(call, singlePage ? 0 : cursor, elements);
+    if (page == null) {
+      ScanOptions.reply(call, cursor, List.of());
       return;
     }
+    long size = singlePage ? Long.MAX_VALUE : page.progress().pageSize(options.count());
     var found = new ArrayList<byte[]>();
     byte[] rest = null;
     try (var iterator = singlePage
         ? collection.iterator(kind)
-        : collection.iterator(kind, KeyRange.from(start), Direction.FORWARD)) {
+        : collection.iterator(kind, KeyRange.from(page.position()), Direction.FORWARD)) {
       for (long seen = 0; rest == null && iterator.next(); seen++) {
         byte[] element = iterator.element();
-        if (seen == options.count() && !singlePage) rest = element;
+        if (seen == size) rest = element;
         if (rest != null || !options.matches(element)) continue;
         found.add(element);
         if (shown != null && options.values()) found.add(shown.apply(iterator.value()));
       }
     }
-    ScanOptions.reply(call, rest, found);
+    ScanOptions.reply(call, rest == null ? 0 : call.context.scans().next(call, page, options.count(), rest, elements),
+        found);
+  }
+
+  private record CollectionElements(RedisCollection collection, byte kind) implements ScanCursors.Elements {
+    @Override
+    public void visit(byte[] start, Predicate<byte[]> visitor) {
+      try (var iterator = collection.iterator(kind, KeyRange.from(start), Direction.FORWARD)) {
+        while (iterator.next()) if (!visitor.test(iterator.element())) return;
+      }
+    }
+
+    @Override
+    public long size(long sinceMillis) {
+      return collection.size;
+    }
+
+    @Override
+    public byte[] owner() {
+      return collection.key;
+    }
   }
 }

@@ -1,5 +1,7 @@
 package nokv.protocol.resp.commands.type;
 
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import nokv.protocol.resp.commands.call.Call;
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record ScanOptions(@Nullable Glob pattern, @Nullable String type, long count, boolean values) {
   private static final long DEFAULT_COUNT = 10;
+  private static final BigInteger MAX_CURSOR = new BigInteger(Long.toUnsignedString(-1));
 
   /**
    * Parses the options.
@@ -51,27 +54,18 @@ public record ScanOptions(@Nullable Glob pattern, @Nullable String type, long co
     return pattern == null || pattern.matches(name);
   }
 
-  /** Replies a page; {@code rest} is the position to continue at, or null at the end. */
-  public static void reply(Call call, byte @Nullable [] rest, List<byte[]> found) {
+  /** Replies a page; {@code next} is the cursor to continue with, or 0 at the end. */
+  public static void reply(Call call, long next, List<byte[]> found) {
     call.reply().array(2);
-    call.reply().bulk(rest == null ? "0" : Long.toString(call.context.scans().number(call, rest)));
+    call.reply().bulk(Long.toString(next));
     call.reply().bulks(found);
-  }
-
-  /** Replies an empty page with the cursor of the request, whose position is still being searched. */
-  public static void replyUnchanged(Call call, long cursor) {
-    call.reply().array(2);
-    call.reply().bulk(Long.toString(cursor));
-    call.reply().array(0);
   }
 
   /** Parses a cursor like C's strtoul. */
   public static long cursor(byte[] text) {
     if (!RedisNumbers.isLong(text) || text[0] == '-') {
-      if (text.length == 20
-          && new String(text, java.nio.charset.StandardCharsets.ISO_8859_1).matches("1[0-8]\\d{18}")) {
-        return -1;
-      }
+      String digits = text.length == 20 ? new String(text, StandardCharsets.ISO_8859_1) : "";
+      if (digits.matches("1[0-8]\\d{18}")) return new BigInteger(digits).min(MAX_CURSOR).longValue();
       throw RedisError.INVALID_CURSOR;
     }
     return RedisNumbers.parseLong(text, 0, text.length);

@@ -258,18 +258,21 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
       throw new RedisError("ERR Cursor slot mismatch with SLOT argument");
     }
     long number = Long.parseLong(cursor.group("number"));
-    byte[] start = call.context.scans().position(number, KeyCommands.positions(call, KeyRange.ALL));
-    if (start == null) {
+    var all = new KeyCommands.ScannedKeys(call, KeyRange.ALL);
+    var page = call.context.scans().resolve(call, number, all);
+    if (page == null) {
       reply(call, slot, number, List.of());
       return;
     }
     var found = new ArrayList<byte[]>();
-    long examined = slot < 0 ? count : Math.max(count, KEYS_EXAMINED_FOR_SLOT);
+    long asked = slot < 0 ? count : Math.max(count, KEYS_EXAMINED_FOR_SLOT);
+    long maxExamined = page.progress().pageSize(asked);
+    long maxFound = page.progress().pageSize(count);
     long next = -1;
-    try (var keys = call.keys.keyIterator(KeyRange.from(start))) {
-      while (keys.next()) {
-        if (examined-- == 0 || found.size() == count) {
-          next = call.context.scans().number(call, keys.encodedKey());
+    try (var keys = call.keys.keyIterator(KeyRange.from(page.position()))) {
+      for (long examined = 0; keys.next(); examined++) {
+        if (examined == maxExamined || found.size() == maxFound) {
+          next = call.context.scans().next(call, page, Math.min(examined, asked), keys.encodedKey(), all);
           break;
         }
         boolean inSlot = slot < 0 || HashSlots.of(keys.key()) == slot;

@@ -499,6 +499,7 @@ public final class GatewayLinks implements ChangeListener {
       case SWITCHING -> link.confirmAfter(receiver.onSwitching());
       case SWITCHED -> receiver.onSwitched();
       case CACHED -> caches.onCached(message);
+      case USED -> caches.cursors.onUsed(message.number(1));
       case CLEARED -> caches.onCleared(message);
       case PAUSE -> pause.onPause(link.peer, message);
       case PAUSED -> pause.onConfirmed(link.peer, message.number(1));

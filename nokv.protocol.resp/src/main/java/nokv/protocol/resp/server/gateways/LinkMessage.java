@@ -68,8 +68,13 @@ record LinkMessage(byte[][] words) {
     ASKED,
     /** The sender is about to name itself the primary; all gateways have read the name. See {@link PrimarySwitch}. */
     SWITCHING, SWITCHED,
-    /** Name of a cache, identifier, value: an entry for {@link SharedCaches}. */
+    /**
+     * Name of a cache, identifier, value: an entry for {@link SharedCaches}. For a cursor, the fields of
+     * {@code ScanProgress} follow (missing up to 0.5.0).
+     */
     CACHED,
+    /** Number of a cursor that a client has presented. */
+    USED,
     /** Name of a cache whose entries were all removed. */
     CLEARED,
     /** Version, milliseconds, 1 = only writes, 1 = it is new and requests PAUSED: see {@link SharedPause}. */

@@ -1,7 +1,9 @@
 package nokv.protocol.resp.server.gateways;
 
-import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.protocol.resp.commands.call.CursorTable.Cursor;
+import nokv.protocol.resp.commands.call.CursorTable;
+import nokv.protocol.resp.commands.call.ScanProgress;
 import nokv.protocol.resp.commands.call.SharedCache;
 import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.server.gateways.LinkManager.Peer;
@@ -17,45 +19,69 @@ public final class SharedCaches {
   /** Each cache may fill a new link to its limit divided by this. */
   private static final int GREETING_DIVISOR = 8;
 
-  public final SharedCache cursors = newCache(CURSORS, Math.clamp(HeapGuard.share(64), 4 << 20, 10 << 20));
-  public final SharedCache scripts = newCache(SCRIPTS, HeapGuard.share(64, 32 << 20));
-  private final Map<String, SharedCache> byName = Map.of(CURSORS, cursors, SCRIPTS, scripts);
+  public final CursorTable cursors = new CursorTable(Math.clamp(HeapGuard.share(64), 4 << 20, 10 << 20),
+      new CursorPeers());
+  public final SharedCache scripts = new SharedCache(HeapGuard.share(64, 32 << 20),
+      (id, value) -> sendAndConfirm(LinkMessage.of(LinkMessage.Type.CACHED, SCRIPTS, id, value)),
+      () -> sendAndConfirm(LinkMessage.of(LinkMessage.Type.CLEARED, SCRIPTS)));
   private final LinkManager links;
 
   SharedCaches(LinkManager links) {
     this.links = links;
   }
 
-  private SharedCache newCache(String name, long maxBytes) {
-    return new SharedCache(maxBytes, (id, value) -> send(LinkMessage.of(LinkMessage.Type.CACHED, name, id, value)),
-        () -> send(LinkMessage.of(LinkMessage.Type.CLEARED, name)));
+  private final class CursorPeers implements CursorTable.Peers {
+    @Override
+    public @Nullable CompletionStage<?> sendAdded(long number, Cursor cursor) {
+      return links.connected().isEmpty() ? null : sendAndConfirm(message(number, cursor));
+    }
+
+    @Override
+    public void sendUsed(long number) {
+      if (!links.connected().isEmpty()) send(LinkMessage.of(LinkMessage.Type.USED, number));
+    }
   }
 
-  private @Nullable CompletionStage<?> send(LinkMessage message) {
+  private static LinkMessage message(long number, Cursor cursor) {
+    ScanProgress progress = cursor.progress();
+    return LinkMessage.of(LinkMessage.Type.CACHED, CURSORS, number, cursor.position(), progress.startMillis(),
+        progress.asked(), progress.due());
+  }
+
+  private @Nullable CompletionStage<?> sendAndConfirm(LinkMessage message) {
     if (links.connected().isEmpty()) return null;
-    boolean optional = message.type() == LinkMessage.Type.CACHED;
+    send(message);
+    return links.processed();
+  }
+
+  private void send(LinkMessage message) {
+    boolean optional = message.type() != LinkMessage.Type.CLEARED;
     for (Peer peer : links.connected()) {
       if (!(peer.outgoing instanceof GatewayLink link)) continue;
       // A missing entry causes a search or NOSCRIPT, while a link that overflows loses the messages of subscribers.
       if (!optional || link.unsentBytes() + message.memoryBytes() < links.maxUnsentBytes() / 2) link.send(message);
     }
-    return links.processed();
   }
 
   /** Sends the entries over a new link, so that they outlast a rolling restart. */
   void greet(GatewayLink link) {
-    byName.forEach((name, cache) -> {
-      for (var each : cache.newest(links.maxUnsentBytes() / GREETING_DIVISOR)) {
-        link.send(LinkMessage.of(LinkMessage.Type.CACHED, name, each.getKey(), each.getValue()));
-      }
-    });
+    long bytes = links.maxUnsentBytes() / GREETING_DIVISOR;
+    for (var each : cursors.newest(bytes)) link.send(message(each.getKey(), each.getValue()));
+    for (var each : scripts.newest(bytes)) {
+      link.send(LinkMessage.of(LinkMessage.Type.CACHED, SCRIPTS, each.getKey(), each.getValue()));
+    }
   }
 
   void onCached(LinkMessage message) {
-    if (byName.get(message.text(1)) instanceof SharedCache cache) cache.onAdded(message.text(2), message.bytes(3));
+    if (message.text(1).equals(SCRIPTS)) scripts.onAdded(message.text(2), message.bytes(3));
+    if (!message.text(1).equals(CURSORS)) return;
+    ScanProgress progress = message.count() > 4
+        ? new ScanProgress(message.number(4), message.number(5), message.number(6))
+        : ScanProgress.begin(Long.MAX_VALUE); // the next page sets the time
+    cursors.onAdded(message.number(2), new Cursor(message.bytes(3), progress));
   }
 
   void onCleared(LinkMessage message) {
-    if (byName.get(message.text(1)) instanceof SharedCache cache) cache.clearHere();
+    if (message.text(1).equals(SCRIPTS)) scripts.clearHere();
   }
 }

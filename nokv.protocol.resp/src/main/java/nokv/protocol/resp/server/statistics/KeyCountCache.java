@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  *   FLUSHDB, the next caller is a first one again.
  */
 
-/** The number of keys in each database, for INFO and DBSIZE. Thread-safe; concurrent callers share one count. */
+/** The number of keys in each database, for INFO, DBSIZE and SCAN. Thread-safe; concurrent callers share one count. */
 public final class KeyCountCache {
   private static final Logger LOG = LoggerFactory.getLogger(KeyCountCache.class);
   static final int EXACT_KEYS = 100_000;
@@ -92,6 +92,7 @@ public final class KeyCountCache {
     this.keyspaces = keyspaces;
     this.version = version;
     this.environment = environment;
+    this.pausedUntilNanos = environment.clock().nanos();
   }
 
   /** Returns the counts of all non-empty databases, in order. They may be slightly old. */
@@ -122,6 +123,16 @@ public final class KeyCountCache {
     }
     for (DatabaseKeyCount count : known.counts(now())) if (count.database == database) return count.keys;
     return 0;
+  }
+
+  /**
+   * Returns the number of keys in a database from a count that began at a time of the store, or later. If there is no
+   * such count, returns -1 and has a background task count, with the same pauses as for INFO.
+   */
+  public long sizeSince(int database, long millis) {
+    if (last instanceof Scan known && known.startMillis >= millis) return known.keys[database];
+    if (environment.clock().nanos() - pausedUntilNanos >= 0) renewInBackground();
+    return -1;
   }
 
   /** Counts the keys in the database of {@code keys} by a scan, however long that takes. */
@@ -168,7 +179,7 @@ public final class KeyCountCache {
   private Scan renewed(Scan known) {
     if (environment.clock().nanos() - pausedUntilNanos < 0 || known.isValid(version.getAsLong(), now())) return known;
     if (known.isSlow) {
-      if (renewing.compareAndSet(false, true)) environment.io().execute(this::renew);
+      renewInBackground();
       return known;
     }
     if (!counting.tryLock()) return known;
@@ -177,6 +188,10 @@ public final class KeyCountCache {
     } finally {
       counting.unlock();
     }
+  }
+
+  private void renewInBackground() {
+    if (renewing.compareAndSet(false, true)) environment.io().execute(this::renew);
   }
 
   private void renew() {

@@ -253,6 +253,6 @@ final class SortedSetCommands {
       found.add(each.member());
       if (options.values()) found.add(RedisNumbers.formatDouble(each.score()).getBytes(StandardCharsets.ISO_8859_1));
     }
-    ScanOptions.reply(call, null, found);
+    ScanOptions.reply(call, 0, found);
   }
 }
