@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScanCursors {
   static final byte[] FIRST = {};
   private static final int NUMBER_BITS = 46;
-  /** Of the numbers up to 0.5.0. Their lower bits are the same hash. */
+  /** Of the numbers up to 0.5.0, which are the hash before it is shortened. */
   private static final int OLD_NUMBER_BITS = 53;
   private static final long SEARCH_BYTES = 1 << 20;
   private static final long FNV_BASIS = 0xcbf29ce484222325L;
@@ -79,7 +79,7 @@ public final class ScanCursors {
     if (number >>> Integer.SIZE == 0 || number >>> OLD_NUMBER_BITS != 0) return begin(call, FIRST);
     if (table.use(number) instanceof Cursor known) return known;
     long seed = hash(FNV_BASIS, elements.owner());
-    long sought = shorten(number);
+    long sought = number >>> NUMBER_BITS == 0 ? number : shorten(number);
     byte[] found = searches.search(number, elements, position -> number(seed, position) == sought, call.now());
     if (found == null) return null;
     Cursor cursor = begin(call, found);
@@ -102,7 +102,7 @@ public final class ScanCursors {
   public long next(Call call, Cursor page, long count, byte[] rest, Elements elements) {
     var cursor = new Cursor(rest, page.progress().after(count, elements, call.now()));
     long number = number(hash(FNV_BASIS, elements.owner()), rest);
-    while (!table.add(call, number, cursor)) number = shorten(number + 1);
+    for (int tries = 1; !table.add(call, number, cursor); tries++) number = shorten(number + tries);
     return number;
   }
 
@@ -113,11 +113,13 @@ public final class ScanCursors {
 
   private static long number(long seed, byte[] position) {
     long hash = hash(seed, position);
-    return shorten(hash ^ hash >>> 29);
+    return shorten((hash ^ hash >>> 29) & (1L << OLD_NUMBER_BITS) - 1);
   }
 
+  /** Mixes the bits first, because the lower ones of FNV collide too often for binary counters. */
   private static long shorten(long hash) {
-    long number = hash & (1L << NUMBER_BITS) - 1 | 1L << 31;
+    long mixed = hash * 0x9e3779b97f4a7c15L;
+    long number = (mixed ^ mixed >>> 32) * 0x9e3779b97f4a7c15L >>> Long.SIZE - NUMBER_BITS | 1L << 31;
     return number >>> Integer.SIZE == 0 ? number | 1L << Integer.SIZE : number;
   }
 
