@@ -5,11 +5,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import nokv.admin.AdminService;
 import nokv.admin.NodeDescription;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
+import nokv.api.NoKVException;
 import nokv.launcher.cli.ProcessEnvironment;
 import nokv.service.host.ClusterProbe;
 import nokv.service.host.ServiceHost;
@@ -81,6 +83,9 @@ final class NodeServices {
       CompilerPriority.lower();
     }
     var threads = process.register(ProcessEnvironment.ofServer(config, plugins, new MetricRegistry()));
+    var stopped = new CompletableFuture<NoKVException>();
+    threads.environment().failStop().listen(stopped::complete);
+    process.exitOnFailure(stopped);
     HeapGrowth.limit(threads.environment());
     for (String warning : PluginLoader.missingFolders()) {
       threads.environment().events().report(EventLog.Level.WARNING, "option-unused", warning);

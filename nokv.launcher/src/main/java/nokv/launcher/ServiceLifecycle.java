@@ -6,8 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import nokv.api.NoKVException;
 import nokv.launcher.cli.CommandErrors;
@@ -20,6 +22,8 @@ import org.slf4j.LoggerFactory;
 /** Runs a process until it is stopped, then closes its parts once, in reverse order. */
 final class ServiceLifecycle {
   private static final Logger LOG = LoggerFactory.getLogger("nokv.launcher");
+
+  private static final int FAILED_STOP_SECONDS = 10;
 
   private final Deque<AutoCloseable> parts = new ArrayDeque<>();
   private final CountDownLatch stopped = new CountDownLatch(1);
@@ -105,7 +109,11 @@ final class ServiceLifecycle {
         System.exit(ExitCode.OK);
       }
       var err = new PrintWriter(System.err, true, StandardCharsets.UTF_8);
-      System.exit(CommandErrors.fail(err, why));
+      int code = CommandErrors.fail(err, why);
+      // A part that has failed may never close. All acknowledged writes are in the log.
+      CompletableFuture.delayedExecutor(FAILED_STOP_SECONDS, TimeUnit.SECONDS, Runnable::run)
+          .execute(() -> Runtime.getRuntime().halt(code));
+      System.exit(code);
     }));
   }
 

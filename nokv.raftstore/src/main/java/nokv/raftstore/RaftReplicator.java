@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
@@ -64,6 +65,7 @@ import nokv.spi.Register;
 import nokv.spi.Replicator;
 import nokv.spi.Security;
 import nokv.spi.StorageEngine;
+import nokv.spi.Timer;
 import nokv.spi.Topology;
 import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fetch.BlockingEngineGuard;
@@ -136,9 +138,10 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
     }
   }
 
-  static RaftReplicator open(Environment environment, ReplicatorSettings settings, StoreOptions options,
+  static RaftReplicator open(Environment shared, ReplicatorSettings settings, StoreOptions options,
       NodeConfig config, PluginRegistry plugins,
       Supplier<StorageEngine> engine) {
+    Environment environment = shared.supervised("replication");
     var parts = new ArrayDeque<AutoCloseable>();
     try {
       var transport = closeLater(parts, new GrpcTransport(environment, Security.of(config), settings.ioThreads));
@@ -159,11 +162,13 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       StorageEngine opened = plugin.allowsEventLoops() ? plugin : BlockingEngineGuard.around(plugin);
       var stores = StoreListRecord.restore(opened, config.topology(), settings.placement.replicas());
       var network = closeLater(parts, new GrpcNetwork(transport, own, stores::address));
+      Executor tasks = environment.failStop().executor("the store loop", transport);
+      Timer ticks = environment.failStop().timer("the store loop", transport::schedule);
       var store = closeLater(parts,
-          Store.open(environment, transport, transport::schedule, options, config, opened, logs, stores, network));
+          Store.open(environment, tasks, ticks, options, config, opened, logs, stores, network));
       var regions = store.regionAccess();
       var commands = closeLater(parts,
-          new TransactionScheduler(environment, transport, opened, regions, store.safePoint(),
+          new TransactionScheduler(environment, tasks, opened, regions, store.safePoint(),
               store.recentWrites(), settings.commandBytes));
       var placement = closeLater(parts,
           new PlacementService(environment, settings.placement, config.topology(), stores, store, opened,

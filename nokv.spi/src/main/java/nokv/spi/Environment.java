@@ -51,6 +51,15 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
   private static final Executor TIMED = new ThreadPoolExecutor(0, MAX_TIMER_THREADS, IDLE_SECONDS, TimeUnit.SECONDS,
       new SynchronousQueue<>(), daemons("nokv-scheduled-"), (task, _) -> IO.execute(task));
 
+  /** The timer's thread has no caller that could handle the lack of a thread, and the task would be lost. */
+  private static void runTimed(Runnable task) {
+    try {
+      TIMED.execute(task);
+    } catch (OutOfMemoryError _) {
+      IO.execute(task);
+    }
+  }
+
   /**
    * Creates daemon threads with numbered names. The JDK's own factory of such threads needs milliseconds for the first
    * name.
@@ -95,6 +104,28 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
   public Environment(Clock clock, Executor io, Executor background, Timer timer, LongSupplier random,
       MemoryBudget memory, MetricRegistry metrics) {
     this(clock, io, background, timer, random, memory, metrics, io);
+  }
+
+  /**
+   * Returns what stops the node after an internal error. Preview: this method may change in any release.
+   *
+   * @return the same object for all environments with this event log
+   */
+  public FailStop failStop() {
+    return events.failStop;
+  }
+
+  /**
+   * Returns this environment for a part that others depend on: a task that throws, or cannot be submitted, stops the
+   * node. Preview: this method may change in any release.
+   *
+   * @param part names the part in the message, such as {@code the engine}
+   * @return an environment with the same resources
+   */
+  public Environment supervised(String part) {
+    FailStop stop = failStop();
+    return new Environment(clock, stop.executor(part, io), stop.executor(part, background), stop.timer(part, timer),
+        random, memory, metrics, stop.executor(part, syncs), events);
   }
 
   /**
@@ -144,7 +175,7 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
         new LinkedBlockingQueue<>(), daemons("nokv-background-"));
     backgroundPool.allowCoreThreadTimeOut(true);
     var background = new TaskGroup(backgroundPool);
-    var timed = new TaskGroup(TIMED);
+    var timed = new TaskGroup(Environment::runTimed);
     var timer = new SharedTimer(timed);
     var seeds = new SplittableRandom();
     LongSupplier random = () -> {

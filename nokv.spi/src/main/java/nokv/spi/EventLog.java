@@ -49,6 +49,8 @@ public final class EventLog {
    */
   public record Event(long id, Instant time, Level level, String kind, String text) {}
 
+  /** Lives here because environments that report to one log belong to one node. */
+  final FailStop failStop = new FailStop(this);
   private final Clock clock;
   private final Deque<Event> events = new ArrayDeque<>();
   /** Kind of the present problem, by the part that has it. */

@@ -24,6 +24,7 @@ public final class PeriodicTask implements AutoCloseable {
   }
 
   private final Timer timer;
+  private final FailStop failStop;
   private final String name;
   private final Duration interval;
   /** Returns the next pause; null = until {@link #wake}. */
@@ -34,6 +35,7 @@ public final class PeriodicTask implements AutoCloseable {
 
   private PeriodicTask(Environment environment, String name, Duration interval, Supplier<@Nullable Duration> step) {
     this.timer = environment.timer();
+    this.failStop = environment.failStop();
     this.name = name;
     this.interval = interval;
     this.step = step;
@@ -95,6 +97,8 @@ public final class PeriodicTask implements AutoCloseable {
       next = timer.schedule(pause, this::run);
     } catch (RejectedExecutionException _) {
       state = State.CLOSED; // with the environment
+    } catch (RuntimeException | Error e) {
+      failStop.onFailure("the timer of the task \"" + name + "\"", e);
     }
   }
 

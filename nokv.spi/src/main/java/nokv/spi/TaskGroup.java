@@ -49,7 +49,7 @@ final class TaskGroup implements Executor {
           end();
         }
       });
-    } catch (RejectedExecutionException e) {
+    } catch (RuntimeException | Error e) {
       end();
       throw e;
     }

@@ -728,11 +728,11 @@ final class TimestampServer implements AutoCloseable {
         if (copies > 1) callRegister(operation, copies - 1, answered, then);
         else once.accept(null, new UnavailableException("the register did not respond in time"));
       });
-      operation.get().whenComplete((value, error) -> {
+      operation.get().whenComplete(environment.failStop().guard("the timestamp server", (value, error) -> {
         limit.cancel();
         if (error != null) LOG.debug("{}: register operation failed", name, error);
         once.accept(value, error);
-      });
+      }));
     } catch (RejectedExecutionException e) {
       LOG.debug("the executors stopped before {}", name, e);
     } catch (RuntimeException e) {

@@ -106,6 +106,7 @@ final class TsoClient implements Oracle {
   private final ChannelCredentials credentials;
   /** Also serves the server of this process, which has the same certificates. */
   private final Timer.Cancellable renewal;
+  private final Timer.Cancellable stopListener;
 
   // Guarded by this monitor.
   private final Map<String, ManagedChannel> channels = new LinkedHashMap<>();
@@ -160,6 +161,7 @@ final class TsoClient implements Oracle {
     gauges.gauge("oracle.clock_difference_millis", time::wallClockOffsetMillis);
     credentials = protection.channelCredentials();
     renewal = protection.files().watch(environment);
+    stopListener = environment.failStop().listen(this::failWaiting);
   }
 
   /** Creates a channel without proxy support, regardless of {@code https.proxyHost}. */
@@ -226,6 +228,10 @@ final class TsoClient implements Oracle {
 
   /** Sends a request for all waiting callers. */
   private void sendRequest() {
+    environment.failStop().run("the timestamp client", this::sendWaiting);
+  }
+
+  private void sendWaiting() {
     int count = Math.min(waiting.size(), TimestampServer.MAX_COUNT);
     inFlight = List.copyOf(waiting.subList(0, count));
     waiting = new ArrayList<>(waiting.subList(count, waiting.size()));
@@ -448,21 +454,28 @@ final class TsoClient implements Oracle {
 
   @Override
   public void close() {
-    var unanswered = new ArrayList<WaitingCaller>();
     synchronized (this) {
       if (closed) return;
       closed = true;
       renewal.cancel();
       if (timeoutCheck != null) timeoutCheck.cancel();
+      stream = null;
+    }
+    stopListener.cancel();
+    gauges.close();
+    failWaiting(closedException());
+    for (ManagedChannel channel : channels.values()) channel.shutdownNow();
+  }
+
+  private void failWaiting(RuntimeException reason) {
+    var unanswered = new ArrayList<WaitingCaller>();
+    synchronized (this) {
       unanswered.addAll(inFlight);
       unanswered.addAll(waiting);
       inFlight = List.of();
       waiting = new ArrayList<>();
-      stream = null;
     }
-    gauges.close();
-    for (WaitingCaller caller : unanswered) caller.result.completeExceptionally(closedException());
-    for (ManagedChannel channel : channels.values()) channel.shutdownNow();
+    for (WaitingCaller caller : unanswered) caller.result.completeExceptionally(reason);
   }
 
   private static ClosedException closedException() {

@@ -2,6 +2,7 @@ package nokv.tso;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
@@ -29,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 public final class TsoOracleProvider implements OracleProvider {
   /** Difference between a machine's clock and the store's time that is tolerated without a warning. */
   private static final long TOLERANCE_MILLIS = 500;
+  /** As good as for ever, and its multiples still fit the nanoseconds of a long. */
+  private static final Duration LONGEST_LEASE = Duration.ofDays(3650);
 
   @Override
   public String name() {
@@ -101,9 +104,10 @@ public final class TsoOracleProvider implements OracleProvider {
     }
   }
 
-  private static TsoOracle open(Environment environment, Options options, NodeConfig config, Replicator replicator,
+  private static TsoOracle open(Environment shared, Options options, NodeConfig config, Replicator replicator,
       @Nullable String listen, String what, int offset) {
-    Duration lease = options.duration("lease");
+    Environment environment = shared.supervised("the timestamp service");
+    Duration lease = Collections.min(List.of(options.duration("lease"), LONGEST_LEASE));
     var protection = new GrpcCredentials(Security.of(config));
     var time = new OracleClock(environment.clock(), TOLERANCE_MILLIS, environment.events());
     var registry = new ServerRegistry(replicator::register);

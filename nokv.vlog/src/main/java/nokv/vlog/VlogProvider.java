@@ -23,7 +23,7 @@ public final class VlogProvider implements ValueStoreProvider {
   @Override
   public ValueStore open(Environment environment, Options options, Vfs vfs, String directory,
       boolean readOnly) {
-    return new ValueLog(environment, VlogOptions.of(options), vfs, directory, readOnly);
+    return new ValueLog(environment.supervised("the value log"), VlogOptions.of(options), vfs, directory, readOnly);
   }
 
   @Override

@@ -16,8 +16,8 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.internal.version.GatewayLevels;
-import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyRecord;
+import nokv.spi.standby.StandbyRecord.Phase;
 import nokv.spi.standby.StandbyStore;
 import org.jspecify.annotations.Nullable;
 
@@ -84,7 +84,7 @@ final class StandbyFollower {
 
   /** Starts to follow. Returns a stage that completes with the failure of the first request, or with null. */
   CompletableFuture<@Nullable Throwable> start() {
-    environment.io().execute(this::run);
+    environment.failStop().executor("the standby", environment.io()).execute(this::run);
     return firstAnswer.copy();
   }
 

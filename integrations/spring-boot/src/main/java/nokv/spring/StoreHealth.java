@@ -47,7 +47,8 @@ final class StoreHealth {
 
   private @Nullable String problem(Duration maxWait) {
     if (gauge("lsm.read_only") instanceof Double readOnly && readOnly == 1) {
-      return "the store accepts no writes after a failure of its disk; the log has the cause. Restart the application";
+      return "the store accepts no writes after a failure of its disk or an internal error; the log has the cause. "
+          + "Restart the application";
     }
     try {
       store.getAsync(ColumnFamily.CACHE, new byte[0]).toCompletableFuture().get(maxWait.toMillis(),

@@ -87,11 +87,12 @@ final class JobScheduler implements AutoCloseable {
     var over = new ArrayList<CompletableFuture<Void>>();
     Throwable failure;
     synchronized (this) {
-      if (state.isClosed() || pausing) return;
       failure = state.jobFailure();
-      if (failure == null) startJobs();
+      if (state.isClosed() || (pausing && failure == null)) return;
+      if (failure == null) environment.failStop().run("the scheduler of background jobs", this::startJobs);
       else takeRequests(over);
-      if (!flushing) takeFlushWaiters(over);
+      // A failure may have kept the flush from starting.
+      if (!flushing || failure != null) takeFlushWaiters(over);
     }
     for (var waiter : over) completeWaiter(waiter, failure);
   }

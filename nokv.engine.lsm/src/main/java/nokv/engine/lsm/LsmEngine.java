@@ -67,6 +67,7 @@ import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.StagedVersions;
 import nokv.spi.StorageEngine;
+import nokv.spi.Timer;
 import nokv.spi.ValueStore;
 import nokv.spi.Version;
 import nokv.spi.Vfs;
@@ -124,17 +125,18 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   private final AtomicReference<RetentionWatermarks> retention = new AtomicReference<>(
       RetentionWatermarks.KEEP_EVERYTHING);
   private long nextReclaim;
+  private Timer.Cancellable stopListener = () -> {};
 
   /**
    * @param wal null = opened read-only
    * @param replicatorRecords positions of the replicator's records in the log
    * @param ownedResources resources that are closed with the engine, last to first
    */
-  LsmEngine(Environment environment, EngineOptions options, EngineMemory.Share memory, ValueStore values,
+  LsmEngine(Environment shared, EngineOptions options, EngineMemory.Share memory, ValueStore values,
       Manifest manifest, TableFileManager tableFiles, VersionSet versions, @Nullable Wal wal,
       List<EngineLog.Position> replicatorRecords, long lastSequence, long maxVersion,
       List<AutoCloseable> ownedResources) {
-    this.environment = environment;
+    environment = shared.supervised("the engine");
     this.options = options;
     this.values = values;
     this.manifest = manifest;
@@ -151,8 +153,9 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     backlog = new Backlog(options, memory, versions, space);
     tableFiles.pacer().start(backlog);
     heavyWrites = new HeavyWriteThrottle(environment.clock(), environment.metrics().counter("write.heavy_delays"));
-    // Writes keep the row cache current. A read-only store has none, so it gets no row cache.
-    rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), environment.io(),
+    // Writes keep the row cache current. A read-only store has none, so it gets no row cache. A cache that cannot grow
+    // is no reason to stop.
+    rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), shared.io(),
         () -> apply(new EngineBatch(0)));
     valueCache = new ValueCache(tableFiles.cache(), environment.memory());
     reader = new PointReader(new ValueReader(values, valueCache, tableFiles.fetcher(), environment.memory()), rowCache);
@@ -217,6 +220,10 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
    */
   void start() {
     if (wal == null) return;
+    stopListener = environment.failStop().listen(reason -> {
+      state.fail(reason);
+      scheduler.wake();
+    });
     if (wal.replayedBytes() > SHORT_LOG_BYTES) scheduler.wake();
     else environment.timer().schedule(SHORT_LOG_DELAY, scheduler::wake);
   }
@@ -634,6 +641,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   public void close() {
     if (state.isClosed()) return;
     state.close();
+    stopListener.cancel();
     var parts = new ArrayList<>(ownedResources);
     parts.add(manifest);
     if (wal != null) parts.add(wal);

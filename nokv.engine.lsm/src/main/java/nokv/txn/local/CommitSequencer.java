@@ -178,13 +178,20 @@ final class CommitSequencer {
     }
     inFlight.add(commit);
     started++;
+    try {
+      assignVersion(commit);
+    } catch (RuntimeException | Error e) {
+      // The engine reports no failure of a commit that is not prepared. In flight, it would hold all snapshots back.
+      inFlight.remove(commit);
+      throw e;
+    }
+  }
+
+  private void assignVersion(CommitBatch commit) {
     long version = commit.givenVersion;
     if (version == 0) {
       long next = oracle.tryNext();
-      if (next == 0) {
-        inFlight.remove(commit);
-        throw NoTimestamp.INSTANCE;
-      }
+      if (next == 0) throw NoTimestamp.INSTANCE;
       version = Math.max(next, Math.max(lastGiven, lastUnstored) + 1);
       commit.setPrecedingTimestamp(version - 1);
     }

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -142,7 +141,7 @@ final class LocalOracle implements Oracle {
         result.complete(timestamp);
         return;
       }
-    } catch (ClosedException e) {
+    } catch (RuntimeException | Error e) {
       result.completeExceptionally(e);
       return;
     }
@@ -155,40 +154,26 @@ final class LocalOracle implements Oracle {
   /** Raises the ceiling in another thread, unless that is running already. */
   private void extend() {
     if (extending.get() || !extending.compareAndSet(false, true)) return;
-    try {
-      environment.syncs().execute(() -> register.read().whenComplete(this::extendFrom));
-    } catch (RejectedExecutionException e) {
-      finishExtension(0, new ClosedException("the executor has ended", e));
-    }
+    var _ = Stages.on(environment.syncs(), this::raiseCeiling).thenCompose(raised -> raised)
+        .whenComplete((target, error) -> finishExtension(target == null ? 0 : target, error));
   }
 
-  private void extendFrom(@Nullable Long stored, @Nullable Throwable error) {
-    if (stored == null) {
-      finishExtension(0, error);
-      return;
-    }
-    if (initialized) {
-      raise(stored);
-    } else {
-      replicator.newestVersion().whenComplete((newest, failure) -> {
-        if (newest == null) {
-          finishExtension(0, failure);
-          return;
-        }
-        initialize(Math.max(stored, newest));
-        raise(stored);
-      });
-    }
+  /** Completes with the new ceiling. */
+  private CompletionStage<Long> raiseCeiling() {
+    return register.read().thenCompose(stored -> initialized
+        ? raise(stored)
+        : replicator.newestVersion().thenCompose(newest -> {
+          initialize(Math.max(stored, newest));
+          return raise(stored);
+        }));
   }
 
-  private void raise(long stored) {
+  private CompletionStage<Long> raise(long stored) {
     long now = Timestamp.of(clock.slewedMillis(), 0);
     long target = Math.max(stored, Math.max(last.get(), now) + window + 2 * slack);
-    register.compareAndSet(stored, target).whenComplete((done, failure) -> {
-      noteUpdate(Timestamp.of(clock.slewedMillis(), 0) - now);
-      if (done != null && !done) register.read().whenComplete(this::extendFrom);
-      else finishExtension(target, failure);
-    });
+    return register.compareAndSet(stored, target)
+        .whenComplete((_, _) -> noteUpdate(Timestamp.of(clock.slewedMillis(), 0) - now))
+        .thenCompose(done -> done ? CompletableFuture.completedFuture(target) : raiseCeiling());
   }
 
   private void noteUpdate(long duration) {

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
@@ -36,6 +37,7 @@ import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
+import nokv.spi.FailStop;
 import nokv.spi.Oracle;
 import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
@@ -80,6 +82,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   private final Oracle oracle;
   private final Timer timer;
   private final EventLog events;
+  private final FailStop failStop;
   private final Clock clock;
   private final long openedNanos;
   private final LocalFeedRetention feedRetention;
@@ -96,6 +99,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     timer = environment.timer();
     lost = settings.lost();
     events = environment.events();
+    failStop = environment.failStop();
     clock = environment.clock();
     openedNanos = clock.nanos();
     feedRetention = new LocalFeedRetention(engine, settings.feedHistory(), settings.feedHistoryBytes());
@@ -303,7 +307,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   }
 
   private void commitAsync(CommitBatch commit, int attempts, CompletableFuture<Long> result) {
-    engine.writeAsync(commit).whenComplete((sequence, error) -> {
+    Consumer<Throwable> fail = result::completeExceptionally;
+    engine.writeAsync(commit).whenComplete(FailStop.failing(fail, (sequence, error) -> {
       if (error == null) {
         result.complete(commit.version());
       } else if (Stages.cause(error) instanceof RerunException) {
@@ -318,12 +323,12 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
       } else if (attempts == 0) {
         result.completeExceptionally(noTimestamps());
       } else {
-        oracle.next().whenComplete((timestamp, failure) -> {
+        oracle.next().whenComplete(FailStop.failing(fail, (timestamp, failure) -> {
           if (failure == null) commitAsync(commit.copyForRetry(), attempts - 1, result);
           else result.completeExceptionally(Stages.cause(failure));
-        });
+        }));
       }
-    });
+    }));
   }
 
   /** Returns the exception for the caller: a commit that was in the log when that failed may be there after a restart. */
@@ -412,10 +417,10 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
       result.completeExceptionally(e);
       return;
     }
-    oracle.next().whenComplete((timestamp, error) -> {
+    oracle.next().whenComplete(FailStop.failing(result::completeExceptionally, (timestamp, error) -> {
       if (error == null) openReadPointAsync(use, result);
       else result.completeExceptionally(Stages.cause(error));
-    });
+    }));
   }
 
   // Changes
@@ -526,6 +531,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   @Override
   void check() {
     if (closed) throw new ClosedException("the store was closed");
+    failStop.check();
   }
 
   @Override

@@ -16,6 +16,7 @@ import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.EngineBatch;
+import nokv.spi.FailStop;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
@@ -182,7 +183,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
   private CompletionStage<Long> commitAsync(CommitBatch commit) {
     ended = true;
     var result = new CompletableFuture<Long>();
-    store.commitAsync(commit).whenComplete((version, error) -> {
+    store.commitAsync(commit).whenComplete(FailStop.failing(result::completeExceptionally, (version, error) -> {
       end();
       if (error == null) {
         store.metrics.committed.inc();
@@ -191,7 +192,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
         if (Stages.cause(error) instanceof ConflictException) store.metrics.conflicts.inc();
         result.completeExceptionally(Stages.cause(error));
       }
-    });
+    }));
     return result;
   }
 

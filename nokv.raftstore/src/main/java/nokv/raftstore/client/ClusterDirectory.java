@@ -109,6 +109,13 @@ final class ClusterDirectory {
       if (lookups.size() >= (known == null ? MAX_LOOKUPS : MAX_LOOKUPS / 2)) return lookups.firstEntry().getValue();
       lookups.put(asked, done);
     }
+    var _ = CompletableFuture.completedFuture(true).thenCompose(_ -> askStores(key, known, asked, done))
+        .whenComplete((all, error) -> finish(asked, done));
+    return done;
+  }
+
+  private CompletableFuture<?> askStores(byte[] key, @Nullable Route known, ByteString asked,
+      CompletableFuture<@Nullable Void> done) {
     List<Long> ids = stores.ids();
     int routes = Math.max(MIN_ROUTES_PER_STORE, known == null ? ROUTES_PER_MISS / Math.max(1, ids.size()) : 0);
     var request = Request.newBuilder().setStoreStatus(StoreStatusRequest.newBuilder().setKey(asked).setRoutes(routes))
@@ -124,13 +131,11 @@ final class ClusterDirectory {
         if (now != null && !now.equals(known)) finish(asked, done);
       }).toCompletableFuture());
     }
-    var _ = CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).whenComplete((all, error) -> {
+    return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)).whenComplete((all, error) -> {
       if (!done.isDone() && reported.find(asked.toByteArray()) instanceof Route newest) {
         regions.replace(key, known, newest);
       }
-      finish(asked, done);
     });
-    return done;
   }
 
   /** @param terms by region id: the latest term in the answers so far, so that a lagging store names no leader */

@@ -25,8 +25,8 @@ import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.spi.Environment;
 import nokv.spi.OwnMetrics;
-import nokv.spi.Timer.Cancellable;
 import nokv.spi.Timer;
+import nokv.spi.Timer.Cancellable;
 import nokv.spi.internal.health.ClusterHealth;
 import nokv.spi.internal.health.ClusterMonitor;
 import nokv.spi.internal.health.StoreHealth;
@@ -158,9 +158,9 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
     }
     if (overdue) publish();
     for (long store : asked) {
-      network.call(store, POLL, TIMEOUT).whenComplete((response, failure) -> {
+      network.call(store, POLL, TIMEOUT).whenComplete(environment.failStop().guard("the poll of the stores", (response, failure) -> {
         if (onAnswer(store, failure == null && response.hasStoreStatus() ? response.getStoreStatus() : null)) publish();
-      });
+      }));
     }
   }
 

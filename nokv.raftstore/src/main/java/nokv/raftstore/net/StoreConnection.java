@@ -424,7 +424,12 @@ final class StoreConnection {
     if (ticking || state == State.CLOSED) return;
     ticking = true;
     tickScheduledNanos = clock.nanos();
-    var _ = loop.schedule(this::tick, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    var _ = loop.schedule(guarded(this::tick), TICK_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  /** The loop would swallow the exception, and no call would time out or connect afterwards. */
+  private Runnable guarded(Runnable step) {
+    return () -> transport.environment.failStop().run("the connection to store " + storeId, step);
   }
 
   private void tick() {
@@ -507,7 +512,7 @@ final class StoreConnection {
     long backoff = downMillis > LONG_OUTAGE_MILLIS ? OUTAGE_BACKOFF_MILLIS : backoffMillis;
     long wait = backoff / 2 + random.nextLong(backoff / 2 + 1);
     backoffMillis = Math.min(LONGEST_BACKOFF_MILLIS, backoffMillis * 2);
-    var _ = loop.schedule(this::reconnect, wait, TimeUnit.MILLISECONDS);
+    var _ = loop.schedule(guarded(this::reconnect), wait, TimeUnit.MILLISECONDS);
     if (ownStoreId != 0) unreachable.accept(storeId);
     if (downMillis > (wasReached ? REPORT_MILLIS : FIRST_REPORT_MILLIS)) {
       transport.environment.events().problem(part(), EventLog.Level.WARNING, "store-unreachable",

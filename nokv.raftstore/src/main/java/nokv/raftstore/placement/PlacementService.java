@@ -279,13 +279,13 @@ public final class PlacementService implements RequestHandler, AutoCloseable {
         feedHistory.update(response.getStoreReport().getFeedPosition(), response.getStoreReport().getEndedFeeds());
       }
       return safePoint.raise(response.getStoreReport().getSafePoint());
-    }).whenComplete((done, error) -> {
+    }).whenComplete(environment.failStop().guard("the report to placement", (done, error) -> {
       if (error != null) {
         LOG.debug("the report of store {} to placement failed", storeId, error);
         reports.onFailed(report);
       }
       scheduleReport(router);
-    });
+    }));
   }
 
   private void reportDrained(List<Long> named) {

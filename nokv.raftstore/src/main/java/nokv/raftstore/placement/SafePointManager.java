@@ -140,7 +140,7 @@ final class SafePointManager {
       hasFullStore = false;
       lastMoveNanos = clock.nanos();
     }
-    move().whenComplete((safePoint, error) -> {
+    var _ = CompletableFuture.completedFuture(true).thenCompose(_ -> move()).whenComplete((safePoint, error) -> {
       if (error == null) publishedSafePoint = Math.max(publishedSafePoint, safePoint);
       else LOG.info("cannot move the safe point; retrying later: {}", error.getMessage());
       synchronized (this) {

@@ -73,6 +73,8 @@ final class PeerRegistry {
   final ReplicaTable replicas = new ReplicaTable();
   final RegionTombstones removedRegions;
   final RegionEventPublisher events;
+  /** Names the last region that an error has stopped. */
+  volatile @Nullable String lastBroken;
   /** True while {@link DiskHealth} finds that this store cannot write. */
   boolean unwritable;
   /** True for a while after {@link StalledLeaders} or {@link SlowLeaders} has taken a leader from this store. */
@@ -479,8 +481,9 @@ final class PeerRegistry {
   void stopBroken(RegionPeer peer, Throwable error) {
     if (loop.isClosed() || loop.stopReason() != null) return;
     long id = peer.region().getId();
-    eventLog.report(EventLog.Level.ERROR, "region-stopped",
-        "region " + id + " is stopped on store " + storeId + " until it is restarted", error);
+    String text = "region " + id + " is stopped on store " + storeId + " until it is restarted";
+    lastBroken = text;
+    eventLog.report(EventLog.Level.ERROR, "region-stopped", text, error);
     if (remove(peer)) removedRegions.addBroken(peer.region());
     peer.close(RegionErrors.notFound(id));
   }

@@ -94,7 +94,7 @@ final class RegionEventPublisher {
   private static void notifyHook(RegionHook hook, Consumer<RegionHook> event) {
     try {
       event.accept(hook);
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       LOG.warn("region hook {} failed", hook.getClass().getName(), e);
     }
   }

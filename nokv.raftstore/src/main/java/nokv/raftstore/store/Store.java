@@ -392,6 +392,7 @@ public final class Store implements AutoCloseable {
   /** Returns the entry {@code unwritable} or {@code warning} with its reason, or an empty map if all is well. */
   public Map<String, Object> stats() {
     if (disk.problem() instanceof String problem) return Map.of("unwritable", problem);
+    if (peers.lastBroken instanceof String broken) return Map.of("warning", broken);
     if (disk.reserve.warning() instanceof String refusal) return Map.of("warning", refusal);
     return agreement.problem() instanceof String problem ? Map.of("warning", problem) : Map.of();
   }

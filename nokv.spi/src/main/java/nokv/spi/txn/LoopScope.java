@@ -51,6 +51,11 @@ public final class LoopScope {
   }
 
   private void runDeferred() {
-    for (Runnable send; (send = deferred.poll()) != null;) send.run();
+    try {
+      for (Runnable send; (send = deferred.poll()) != null;) send.run();
+    } finally {
+      // After an exception: the others are sends for other requests, which would wait for the next scope.
+      if (!deferred.isEmpty()) runDeferred();
+    }
   }
 }

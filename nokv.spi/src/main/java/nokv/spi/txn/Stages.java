@@ -38,7 +38,7 @@ public final class Stages {
           result.completeExceptionally(e);
         }
       });
-    } catch (RejectedExecutionException e) {
+    } catch (RuntimeException | Error e) {
       result.completeExceptionally(cause(e));
     }
     return result;

@@ -8,7 +8,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -150,7 +149,7 @@ public final class Fetcher implements AutoCloseable {
     }
     try {
       threads.execute(this::work);
-    } catch (RejectedExecutionException | OutOfMemoryError e) {
+    } catch (RuntimeException | Error e) {
       // The environment is closed, or the process may start no further thread.
       work();
     }
@@ -225,13 +224,20 @@ public final class Fetcher implements AutoCloseable {
       }
       T loaded = null;
       try {
-        if (closed) throw new ClosedException("the store was closed");
-        loaded = load.get();
+        loaded = load();
       } catch (Throwable e) {
         failure = e;
       }
-      onFinished(id);
       result.complete(loaded);
+    }
+
+    private T load() {
+      try {
+        if (closed) throw new ClosedException("the store was closed");
+        return load.get();
+      } finally {
+        onFinished(id);
+      }
     }
 
     T await() {

@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -59,6 +58,7 @@ import org.jspecify.annotations.Nullable;
  * - A batch becomes visible only after the sync that covers it, if the policy requires one.
  * - A commit that fails for lack of space leaves no trace, neither in the files nor in the sequences. Any other failure
  *   makes the log read-only, and every later commit fails with its cause.
+ * - No exception takes the lead with it. An unexpected one fails the log, and the leader goes on to fail the queue.
  * - Continuations of futures never run on a thread while it leads, because they may write and wait.
  */
 
@@ -209,8 +209,8 @@ public final class CommitQueue implements AutoCloseable {
     if (batchGroupActive || !tryLockMemtable()) return false;
     try {
       if (stopped || target.makeRoom(commit.bytes) != null || delayNanos(commit.bytes) != 0) return false;
-      writer.apply(commit);
       groupSizes.update(1);
+      writer.apply(commit);
       return true;
     } catch (RuntimeException e) {
       // Making room failed. The queue tries it again and reports the failure.
@@ -337,18 +337,18 @@ public final class CommitQueue implements AutoCloseable {
     execute(leaderExecutor, () -> lead(null));
   }
 
-  /** Once the store is closed and its threads have ended, nothing waits any more, so the caller runs the task. */
+  /** An executor refuses once the store is closed or has stopped. Nothing waits then, so the caller runs the task. */
   private static void execute(Executor threads, Runnable task) {
     try {
       threads.execute(task);
-    } catch (RejectedExecutionException e) {
+    } catch (RuntimeException | Error e) {
       task.run();
     }
   }
 
   /** Leads until the queue is empty. A thread with a commit of its own stops shortly after that one is done. */
   private void lead(@Nullable CommitRequest own) {
-    long start = own == null ? 0 : environment.clock().nanos();
+    long start = own == null ? 0 : nanos();
     List<CommitRequest> completed = List.of();
     do {
       CommitRequest group = takeGroup();
@@ -357,10 +357,19 @@ public final class CommitQueue implements AutoCloseable {
       completeFuturesOnIo(completed);
       completed = commitGroup(group);
       if (completed == null) return;
-    } while (own == null || !own.done || environment.clock().nanos() - start < LEAD_NANOS);
+    } while (own == null || !own.done || nanos() - start < LEAD_NANOS);
     releaseLead();
     if (own == null) completeFutures(completed);
     else completeFuturesOnIo(completed);
+  }
+
+  private long nanos() {
+    try {
+      return environment.clock().nanos();
+    } catch (RuntimeException | Error e) {
+      wal.fail("reading the clock failed", e);
+      return 0;
+    }
   }
 
   /**
@@ -369,20 +378,27 @@ public final class CommitQueue implements AutoCloseable {
    */
   private @Nullable List<CommitRequest> commitGroup(CommitRequest group) {
     // Only records of a replicator: apply() may use the memtable during their sync.
-    if (!group.hasBatch() && !containsClosing(group)) {
-      writeGroup(group);
-      return completeGroup(group);
-    }
+    if (!group.hasBatch() && !containsClosing(group)) return writeOrStall(group);
     batchGroupActive = true;
     memtableLock.lock();
     try {
-      if (stallIfNeeded(group)) return null;
-      writeGroup(group);
-      return completeGroup(group);
+      return writeOrStall(group);
     } finally {
       batchGroupActive = false;
       memtableLock.unlock();
     }
+  }
+
+  private @Nullable List<CommitRequest> writeOrStall(CommitRequest group) {
+    try {
+      if (stallIfNeeded(group)) return null;
+      writeGroup(group);
+    } catch (RuntimeException | Error e) {
+      // A group that was put back has no task that resumes it. It fails with the commits behind it.
+      if (pending == group) pending = null;
+      failAll(group, wal.fail("committing a group failed", e));
+    }
+    return completeGroup(group);
   }
 
   private boolean containsClosing(CommitRequest group) {
@@ -451,7 +467,7 @@ public final class CommitQueue implements AutoCloseable {
     }
     if (room != null) {
       putBack(group);
-      room.whenComplete((ignored, error) -> leaderExecutor.execute(() -> resume(error)));
+      room.whenComplete((ignored, error) -> execute(leaderExecutor, () -> resume(error)));
       return true;
     }
     long delay = delayNanos(bytes - throttledBytes);
@@ -461,7 +477,7 @@ public final class CommitQueue implements AutoCloseable {
     }
     putBack(group);
     environment.timer().schedule(Duration.ofNanos(Math.min(delay, DELAY_CHECK_NANOS)),
-        () -> leaderExecutor.execute(() -> lead(null)));
+        this::leadElsewhere);
     return true;
   }
 
@@ -496,6 +512,9 @@ public final class CommitQueue implements AutoCloseable {
   }
 
   private void writeGroup(CommitRequest group) {
+    int size = 0;
+    for (CommitRequest c = group; c != null; c = c.next) size++;
+    groupSizes.update(size);
     writer.commit(group, stopped ? closedException() : null);
     if (policy == SyncPolicy.INTERVAL && wal.dirty() && wal.failure() == null && !syncScheduled) {
       syncScheduled = true;
@@ -513,11 +532,9 @@ public final class CommitQueue implements AutoCloseable {
   /** Wakes the threads that wait for the group. Returns the commits whose futures must be completed. */
   private List<CommitRequest> completeGroup(CommitRequest group) {
     List<CommitRequest> futures = List.of();
-    int size = 0;
     CommitRequest c = group;
     while (c != null) {
       CommitRequest following = c.next;
-      size++;
       queuedBytes.addAndGet(-c.bytes);
       if (c == closing) stopped = true;
       if (c.onDone != null) {
@@ -528,7 +545,6 @@ public final class CommitQueue implements AutoCloseable {
       if (c.waiter != null && c.waiter != Thread.currentThread()) LockSupport.unpark(c.waiter);
       c = following;
     }
-    groupSizes.update(size);
     return futures;
   }
 

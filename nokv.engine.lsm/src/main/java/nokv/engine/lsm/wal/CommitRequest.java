@@ -97,8 +97,8 @@ final class CommitRequest {
     if (!prepared || batch == null) return;
     try {
       batch.runFailed(cause);
-    } catch (RuntimeException e) {
-      cause.addSuppressed(e);
+    } catch (RuntimeException | Error e) {
+      if (!e.equals(cause)) cause.addSuppressed(e);
     }
   }
 }

@@ -57,6 +57,7 @@ final class GroupWriter {
   private final int threshold;
   private final Runnable writeLog;
   private final Runnable rotateLog;
+  private final Runnable syncLog;
   private volatile long lastSequence;
   /** True if values were appended since the last sync of the value store. */
   private boolean valuesDirty;
@@ -71,9 +72,23 @@ final class GroupWriter {
     this.policy = policy;
     this.target = target;
     this.threshold = values.thresholdBytes();
-    this.writeLog = wal::write;
-    this.rotateLog = wal::rotate;
+    this.writeLog = failingLog(wal::write);
+    this.rotateLog = failingLog(wal::rotate);
+    this.syncLog = failingLog(wal::sync);
     this.lastSequence = lastSequence;
+  }
+
+  /** After an exception that the log does not know, its files may have a record that cannot be undone. */
+  private Runnable failingLog(Runnable step) {
+    return () -> {
+      try {
+        step.run();
+      } catch (DiskFullException | ReadOnlyException | VfsException e) {
+        throw e;
+      } catch (RuntimeException | Error e) {
+        throw wal.fail("writing the log failed", e);
+      }
+    };
   }
 
   long lastSequence() {
@@ -94,7 +109,7 @@ final class GroupWriter {
   }
 
   /**
-   * Commits a group. Afterwards each commit has its result or its error. Never throws.
+   * Commits a group. Afterwards each commit has its result or its error.
    *
    * @param refusal if not null, the whole group fails with it
    */
@@ -193,10 +208,7 @@ final class GroupWriter {
       EngineBatch.Entry entry = entries.get(i);
       if (entry.value().length < threshold || entry.kind() != Kind.PUT) continue;
       if (pointers == null) pointers = new ValuePointer[entries.size()];
-      if (valueMark == null) {
-        valueLogLock.lock();
-        valueMark = values.mark();
-      }
+      if (valueMark == null) markValues();
       valuesDirty = true;
       pointers[i] = values.append(entry.family(), entry.key(), entry.value(),
           target.temperature(entry.family(), entry.key()));
@@ -224,7 +236,16 @@ final class GroupWriter {
     runWithReservedSpace(writeLog, group);
     // The log refers to the values now, so they can no longer be rewound.
     releaseValueMark();
-    if (sync) wal.sync();
+    if (sync) syncLog.run();
+  }
+
+  private void markValues() {
+    valueLogLock.lock();
+    try {
+      valueMark = values.mark();
+    } finally {
+      if (valueMark == null) valueLogLock.unlock();
+    }
   }
 
   private void releaseValueMark() {
@@ -238,7 +259,7 @@ final class GroupWriter {
     valueLogLock.lock();
     try {
       values.sync();
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       throw wal.fail("sync of the value log failed", e);
     } finally {
       valueLogLock.unlock();
@@ -259,7 +280,7 @@ final class GroupWriter {
       // Rewinding the log syncs it, and values must be synced before the records that point to them.
       if (wal.hasTornWrite()) syncValues();
       wal.rewind();
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       return wal.fail("undoing a failed write failed", e);
     }
     return cause instanceof VfsException e

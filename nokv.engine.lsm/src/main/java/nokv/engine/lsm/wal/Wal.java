@@ -21,6 +21,7 @@ import nokv.spi.Clock;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
+import nokv.spi.FailStop;
 import nokv.spi.HistogramTimer;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
@@ -113,6 +114,7 @@ public final class Wal implements AutoCloseable {
   private volatile long segmentLimit = Long.MAX_VALUE;
   private @Nullable SyncWatermark syncWatermark;
   private final EventLog events;
+  private final FailStop failStop;
   private volatile @Nullable ReadOnlyException failure;
   private long trimmedBytes;
 
@@ -154,6 +156,7 @@ public final class Wal implements AutoCloseable {
     this.bytesWritten = environment.metrics().counter("wal.bytes");
     this.syncs = environment.metrics().counter("wal.syncs");
     this.events = environment.events();
+    this.failStop = environment.failStop();
     this.syncLatency = HistogramTimer.in(environment.metrics(), "wal.sync_latency");
     this.replayResult = recovered;
     this.staged = new LogBuffer(environment.memory().buffers("wal.buffer", LogBuffer.POOLED_BYTES));
@@ -620,13 +623,15 @@ public final class Wal implements AutoCloseable {
 
   /**
    * Makes the log permanently read-only, because data that must agree with it could not be written. Returns the
-   * exception to throw. The first cause is kept.
+   * exception to throw. The first cause is kept. One that is no failure of the disk also stops the node.
    */
   public ReadOnlyException fail(String action, Throwable cause) {
     var failed = new ReadOnlyException(action + "; the store is read-only until it is opened again. "
         + cause.getMessage(), cause);
     if (failure == null) {
       failure = failed;
+      failStop.onFailure("the engine (" + action + ")", cause);
+      if (failStop.isStopped()) return failed;
       events.report(EventLog.Level.ERROR, "read-only", action + "; the store is read-only until it is opened again",
           cause);
     }

@@ -54,6 +54,7 @@ import org.jspecify.annotations.Nullable;
 public final class Applier {
   private static final Duration RETRY_DELAY = Duration.ofMillis(20);
   private static final int MAX_MARKS = 64;
+  private static final String PART = "the applier";
   /** Entries below this size take less time to apply than to hand over to an I/O task. */
   private static final long SMALL_TASK_BYTES = 16 << 10;
 
@@ -198,10 +199,10 @@ public final class Applier {
   private void applyAfterSource(EntriesTask work) {
     RegionCommand.Merge commit = committedMerge(work);
     if (commit == null) applyAlone(work);
-    else catchUpSource.apply(commit).whenCompleteAsync((caughtUp, error) -> {
+    else catchUpSource.apply(commit).whenCompleteAsync(environment.failStop().guard(PART, (caughtUp, error) -> {
       if (error != null) stopAfterError(work, error);
       else applyAlone(work);
-    }, environment.io());
+    }), environment.io());
   }
 
   /** Returns the merge that {@code work} commits, or null. Such work consists of that entry alone. */
@@ -252,7 +253,7 @@ public final class Applier {
 
   private void install(InstallTask install) {
     snapshotInstaller.install(install.staged, install.snapshot, state.region(), install.displacedTombstones)
-        .whenCompleteAsync((installed, error) -> {
+        .whenCompleteAsync(environment.failStop().guard(PART, (installed, error) -> {
           if (error != null) {
             stopAfterError(install, error);
             return;
@@ -267,7 +268,7 @@ public final class Applier {
           }
           this.onInstalled.accept(installed);
           next();
-        }, environment.io());
+        }), environment.io());
   }
 
   /** Stops applying. The committed entries take effect on other stores, but this one cannot report their outcome. */
@@ -297,7 +298,10 @@ public final class Applier {
       diskFull = cause instanceof DiskFullException noSpace ? noSpace : null;
       environment.timer().schedule(RETRY_DELAY, () -> environment.io().execute(() -> retry(work)));
     } else {
-      stopAfterError(work, cause == null ? new IllegalStateException("the engine returned no sequence number") : cause);
+      Throwable failure = cause == null ? new IllegalStateException("the engine returned no sequence number") : cause;
+      // The engine is that of all regions.
+      environment.failStop().onFailure(PART, failure);
+      stopAfterError(work, failure);
     }
   }
 

@@ -156,6 +156,7 @@ public final class RaftLogWriter {
       loop.postLater(RETRY_DELAY, () -> append(batch, then));
       return;
     }
+    loop.failStop().onFailure("the raft log", error);
     events.report(EventLog.Level.ERROR, "regions-stopped", "store " + storeId
         + " cannot write its log; all its regions are stopped until it is restarted", error);
     loop.stop(RegionErrors.readOnly("the log of store " + storeId + " cannot be written: " + error.getMessage()));

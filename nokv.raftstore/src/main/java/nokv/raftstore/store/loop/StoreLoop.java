@@ -19,6 +19,7 @@ import nokv.raftstore.net.Network;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.spi.Environment;
+import nokv.spi.FailStop;
 import nokv.spi.Timer;
 import nokv.spi.internal.lease.LeaseClock;
 import nokv.spi.txn.Stages;
@@ -38,6 +39,7 @@ import org.jspecify.annotations.Nullable;
  *
  * The loop stops for good when an event throws an exception, because the state in memory may be inconsistent, and when
  * an append fails for any reason except lack of space, because the durable state is unknown. A restart reads it again.
+ * Unless the disk is the cause, the whole node stops with it: see `FailStop`.
  */
 
 /**
@@ -290,6 +292,10 @@ public final class StoreLoop {
   }
 
   // The end
+
+  FailStop failStop() {
+    return environment.failStop();
+  }
 
   /** Stops the loop for good. Used by the loop only. */
   public void stop(RegionException reason) {

@@ -11,6 +11,7 @@ import nokv.api.KvStore;
 import nokv.raftstore.proto.BatchGet;
 import nokv.raftstore.proto.BatchGetResult;
 import nokv.raftstore.proto.Request;
+import nokv.spi.FailStop;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -61,10 +62,10 @@ final class CombinedGets {
       var batch = BatchGet.newBuilder().setFamily(family).setMaxBytes(MAX_ANSWER_BYTES);
       for (Read read : group) batch.addKeys(ProtoConversions.bytes(read.key));
       return Request.newBuilder().setBatchGet(batch);
-    }).whenComplete((answers, failure) -> {
+    }).whenComplete(FailStop.failing(error -> reads.forEach(read -> read.value.completeExceptionally(error)), (answers, failure) -> {
       if (failure != null) reads.forEach(this::readAlone);
       else answers.forEach(answer -> complete(answer.items(), answer.response().getBatchGet()));
-    });
+    }));
   }
 
   private void complete(List<Read> reads, BatchGetResult result) {

@@ -10,8 +10,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.WriteBatch;
-import nokv.spi.internal.commit.BatchWriter.Commit;
+import nokv.spi.FailStop;
 import nokv.spi.internal.commit.BatchWriter;
+import nokv.spi.internal.commit.BatchWriter.Commit;
 import nokv.spi.txn.Stages;
 
 /*
@@ -106,10 +107,14 @@ final class CombinedWrites {
     }
     boolean tentative = !sameRegions;
     writer.apply(tentative ? earliest.tentative() : earliest, writes.size() == 1 ? first.batch : merge(writes))
-        .whenComplete((version, failure) -> {
+        .whenComplete(FailStop.failing(error -> failAll(writes, error), (version, failure) -> {
           if (failure == null) writes.forEach(write -> write.outcome.complete(version));
           else onFailure(writes, tentative, Stages.cause(failure));
-        });
+        }));
+  }
+
+  private static void failAll(List<Write> writes, Throwable failure) {
+    writes.forEach(write -> write.outcome.completeExceptionally(failure));
   }
 
   private static WriteBatch merge(List<Write> writes) {
@@ -128,7 +133,7 @@ final class CombinedWrites {
 
   private void onFailure(List<Write> writes, boolean tentative, Throwable failure) {
     if (writes.size() == 1 || failure instanceof OutcomeUnknownException) {
-      writes.forEach(write -> write.outcome.completeExceptionally(failure));
+      failAll(writes, failure);
     } else if (tentative) {
       narrowUntilNanos = nanos() + NARROW_NANOS;
       commitByRegions(writes);

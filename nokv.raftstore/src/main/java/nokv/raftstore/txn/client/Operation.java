@@ -12,6 +12,7 @@ import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.LockInfo;
 import nokv.raftstore.txn.server.LocalReader;
 import nokv.spi.Environment;
+import nokv.spi.FailStop;
 import nokv.spi.Oracle;
 import nokv.spi.Timer;
 import nokv.spi.txn.LoopScope;
@@ -115,11 +116,11 @@ final class Operation {
         Duration.ofNanos(remaining),
         () -> result.completeExceptionally(explain(new UnavailableException("no timestamp received before the "
             + "deadline; is the timestamp service or a majority of the stores running?"))));
-    requested.whenComplete((timestamp, error) -> {
+    requested.whenComplete(FailStop.failing(result::completeExceptionally, (timestamp, error) -> {
       limit.cancel();
       if (error == null) next.execute(() -> result.complete(timestamp));
       else result.completeExceptionally(explain(Stages.cause(error)));
-    });
+    }));
     return result.whenComplete((timestamp, failure) -> {
       if (failure != null) router.onFailure();
     });

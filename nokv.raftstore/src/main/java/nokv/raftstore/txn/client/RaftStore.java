@@ -141,6 +141,7 @@ public final class RaftStore extends AbstractAsyncReader
   @Override
   void check() {
     if (closed) throw new ClosedException("the store was closed");
+    environment.failStop().check();
   }
 
   @Override
@@ -265,7 +266,7 @@ public final class RaftStore extends AbstractAsyncReader
 
   @Override
   public List<CompletionStage<byte @Nullable []>> getEach(ColumnFamily family, List<byte[]> keys) {
-    boolean refused = closed;
+    boolean refused = closed || environment.failStop().isStopped();
     for (byte[] key : keys) refused |= key.length > MAX_KEY_BYTES;
     if (refused) return keys.stream().map(key -> getAsync(family, key)).toList();
     return new CombinedGets(clusterReader, operationParts.begin(), family.id()).read(keys);

@@ -40,6 +40,8 @@ public final class SafeIndexClient implements FollowerReplica {
   /** @param index null = the replicas cannot be read at the timestamp */
   record Grant(long timestamp, @Nullable SafeIndex index) {}
 
+  private static final String PART = "the reads of a follower";
+
   private final Environment environment;
   private final Network network;
   private final long storeId;
@@ -100,7 +102,7 @@ public final class SafeIndexClient implements FollowerReplica {
       if (requesting) return grant;
       requesting = true;
     }
-    LoopScope.defer(this::requestForWaiting);
+    LoopScope.defer(() -> environment.failStop().run(PART, this::requestForWaiting));
     return grant;
   }
 
@@ -112,20 +114,20 @@ public final class SafeIndexClient implements FollowerReplica {
       if (!requesting) return;
     }
     List<Replica> replicas = table.completeCopy();
-    request(replicas, SafeIndexRequest.newBuilder().setTimestamps(callers.size())).whenComplete((answer, failure) -> {
+    request(replicas, SafeIndexRequest.newBuilder().setTimestamps(callers.size())).whenComplete(environment.failStop().guard(PART, (answer, failure) -> {
       if (failure != null) {
         failAll(callers, failure);
         return;
       }
       requestForWaiting();
-      awaitApplied(replicas, answer).whenComplete((applied, late) -> {
+      awaitApplied(replicas, answer).whenComplete(environment.failStop().guard(PART, (applied, late) -> {
         onOutcome(late);
         SafeIndex index = late == null
             ? new SafeIndex(replicas, answer, () -> afterCommits(replicas, answer), slowDisk)
             : null;
         for (int i = 0; i < callers.size(); i++) callers.get(i).complete(new Grant(answer.getTimestamps(i), index));
-      });
-    });
+      }));
+    }));
   }
 
   /** Also fails the callers that came meanwhile, which would wait as long again. */

@@ -1,9 +1,11 @@
 package nokv.raftstore.txn.server;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.function.Consumer;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.txn.server.MemoryLockTable.Range;
@@ -19,6 +21,8 @@ final class Latches {
   private final Map<RegionOrderedKey, LatchRequest> lastRequests = new HashMap<>();
   private final List<LatchRequest> rangeRequests = new ArrayList<>();
   private int waiting;
+  /** The commands that this thread continues in {@link #release}; null outside of it. */
+  private final ThreadLocal<@Nullable Queue<LatchRequest>> continuing = new ThreadLocal<>();
 
   /** The latches of one command. */
   static final class LatchRequest {
@@ -94,6 +98,21 @@ final class Latches {
       waiting -= ready.size();
     }
     // Outside the monitor, because the commands may acquire or release latches themselves.
-    for (LatchRequest next : ready) next.onAcquired.accept(next);
+    if (!ready.isEmpty()) continueAll(ready);
+  }
+
+  /** A command that is refused releases its latches at once. By recursion, a hot key would overflow the stack. */
+  private void continueAll(List<LatchRequest> ready) {
+    if (continuing.get() instanceof Queue<LatchRequest> outer) {
+      outer.addAll(ready);
+      return;
+    }
+    var queue = new ArrayDeque<>(ready);
+    continuing.set(queue);
+    try {
+      for (LatchRequest next; (next = queue.poll()) != null;) next.onAcquired.accept(next);
+    } finally {
+      continuing.remove();
+    }
   }
 }

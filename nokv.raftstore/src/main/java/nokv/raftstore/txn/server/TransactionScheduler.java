@@ -35,6 +35,7 @@ import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.txn.server.Evaluator.Cost;
 import nokv.spi.CumulativeGauge;
 import nokv.spi.Environment;
+import nokv.spi.FailStop;
 import nokv.spi.MemoryBudget;
 import nokv.spi.Oracle;
 import nokv.spi.OwnMetrics;
@@ -78,6 +79,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private static final int MAX_LOOP_ENTRIES = 128;
 
   private final Evaluator evaluator;
+  private final FailStop failStop;
   private final RegionAccess regions;
   private final RecentWrites recentWrites;
   private final MvccRecords records;
@@ -105,6 +107,7 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   public TransactionScheduler(Environment environment, Executor tasks, StorageEngine engine, RegionAccess regions,
       SafePoint safePoint, RecentWrites recentWrites, long bytes) {
     evaluator = new Evaluator(tasks, environment.io());
+    failStop = environment.failStop();
     this.regions = regions;
     this.recentWrites = recentWrites;
     memory = environment.memory().claim("commands", bytes);
@@ -405,18 +408,18 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private CompletionStage<Response> withLatches(
       List<RegionOrderedKey> keys, List<MemoryLockTable.Range> ranges, Supplier<CompletionStage<Response>> work) {
     var result = new CompletableFuture<Response>();
-    latches.acquire(keys, ranges, held -> toStage(work).whenComplete((response, error) -> {
+    latches.acquire(keys, ranges, held -> toStage(work).whenComplete(failStop.guard("the latches", (response, error) -> {
       latches.release(held);
       if (error == null) result.complete(response);
       else result.completeExceptionally(Stages.cause(error));
-    }));
+    })));
     return result;
   }
 
   private static CompletionStage<Response> toStage(Supplier<CompletionStage<Response>> work) {
     try {
       return work.get();
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | Error e) {
       return CompletableFuture.failedFuture(new CompletionException(e));
     }
   }
@@ -447,14 +450,17 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
         throw RegionErrors.switching("new leader: the greatest read timestamp of this region is not known yet");
       maxReadTimestamp.raise(prewrite.getStartVersion());
       var published = leaderChoosesVersion ? memoryLocks.publish(keys, deleted, maxReadTimestamp.greatest() + 1) : null;
-      boolean unlocked = lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size());
-      Runnable prefetch = () -> {
-        if (!unlocked) records.prefetchLocks(latched);
-      };
-      var done = evaluator.run(cost, prefetch,
-          () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published)
-              .run(unlocked || records.areManyWithoutLockRecords(keys, RegionOrderedKey::key)))
-          .thenCompose(effect -> propose(context, lead, effect));
+      // Readers wait for the published keys, so no exception may skip their removal.
+      var done = toStage(() -> {
+        boolean unlocked = lockFree.hasNoLockOrOutcome(lead.region().getId(), prewrite.getStartVersion(), keys.size());
+        Runnable prefetch = () -> {
+          if (!unlocked) records.prefetchLocks(latched);
+        };
+        return evaluator.run(cost, prefetch,
+            () -> new PrewriteAction(mvccReader, prewrite, keys, context.getAgain(), lead.region(), published)
+                .run(unlocked || records.areManyWithoutLockRecords(keys, RegionOrderedKey::key)))
+            .thenCompose(effect -> propose(context, lead, effect));
+      });
       return published == null ? done : done.whenComplete((response, error) -> memoryLocks.remove(published));
     }));
   }

@@ -27,8 +27,8 @@ import nokv.service.Failures;
 import nokv.service.Health;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
-import nokv.service.ServiceProvider.Stage;
 import nokv.service.ServiceProvider;
+import nokv.service.ServiceProvider.Stage;
 import nokv.spi.LabelledMetrics;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -333,6 +333,11 @@ public final class ServiceHost implements ServiceContext.Host, AutoCloseable {
 
   @Override
   public Health health() {
+    try {
+      node.environment().failStop().check();
+    } catch (NoKVException stopped) {
+      return Health.failed(String.valueOf(stopped.getMessage()));
+    }
     if (state == State.STARTING && !isCluster()) awaitStart();
     return switch (state) {
       case STARTING -> waitsFor instanceof String reason
