@@ -96,7 +96,8 @@ final class SharedTimer implements Timer, AutoCloseable {
 
   private Task start(Task task, Duration delay) {
     pending.add(task);
-    task.scheduled = THREAD.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+    // Unlike Duration.toNanos, this conversion saturates. 292 years are as good as for ever.
+    task.scheduled = THREAD.schedule(task, TimeUnit.NANOSECONDS.convert(delay), TimeUnit.NANOSECONDS);
     if (closed) {
       task.cancel();
       throw new TaskGroup.EnvironmentClosedException();

@@ -145,6 +145,11 @@ public record TestServer(KvStore store, Environment.Owned threads, ProtocolFront
         NodeConfig.embedded("unused"), new Environment.Owned(manual, threads));
   }
 
+  /** Starts a server in an environment, which it closes with the store. */
+  static TestServer in(Environment.Owned threads, KvStore store, boolean shared) {
+    return open(store, shared, true, NodeConfig.embedded("unused").with("resp", "close_timeout", "10ms"), threads);
+  }
+
   /** Starts a server whose caches use nearly the whole heap, so that the memory for clients is at its minimum. */
   public static TestServer withLittleMemory() {
     var threads = Environment.system(2, Long.MAX_VALUE, new MetricRegistry());

@@ -129,6 +129,7 @@ public final class RespFrontend implements ProtocolFrontend {
   /** Null = there is no Sentinel port. */
   private final @Nullable Channel sentinel;
   private final Timer.Cancellable certificateRenewal;
+  private final Timer.Cancellable failureListener;
   private final PeriodicTask idleClients;
   private final ScriptWatchdog scriptWatchdog;
 
@@ -145,10 +146,10 @@ public final class RespFrontend implements ProtocolFrontend {
     this(environment, options, config, store, modules, table, nodeStats, listens, ReplicationProvider.installed());
   }
 
-  public RespFrontend(Environment environment, RespOptions options, NodeConfig config, KvStore store, Modules modules,
+  public RespFrontend(Environment resources, RespOptions options, NodeConfig config, KvStore store, Modules modules,
       BiFunction<ServerComponents, NodeConfig, CommandTable> table, Supplier<Map<String, Object>> nodeStats,
       boolean listens, ReplicationProvider replications) {
-    this.environment = environment;
+    this.environment = resources.supervised("the Redis frontend");
     this.options = options;
     this.store = store;
     this.standby = store.unwrap(StandbyStore.class).orElse(null);
@@ -193,6 +194,15 @@ public final class RespFrontend implements ProtocolFrontend {
     this.scriptWatchdog = new ScriptWatchdog(execution.scripts, gateways.ownStore(), environment);
     this.idleClients = IdleClientReaper.start(clients.connections, clients.memory, clients.descriptors,
         clients.settings, environment);
+    this.failureListener = environment.failStop().listen(reason -> disconnectClients());
+  }
+
+  /** After an internal error, the owner of the node closes it. No client may wait for it until then. */
+  private void disconnectClients() {
+    if (listening != null) {
+      var _ = listening.close();
+    }
+    clients.connections.closeAll();
   }
 
   private void acceptClients() {
@@ -455,6 +465,7 @@ public final class RespFrontend implements ProtocolFrontend {
     if (sentinel != null) sentinel.close().awaitUninterruptibly();
     acl.close();
     certificateRenewal.cancel();
+    failureListener.cancel();
     execution.pause.close();
     execution.scripts.stop();
     execution.blocked.close();
@@ -474,7 +485,7 @@ public final class RespFrontend implements ProtocolFrontend {
     replication.close(deadline);
     for (Connection connection : connections.all()) connection.close();
     while (connections.size() > 0 && environment.clock().nanos() < deadline) LockSupport.parkNanos(1_000_000);
-    for (Connection connection : connections.all()) connection.closeNow();
+    connections.closeAll();
     links.close(); // now that nothing is left to report
     execution.stats.close();
     metrics.slowRequests.close();

@@ -80,6 +80,31 @@ final class BlockingTest {
     }
   }
 
+  /** Each row: a command that is blocked in database 1, and writes that do not name its key there. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void everyCommitWakesTheClientsOfTheKeysThatItWrites(boolean shared) throws IOException {
+    String[][] cases = {
+        {"BLPOP k 0", "RPUSH k x", "MOVE k 1"},
+        {"BLPOP k 0", "RPUSH other x", "COPY other k DB 1"},
+        {"BZPOPMIN k 0", "ZADD k 1 x", "MOVE k 1"},
+        {"XREAD BLOCK 0 STREAMS k 0", "XADD k 1-1 f x", "MOVE k 1"},
+        {"BLPOP k 0", "RPUSH k x", "SWAPDB 0 1"},
+        {"BLPOP k 0", "EVAL \"redis.call('select', 1) redis.call('rpush', 'k', 'x')\" 0"}};
+    try (var served = TestServer.inMemory(shared); var writer = served.client()) {
+      for (String[] each : cases) {
+        writer.call("FLUSHALL");
+        try (var waiting = served.client()) {
+          waiting.call("SELECT 1");
+          waiting.send(each[0] + "\r\n");
+          awaitBlocked(served, 1);
+          for (int i = 1; i < each.length; i++) writer.call(each[i]);
+          assertTrue(waiting.reply().contains("\r\nx\r\n"), each[each.length - 1]);
+        }
+      }
+    }
+  }
+
   /** Each row: a blocked command, the writes of one transaction, and the reply. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})

@@ -58,6 +58,20 @@ final class WatchTest {
     time.close();
   }
 
+  @ParameterizedTest
+  @CsvSource({"GET k", "SET k old"})
+  void anExecWithoutMultiKeepsTheWatches(String before) throws IOException {
+    try (var watcher = server.client(); var other = server.client()) {
+      other.call(before);
+      watcher.call("WATCH k");
+      assertEquals("-ERR EXEC without MULTI\r\n", watcher.call("EXEC"));
+      other.call("SET k theirs");
+      watcher.call("MULTI");
+      watcher.call("SET k mine");
+      assertEquals(ABORTED, watcher.call("EXEC").strip());
+    }
+  }
+
   private RawClient client() throws IOException {
     clients.add(server.client());
     return clients.getLast();

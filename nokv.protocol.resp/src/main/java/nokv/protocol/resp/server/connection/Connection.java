@@ -22,6 +22,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
+import nokv.api.ClosedException;
 import nokv.protocol.resp.commands.call.MultiState;
 import nokv.protocol.resp.commands.call.Request;
 import nokv.protocol.resp.wire.RedisError;
@@ -361,16 +362,18 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     if (next.compareTo(state) > 0) state = next;
   }
 
-  /** Takes back a pipeline after its execution has finished or paused. Thread-safe. */
+  /** Takes back a pipeline after its execution has finished or paused. Thread-safe; does not throw. */
   public void onExecuted(Pipeline pipeline) {
-    pipeline.insertMessages(this::newReply);
-    if (pipeline.afterMessages(() -> onExecuted(pipeline))) return;
-    var loop = eventLoop();
     try {
+      pipeline.insertMessages(this::newReply);
+      if (pipeline.afterMessages(() -> onExecuted(pipeline))) return;
+      var loop = eventLoop();
       if (loop.inEventLoop()) dispatcher.handleExecuted(pipeline);
       else loop.execute(() -> dispatcher.handleExecuted(pipeline));
     } catch (RejectedExecutionException e) { // the server has stopped
       pipeline.reply.release();
+    } catch (RuntimeException | Error e) {
+      closeAfterDefect(e);
     }
   }
 
@@ -384,7 +387,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     if (replies.mark() == 0) return;
     pipeline.reply = newReply();
     try {
-      eventLoop().execute(() -> sender().send(replies, false));
+      eventLoop().execute(guard(() -> sender().send(replies, false)));
     } catch (RejectedExecutionException e) { // the server has stopped
       replies.release();
     }
@@ -585,6 +588,24 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     advanceTo(State.CLOSED);
     closeNow();
     if (blockedRequest instanceof BlockedRequest waiting) waiting.end(reply -> {});
+  }
+
+  /** Closes the connection after an unexpected exception in work that concerns no other client. Thread-safe. */
+  public void closeAfterDefect(Throwable cause) {
+    boolean stopping = cause instanceof RejectedExecutionException || cause instanceof ClosedException;
+    if (!stopping) LOG.error("client {} closed after an internal error", session().address, cause);
+    revoke();
+  }
+
+  /** Returns a task for this connection alone, which closes it if the given one throws. Thread-safe. */
+  public Runnable guard(Runnable task) {
+    return () -> {
+      try {
+        task.run();
+      } catch (RuntimeException | Error e) {
+        closeAfterDefect(e);
+      }
+    };
   }
 
   /** Closes the connection at once, without waiting for replies. Thread-safe. */

@@ -64,6 +64,11 @@ public final class Connections {
     return open;
   }
 
+  /** Closes all connections at once, without waiting for replies. */
+  public void closeAll() {
+    for (Connection connection : open) connection.closeNow();
+  }
+
   /** Ends what the users of the connections may no longer do. */
   public void closeForbidden() {
     for (Connection connection : open) {

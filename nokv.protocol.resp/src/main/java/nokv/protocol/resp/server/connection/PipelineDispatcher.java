@@ -52,6 +52,14 @@ final class PipelineDispatcher {
 
   /** Completes a pipeline that its executor has handed back, or pauses it. */
   void handleExecuted(Pipeline pipeline) {
+    try {
+      completeOrPause(pipeline);
+    } catch (RuntimeException | Error e) {
+      connection.closeAfterDefect(e);
+    }
+  }
+
+  private void completeOrPause(Pipeline pipeline) {
     long now = server.clock().nanos();
     pipeline.times.enter(pipeline.missingReplyBytes > 0 ? Stage.QUEUE : Stage.CLIENT, now);
     if (!pipeline.isFinished() && !(connection.isClosed() && pipeline.access().compareTo(Access.READ) <= 0)) {
@@ -106,13 +114,13 @@ final class PipelineDispatcher {
    * @param room false = the wait timed out
    */
   void onReplyDecided(boolean room) {
-    connection.eventLoop().execute(() -> {
+    connection.eventLoop().execute(connection.guard(() -> {
       replyAwaited = false;
       Pipeline pipeline = paused;
       if (pipeline == null || pipeline.missingReplyBytes == 0) return;
       pipeline.missingReplyBytes = 0;
       pipeline.memoryWaitTimedOut = !room;
       resumeExecution();
-    });
+    }));
   }
 }

@@ -65,6 +65,10 @@ final class PushQueue {
         message.accept(writer);
       } catch (ReplyWriter.OutputLimitException e) {
         tooMuch = true;
+      } catch (RuntimeException | Error e) {
+        writer.release();
+        connection.closeAfterDefect(e);
+        continue;
       }
       outgoingBytes += writer.mark();
       tooMuch |= outgoingBytes + connection.output().bytes() > server.options().outputLimitBytes()

@@ -108,7 +108,7 @@ final class RequestReader {
    * @param granted false = the wait timed out
    */
   void onArgumentDecided(long bytes, boolean granted) {
-    connection.eventLoop().execute(() -> {
+    connection.eventLoop().execute(connection.guard(() -> {
       if (connection.isDraining() || parser.largeArgumentBytes() == 0) {
         if (granted) server.memory().unreserve(bytes);
         return;
@@ -117,7 +117,7 @@ final class RequestReader {
       else parser.refuse();
       while (parser.largeArgumentBytes() == 0 && !unparsed.isEmpty()) parse(unparsed.remove());
       connection.channelReadComplete(connection.channelContext());
-    });
+    }));
   }
 
   /** Returns the pending pipeline; creates it if necessary. */

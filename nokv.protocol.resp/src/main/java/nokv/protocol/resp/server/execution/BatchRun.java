@@ -239,7 +239,6 @@ final class BatchRun {
     enter(Stage.COMMIT);
     Stages.await(commands.commit(location.store()::writeAsync));
     commands.settle();
-    RequestDeadline.nextRequest();
   }
 
   private Throwable undo(Throwable failure) {

@@ -32,6 +32,7 @@ import nokv.spi.Environment;
 import nokv.spi.PeriodicTask;
 import nokv.spi.Timer;
 import nokv.spi.txn.RequestDeadline;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -259,8 +260,17 @@ public final class BlockedClients {
    */
   void startWait(Waiter waiter) {
     Connection connection = waiter.pipeline.connection;
-    connection.sendPartialReplies(waiter.pipeline);
+    connection.guard(() -> connection.sendPartialReplies(waiter.pipeline)).run();
     connection.blockedRequest = waiter;
+    connection.guard(() -> startTimers(waiter)).run();
+    release(waiter);
+    if (closed || connection.hasHungUp()) end(waiter, reply -> {});
+    else if (waiter.work != null) connection.guard(() -> awaitWork(waiter, waiter.work.get())).run();
+    if (gateways.isActive()) gateways.confirmed().thenRun(() -> waiter.keys.forEach(key -> lookAgain(waiter, key)));
+    if (needsPolls()) polls.wake();
+  }
+
+  private void startTimers(Waiter waiter) {
     if (waiter.timeoutMillis > 0) {
       Timer.Cancellable timer = environment.timer()
           .schedule(Duration.ofMillis(Math.max(1, waiter.timeoutMillis - waiter.elapsedMillis)),
@@ -270,22 +280,21 @@ public final class BlockedClients {
       }
     }
     if (waiter.retryMillis > 0) for (WaitQueue queue : waiter.queues.values()) queue.scheduleRetry(waiter.retryMillis);
-    release(waiter);
-    if (closed || connection.hasHungUp()) end(waiter, reply -> {});
-    else if (waiter.work != null) waiter.work.get().thenAccept(reply -> end(waiter, reply));
-    if (gateways.isActive()) gateways.confirmed().thenRun(() -> waiter.keys.forEach(key -> lookAgain(waiter, key)));
-    if (needsPolls()) polls.wake();
+  }
+
+  private void awaitWork(Waiter waiter, CompletionStage<Consumer<ReplyWriter>> work) {
+    work.whenComplete((reply, failure) -> {
+      if (failure == null) end(waiter, reply);
+      else waiter.pipeline.connection.closeAfterDefect(Stages.cause(failure));
+    });
   }
 
   /** Runs the preparation of a pipeline's next request on another thread, and then resumes the pipeline. */
   void prepare(Pipeline pipeline, Preparation preparation) {
     environment.io().execute(() -> {
-      try {
-        preparation.run();
-      } finally {
-        pipeline.prepared = preparation;
-        resume.accept(pipeline);
-      }
+      pipeline.connection.guard(preparation::run).run();
+      pipeline.prepared = preparation;
+      resume.accept(pipeline);
     });
   }
 
@@ -295,15 +304,12 @@ public final class BlockedClients {
       if (!waiter.preparing.add(written)) return;
     }
     environment.io().execute(() -> {
-      try {
-        preparation.run();
-      } finally {
-        synchronized (waiter) {
-          waiter.preparing.remove(written);
-          waiter.prepared.put(written, preparation);
-        }
-        retryOnce(written);
+      waiter.pipeline.connection.guard(preparation::run).run();
+      synchronized (waiter) {
+        waiter.preparing.remove(written);
+        waiter.prepared.put(written, preparation);
       }
+      retryOnce(written);
     });
   }
 
@@ -382,7 +388,7 @@ public final class BlockedClients {
   private void complete(Waiter waiter, Consumer<ReplyWriter> reply) {
     remove(waiter);
     waiter.pipeline.reply.setResp3(waiter.request.resp3());
-    if (!waiter.request.isMuted()) reply.accept(waiter.pipeline.reply);
+    if (!waiter.request.isMuted()) waiter.pipeline.connection.guard(() -> reply.accept(waiter.pipeline.reply)).run();
     resumePipeline(waiter);
   }
 

@@ -28,6 +28,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import nokv.spi.txn.BatchReader;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import nokv.spi.txn.WriteSet;
 import org.jspecify.annotations.Nullable;
@@ -117,7 +118,6 @@ public final class CommandBatch {
     this.plan = plan;
     written = null;
     readsHere = !waitsForLeader && location.isHere();
-    waiters.clear();
     TransactionOptions options = transactionOptions();
     if (options == null) {
       blindWrites = new WriteBatch();
@@ -314,7 +314,6 @@ public final class CommandBatch {
     plan = Plan.BATCH;
     sweeps = false;
     readsHere = location.isHere();
-    waiters.clear();
     use(keys.staging(store.begin(TransactionOptions.SERIALIZABLE)));
     keys.changes.recordKeys(true);
     waiters.serve(key);
@@ -343,6 +342,7 @@ public final class CommandBatch {
     if (plan != Plan.ALONE) waiters.reportServedKeys();
     try {
       keys.changes.committed(Stages.await(committing));
+      if (plan != Plan.LOOP) RequestDeadline.nextRequest();
     } catch (RuntimeException | Error e) {
       // The batch must not run again, nor reply as if all had taken effect: a changed user may not be loaded yet.
       NoKVException cause = runner.toFailure(e);
@@ -350,6 +350,7 @@ public final class CommandBatch {
     }
     waiters.onCommitted();
     if (plan == Plan.ALONE) waiters.lookAgain();
+    waiters.clear();
     slices = List.of();
     restarts = 0;
     waitsForLeader = false;

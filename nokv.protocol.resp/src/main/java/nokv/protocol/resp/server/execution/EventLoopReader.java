@@ -59,10 +59,10 @@ final class EventLoopReader {
     waiting.add(pipeline);
     if (!scheduled) {
       scheduled = true;
-      pipeline.connection.eventLoop().execute(() -> {
+      pipeline.connection.eventLoop().execute(reads.guard(() -> {
         scheduled = false;
         MemoryOnly.run(this::executeWaiting);
-      });
+      }));
     } else if (helperRunning.compareAndSet(false, true)) {
       io.execute(() -> {
         Call own = calls.get();
@@ -84,7 +84,7 @@ final class EventLoopReader {
   /** Thread-safe. */
   private void repeat(Pipeline pipeline, int missesLeft) {
     try {
-      pipeline.connection.eventLoop().execute(() -> executeShort(pipeline, missesLeft));
+      pipeline.connection.eventLoop().execute(pipeline.connection.guard(() -> executeShort(pipeline, missesLeft)));
     } catch (RejectedExecutionException e) { // the server has stopped
       pipeline.connection.onExecuted(pipeline);
     }

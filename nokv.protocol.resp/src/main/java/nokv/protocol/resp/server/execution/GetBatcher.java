@@ -31,6 +31,7 @@ final class GetBatcher {
   private final ReadExecutor reads;
   private final Call call;
   private final Consumer<Pipeline> fallback;
+  private final Runnable guardedFetch;
   private List<Pipeline> waiting = new ArrayList<>();
   /** The requests of the last fetch, as long as the next one waits for their first record; otherwise null. */
   private @Nullable List<Pipeline> awaited;
@@ -41,6 +42,7 @@ final class GetBatcher {
     this.reads = reads;
     this.call = call;
     this.fallback = fallback;
+    this.guardedFetch = reads.guard(this::fetch);
   }
 
   static boolean accepts(Pipeline pipeline) {
@@ -53,8 +55,8 @@ final class GetBatcher {
     waiting.add(pipeline);
     if (waiting.size() > 1) return;
     EventLoop loop = pipeline.connection.eventLoop();
-    if (awaited == null) loop.execute(this::fetch);
-    else endOfWait = loop.schedule(this::fetch, GATHER_MICROS, TimeUnit.MICROSECONDS);
+    if (awaited == null) loop.execute(guardedFetch);
+    else endOfWait = loop.schedule(guardedFetch, GATHER_MICROS, TimeUnit.MICROSECONDS);
   }
 
   @SuppressWarnings("ReferenceEquality")
@@ -88,12 +90,12 @@ final class GetBatcher {
     Pipeline pipeline = fetched.get(index);
     var _ = record.whenComplete((found, failure) -> {
       try {
-        pipeline.connection.eventLoop().execute(() -> {
+        pipeline.connection.eventLoop().execute(reads.guard(() -> {
           onRecord(fetched);
           if (call.keys.useFetched(record)) reads.execute(pipeline, call);
           else fallback.accept(pipeline);
           call.keys.useStore();
-        });
+        }));
       } catch (RejectedExecutionException e) { // the server has stopped
         pipeline.connection.onExecuted(pipeline);
       }

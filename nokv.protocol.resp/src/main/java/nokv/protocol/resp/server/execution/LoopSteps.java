@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.KvStore;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.WriteBatch;
+import nokv.spi.FailStop;
 import nokv.spi.internal.commit.BatchWriter;
 import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.RequestDeadline;
@@ -29,11 +30,13 @@ final class LoopSteps {
   private final Queue<Runnable> due = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean scheduled = new AtomicBoolean();
   private final KvStore store;
+  private final FailStop failStop;
   /** The blind writes of the current steps, and their outcomes. Confined to the loop. */
   private final List<BatchWriter.Commit> commits = new ArrayList<>();
   private final List<CompletableFuture<Long>> outcomes = new ArrayList<>();
 
-  LoopSteps(EventLoop loop, KvStore store) {
+  LoopSteps(EventLoop loop, KvStore store, FailStop failStop) {
+    this.failStop = failStop;
     this.loop = loop;
     this.store = store;
   }
@@ -65,7 +68,7 @@ final class LoopSteps {
     outcomes.clear();
   }
 
-  /** @param step must not throw */
+  /** @param step stops the node if it throws */
   void add(Runnable step) {
     due.add(step);
     schedule();
@@ -87,6 +90,8 @@ final class LoopSteps {
         for (int left = MAX_STEPS; left > 0 && (step = due.poll()) != null; left--) step.run();
         sendCommits();
       });
+    } catch (RuntimeException | Error e) {
+      failStop.onFailure(WriteExecutor.PART, e);
     } finally {
       scheduled.set(false);
       if (!due.isEmpty()) schedule();

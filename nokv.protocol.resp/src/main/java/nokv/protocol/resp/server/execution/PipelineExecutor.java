@@ -67,9 +67,17 @@ public final class PipelineExecutor {
 
   /**
    * Executes a pipeline, or leaves it to the pause that holds it, and hands it back by {@code Connection#onExecuted}.
+   * Does not throw.
    */
   public void execute(Pipeline pipeline) {
-    if (pause.hold(pipeline)) return;
+    try {
+      if (!pause.hold(pipeline)) start(pipeline);
+    } catch (RuntimeException | Error e) {
+      pipeline.connection.closeAfterDefect(e);
+    }
+  }
+
+  private void start(Pipeline pipeline) {
     Access access = pipeline.access();
     EventLoop loop = pipeline.connection.eventLoop();
     if (access.compareTo(Access.SESSION) <= 0) {
@@ -119,6 +127,6 @@ public final class PipelineExecutor {
   }
 
   private void executeOnTask(Pipeline pipeline) {
-    io.execute(() -> location.read(reads, pipeline, calls.get()));
+    io.execute(pipeline.connection.guard(() -> location.read(reads, pipeline, calls.get())));
   }
 }

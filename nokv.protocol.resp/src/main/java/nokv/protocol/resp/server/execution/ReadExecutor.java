@@ -51,16 +51,36 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     return obstacle;
   }
 
+  /** Returns a step for an event loop that stops the node if it throws, because the reads of others wait for it. */
+  Runnable guard(Runnable step) {
+    return () -> runner.context().environment().failStop().run("the reads of Redis clients", step);
+  }
+
   void enter(Pipeline pipeline, Stage stage) {
     pipeline.times.enter(stage, runner.context().clock().nanos());
   }
 
   private @Nullable RerunException proceed(Pipeline pipeline, Call call, boolean prefetches) {
-    enter(pipeline, Stage.EXECUTE);
     ClientMemoryLimiter.ReadReservation values = memory.threadReservation();
     values.begin();
-    call.keys.heap.begin(memory.headroomBytes());
-    call.view.readsPresent = true;
+    try {
+      enter(pipeline, Stage.EXECUTE);
+      call.keys.heap.begin(memory.headroomBytes());
+      call.view.readsPresent = true;
+      return executeRequests(pipeline, call, prefetches, values);
+    } catch (RuntimeException | Error e) {
+      // The connection drops the remaining requests when it gets the pipeline back.
+      pipeline.connection.closeAfterDefect(e);
+      return null;
+    } finally {
+      values.end();
+      call.view.readsPresent = false;
+      call.clear();
+    }
+  }
+
+  private @Nullable RerunException executeRequests(Pipeline pipeline, Call call, boolean prefetches,
+      ClientMemoryLimiter.ReadReservation values) {
     int first = pipeline.next;
     RerunException obstacle = null;
     int together = first;
@@ -75,9 +95,6 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     }
     // Replies may be so long that only a few of them are made at a time.
     if (prefetches) pipeline.prefetchCount = Math.clamp(2L * (pipeline.next - first), 1, Pipeline.MAX_PREFETCH);
-    values.end();
-    call.view.readsPresent = false;
-    call.clear();
     return obstacle;
   }
 

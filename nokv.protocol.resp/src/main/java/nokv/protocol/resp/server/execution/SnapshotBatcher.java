@@ -93,7 +93,12 @@ final class SnapshotBatcher {
   private void schedule() {
     if (scheduled || waiting.isEmpty() || fetching >= MIN_BUSY_PIPELINES && waiting.size() < MAX_KEYS) return;
     scheduled = true;
-    loop.execute(this::fetch);
+    onLoop(this::fetch);
+  }
+
+  /** Thread-safe. */
+  private void onLoop(Runnable step) {
+    loop.execute(reads.guard(step));
   }
 
   private void fetch() {
@@ -108,14 +113,18 @@ final class SnapshotBatcher {
     fetching += pipelines.size();
     var fetched = new CompletableFuture<@Nullable Snapshot>();
     Future<?> patience = loop.schedule(() -> fetched.complete(null), PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
-    scope.run(() -> store.snapshotAsync().whenComplete((snapshot, failure) -> {
-      if (snapshot == null) fetched.complete(null);
-      else read(snapshot, keys, fetched);
-    }));
+    try {
+      scope.run(() -> store.snapshotAsync().whenComplete((snapshot, failure) -> {
+        if (snapshot == null) fetched.complete(null);
+        else read(snapshot, keys, fetched);
+      }));
+    } catch (RuntimeException e) { // each pipeline finds out its own error
+      fetched.complete(null);
+    }
     var _ = fetched.thenAccept(snapshot -> {
       patience.cancel(false);
       try {
-        loop.execute(() -> reply(pipelines, snapshot));
+        onLoop(() -> reply(pipelines, snapshot));
       } catch (RejectedExecutionException e) { // the server has stopped
         if (snapshot != null) snapshot.close();
         for (Pipeline pipeline : pipelines) pipeline.connection.onExecuted(pipeline);
@@ -166,7 +175,7 @@ final class SnapshotBatcher {
   /** Thread-safe. */
   private void repeat(Pipeline pipeline, SharedSnapshot shared, int missesLeft) {
     try {
-      loop.execute(() -> execute(pipeline, shared, missesLeft));
+      onLoop(() -> execute(pipeline, shared, missesLeft));
     } catch (RejectedExecutionException e) { // the server has stopped
       shared.release();
       pipeline.connection.onExecuted(pipeline);

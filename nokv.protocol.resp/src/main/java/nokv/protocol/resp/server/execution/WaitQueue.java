@@ -17,6 +17,8 @@ final class WaitQueue {
   static final Comparator<Waiter> BY_ARRIVAL = Comparator.comparingLong(waiter -> waiter.arrival);
   /** The shortest interval of executions that no waiter has asked for again. */
   private static final long MIN_REPEAT_MILLIS = 1000;
+  /** An earlier execution does no harm, and keeps the time from overflowing. */
+  private static final long MAX_RETRY_MILLIS = 86_400_000;
 
   final Object demand;
   private final Environment environment;
@@ -66,13 +68,13 @@ final class WaitQueue {
    * to the queue: only the first waiter learns the time, and it may leave before then.
    */
   synchronized void scheduleRetry(long millis) {
-    long dueNanos = environment.clock().nanos() + millis * 1_000_000;
-    retryMillis = millis;
+    retryMillis = Math.min(millis, MAX_RETRY_MILLIS);
+    long dueNanos = environment.clock().nanos() + retryMillis * 1_000_000;
     boolean dueEarlier = retryTimer != null && retryDueNanos - dueNanos <= 0;
     if (waiters.isEmpty() || dueEarlier) return;
     if (retryTimer != null) retryTimer.cancel();
     retryDueNanos = dueNanos;
-    retryTimer = environment.timer().schedule(Duration.ofMillis(millis), this::onRetryDue);
+    retryTimer = environment.timer().schedule(Duration.ofMillis(retryMillis), this::onRetryDue);
   }
 
   private void onRetryDue() {

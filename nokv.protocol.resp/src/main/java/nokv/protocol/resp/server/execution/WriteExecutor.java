@@ -21,6 +21,7 @@ import nokv.protocol.resp.server.statistics.RequestTimes.Stage;
 import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
+import nokv.spi.FailStop;
 import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
@@ -50,10 +51,13 @@ import org.slf4j.LoggerFactory;
  * - A batch is complete before its transaction begins, so each request sees every write acknowledged before it came.
  * - A pipeline is in one job at a time: its requests are executed in order, and their replies are written in order.
  * - No reply is sent before the commit that covers it.
+ * - A batch that has started ends with `finish`, or the node stops (`FailStop`).
  */
 /** Executes commands that write: atomically, and those of one connection in order. Thread-safe. */
 public final class WriteExecutor {
   private static final Logger LOG = LoggerFactory.getLogger(WriteExecutor.class);
+  /** Names this class in the message of a {@link FailStop}. */
+  static final String PART = "the writes of Redis clients";
 
   final StoreLocation location;
   final CommandRunner runner;
@@ -63,6 +67,7 @@ public final class WriteExecutor {
   final WriteGate gate = new WriteGate();
   private final Executor io;
   private final Clock clock;
+  private final FailStop failStop;
   private final Supplier<CommandBatch> batches;
   /** Reused by the batches that are the writer of a node. */
   private final CommandBatch writer;
@@ -79,11 +84,12 @@ public final class WriteExecutor {
     this.runner = runner;
     this.blocked = blocked;
     this.turns = turns;
+    this.failStop = environment.failStop();
     this.io = environment.io();
     this.clock = environment.clock();
     this.batches = batches;
     this.writer = batches.get();
-    this.newLoop = loop -> new LoopSteps(loop, location.store());
+    this.newLoop = loop -> new LoopSteps(loop, location.store(), failStop);
     this.queue = new WriteQueue(environment, mustWait, location.limits().bytes(), started -> start(started, null));
   }
 
@@ -95,9 +101,21 @@ public final class WriteExecutor {
     if (pipeline.isStopped()) {
       gate.leave(pipeline);
       pipeline.connection.onExecuted(pipeline);
-    } else {
-      Deferral deferral = pipeline.prepared == null ? null : new Deferral(pipeline.next, Deferral.Cause.PREPARATION);
-      add(new WriteJob(pipeline, location, deferral, clock.nanos()));
+      return;
+    }
+    Deferral deferral = pipeline.prepared == null ? null : new Deferral(pipeline.next, Deferral.Cause.PREPARATION);
+    if (newJob(pipeline, deferral, clock.nanos()) instanceof WriteJob job) add(job);
+  }
+
+  /** Returns the job for the next requests of a pipeline; null = they cannot be planned, and the pipeline has ended. */
+  private @Nullable WriteJob newJob(Pipeline pipeline, @Nullable Deferral deferral, long sinceNanos) {
+    try {
+      return new WriteJob(pipeline, location, deferral, sinceNanos);
+    } catch (RuntimeException | Error e) {
+      gate.leave(pipeline);
+      pipeline.connection.closeAfterDefect(e);
+      pipeline.abandon();
+      return null;
     }
   }
 
@@ -109,8 +127,11 @@ public final class WriteExecutor {
         : List.of(new ByteString(RedisKey.userKey(key.bytes())));
     var job = new WriteJob(null, Plan.BATCH, keys, location);
     job.awaitedKey = key;
-    job.sinceNanos = clock.nanos();
-    add(job);
+    // Until this job runs, no further one is added for the key.
+    failStop.run(PART, () -> {
+      job.sinceNanos = clock.nanos();
+      add(job);
+    });
   }
 
   /**
@@ -152,7 +173,12 @@ public final class WriteExecutor {
   }
 
   private void add(WriteJob job) {
-    start(queue.add(job), null);
+    try {
+      start(queue.add(job), null);
+    } catch (RuntimeException | Error e) {
+      failStop.onFailure(PART, e);
+      throw e;
+    }
   }
 
   /**
@@ -236,7 +262,8 @@ public final class WriteExecutor {
         blocked.prepare(slice.pipeline, slice.preparation);
       } else {
         boolean begun = slice.to > slice.from;
-        var rest = new WriteJob(slice.pipeline, location, slice.deferral, begun ? clock.nanos() : slice.sinceNanos);
+        WriteJob rest = newJob(slice.pipeline, slice.deferral, begun ? clock.nanos() : slice.sinceNanos);
+        if (rest == null) continue;
         rest.ticket = batch.jobs.get(i).ticket;
         rest.shortenedDeadline = shortened;
         if (shortened != null) rest.isolate();
@@ -252,9 +279,9 @@ public final class WriteExecutor {
   private void addAfterFetch(WriteJob job) {
     RequestTimes times = Objects.requireNonNull(job.pipeline).times;
     times.enter(Stage.FETCH, clock.nanos());
-    Objects.requireNonNull(job.fetch()).whenComplete((data, failure) -> {
+    Objects.requireNonNull(job.fetch()).whenComplete(failStop.guard(PART, (data, failure) -> {
       times.enter(Stage.QUEUE, clock.nanos());
       add(job);
-    });
+    }));
   }
 }

@@ -175,7 +175,7 @@ final class WriteQueue {
     if (timer != null && due - timerNanos > -TIMER_SLACK_NANOS) return;
     if (timer != null) timer.cancel();
     timerNanos = due;
-    Runnable look = () -> execute.accept(onTimer());
+    Runnable look = () -> environment.failStop().run(WriteExecutor.PART, () -> execute.accept(onTimer()));
     try {
       timer = loop == null
           ? environment.timer().schedule(Duration.ofNanos(delayNanos), look)
