@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
-import nokv.testkit.Program;
 import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
@@ -25,10 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("extended")
 final class RefusalsIT {
+  private static final String NO_RESERVE = "[{ op = allocate, path = RESERVE, action = full }]";
   private static final int REPEATS = 100_000;
   private static final int TOGETHER = 50;
-  /** Less than the smallest object for each refusal of a half. */
-  private static final long MAX_GROWTH_BYTES = 12L * REPEATS / 2;
 
   /**
    * @param requests separated by semicolons; each # is the number of the repetition
@@ -65,14 +63,18 @@ final class RefusalsIT {
       for (int i = 0; i < 100; i++) client.call("SET ballast" + i + " " + Integer.toString(i).repeat(50_000));
       assertEquals(0, node.terminate());
     }
-    // A full disk leaves the reserve spent, and it cannot be allocated again.
-    Files.write(directory.resolve("RESERVE"), new byte[0]);
-    try (var node = startNode("-Dplugins.vfs=fault", "-Dfault.rules=[{ op = allocate, path = RESERVE, action = full }]");
+    spendReserve(directory);
+    try (var node = startNode("-Dplugins.vfs=fault", "-Dfault.rules=" + NO_RESERVE);
         var client = new RawClient(new InetSocketAddress(node.port("resp")))) {
       client.call("CONFIG SET notify-keyspace-events KEA");
       for (Refusal each : OF_COMMITS) repeat(each, client, REPEATS);
       assertEquals("$1\r\nv\r\n", client.call("GET text"));
     }
+  }
+
+  /** Leaves a stopped store as a full disk does, if its reserve cannot be allocated again. */
+  static void spendReserve(Path directory) throws IOException {
+    Files.write(directory.resolve("RESERVE"), new byte[0]);
   }
 
   private ServerProcess startNode(String... options) throws IOException {
@@ -99,14 +101,9 @@ final class RefusalsIT {
     assertEquals("+OK\r\n", client.call("CONFIG SET maxmemory 0"));
   }
 
-  /** A leak shows in both halves of the repetitions. A buffer or a bounded table grows only in one. */
   private static void repeat(Refusal refusal, RawClient client, int repeats) throws Exception {
-    long before = liveBytes(client);
-    send(refusal, client, 0, repeats / 2);
-    long between = liveBytes(client);
-    send(refusal, client, repeats / 2, repeats);
-    long growth = Math.min(between - before, liveBytes(client) - between);
-    assertTrue(growth < MAX_GROWTH_BYTES, refusal + " leaves " + growth + " bytes in " + repeats / 2 + " times");
+    LiveHeap.assertNoLeak(refusal.toString(), client.info("process_id"), repeats,
+        (from, to) -> send(refusal, client, from, to));
   }
 
   private static void send(Refusal refusal, RawClient client, int from, int to) throws IOException {
@@ -119,12 +116,5 @@ final class RefusalsIT {
       String last = client.pipeline(requests.size(), requests::get).getLast();
       assertTrue(last.startsWith(refusal.reply), refusal + " got " + last);
     }
-  }
-
-  /** The last line of a histogram is "Total", the number of objects, and their bytes. */
-  private static long liveBytes(RawClient client) throws Exception {
-    String histogram = Program.run(Program.jdkTool("jcmd"), Long.toString(client.info("process_id")),
-        "GC.class_histogram").successfulOutput().strip();
-    return Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
   }
 }
