@@ -34,8 +34,9 @@ public interface ChangeStream extends AutoCloseable {
   /**
    * Returns the next changes without blocking, and waits for another time than {@link #nextAsync()}.
    *
-   * @param wait how long to wait if nothing was written; zero = return at once. A new stream then returns everything
-   *     that was committed before its first call: its batches are complete with the first one that is resolved
+   * @param wait how long to wait if nothing was written, however long; zero or less = return at once. A new stream then
+   *     returns everything that was committed before its first call: its batches are complete with the first one that
+   *     is resolved
    * @return completes like {@link #next}
    */
   CompletionStage<ChangeBatch> nextAsync(Duration wait);

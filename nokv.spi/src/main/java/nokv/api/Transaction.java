@@ -2,6 +2,7 @@ package nokv.api;
 
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import nokv.spi.txn.Limits;
 
 /**
  * Transaction under snapshot isolation. It reads the store's state at {@link #startTimestamp} plus its own writes, and
@@ -66,7 +67,8 @@ public interface Transaction extends Reader, AutoCloseable {
    * @param ttl the lifetime, from the start of this transaction
    */
   default void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    put(family, key, value, Timestamp.physicalMillis(startTimestamp()) + ttl.toMillis());
+    long start = Timestamp.physicalMillis(startTimestamp());
+    put(family, key, value, ttl.isPositive() ? Limits.expiry(start, ttl) : start);
   }
 
   /**

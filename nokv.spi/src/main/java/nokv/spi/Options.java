@@ -29,6 +29,13 @@ public final class Options {
       1_000_000_000L, "m", 60_000_000_000L,
       "min", 60_000_000_000L, "h", 3_600_000_000_000L, "d", 86_400_000_000_000L);
 
+  /**
+   * Greater values mean "for ever" and "no limit", and are read as these. A plugin can add them to a time or a size,
+   * and convert them to any unit, without an overflow.
+   */
+  private static final Duration LONGEST = Duration.ofDays(36_500);
+  private static final long LARGEST = 1L << 50;
+
   private final Map<String, Option> declared;
   private final Map<String, Object> values;
 
@@ -66,11 +73,28 @@ public final class Options {
   private static Object convert(String where, Option option, Object value) {
     Object converted = convert(option, value);
     if (converted != null && option.limited() && !withinLimits(option, converted)) converted = null;
-    if (converted != null) return converted;
+    if (converted != null) return bounded(option, converted);
     String text = option.display(value);
     if (text.equals(Option.HIDDEN)) throw new ConfigException(where + " is invalid, expected " + option.expected());
-    String near = option.type() == Option.Type.ENUM ? Nearest.hint(text, option.values()) : "";
+    String near = option.type() == Option.Type.ENUM ? Nearest.hint(text, option.values()) : rangeHint(option, text);
     throw new ConfigException(where + " is \"" + text + "\", expected " + option.expected() + near);
+  }
+
+  private static Object bounded(Option option, Object value) {
+    if (value instanceof Duration time && time.compareTo(LONGEST) > 0) return LONGEST;
+    return option.type() == Option.Type.SIZE && value instanceof Long bytes && bytes > LARGEST ? LARGEST : value;
+  }
+
+  /** Explains why an amount is invalid although it has a number and a unit. */
+  private static String rangeHint(Option option, String text) {
+    boolean isDuration = option.type() == Option.Type.DURATION;
+    if (!isDuration && option.type() != Option.Type.SIZE || option.limited() && !option.values().get(1).isEmpty()) {
+      return "";
+    }
+    int digits = endOfDigits(text, 0);
+    boolean overflows = digits > 0 && convert(option, text) == null
+        && convert(option, "1" + text.substring(digits)) != null;
+    return !overflows ? "" : isDuration ? "; for ever is 36500d" : "; no limit is 1024TiB";
   }
 
   /** Returns the value in the type of its option, or null if it is not valid. */
@@ -208,7 +232,7 @@ public final class Options {
    * Returns the value of a {@link Option.Type#SIZE} option.
    *
    * @param name the option's name
-   * @return bytes
+   * @return bytes; at most 1024 TiB, which stands for all greater sizes
    */
   public long size(String name) {
     return (Long) get(name, Option.Type.SIZE);
@@ -218,7 +242,7 @@ public final class Options {
    * Returns the value of a {@link Option.Type#DURATION} option.
    *
    * @param name the option's name
-   * @return the duration
+   * @return the duration; at most 36,500 days, which stands for all longer ones
    */
   public Duration duration(String name) {
     return (Duration) get(name, Option.Type.DURATION);

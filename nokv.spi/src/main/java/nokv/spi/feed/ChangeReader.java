@@ -3,9 +3,11 @@ package nokv.spi.feed;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeOption;
@@ -16,6 +18,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Snapshot;
 import nokv.spi.Clock;
+import nokv.spi.FailStop;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +37,8 @@ import org.jspecify.annotations.Nullable;
 class ChangeReader implements ChangeStream {
   /** Time after which a batch without changes is returned. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(1);
+  /** 146 years. Differences to the end of a wait must not overflow. */
+  private static final long LONGEST_WAIT_NANOS = Long.MAX_VALUE / 2;
   /** The least time between two targets. */
   private static final Duration MIN_INTERVAL = Duration.ofMillis(4);
 
@@ -93,25 +98,37 @@ class ChangeReader implements ChangeStream {
       }
       pending = result;
     }
-    CompletionStage<ChangeBatch> read;
+    var read = new CompletableFuture<ChangeBatch>();
     try {
-      long waitEndNanos = clock.nanos() + wait.toNanos();
-      read = checked ? read(waitEndNanos, false) : checkHistory(Objects.requireNonNull(position)).thenCompose(ok -> {
-        checked = true;
-        return read(waitEndNanos, false);
-      });
-    } catch (RuntimeException e) {
-      read = CompletableFuture.failedFuture(e);
+      long waitEndNanos = clock.nanos() + Math.clamp(TimeUnit.NANOSECONDS.convert(wait), 0, LONGEST_WAIT_NANOS);
+      readAfter(checked
+          ? CompletableFuture.completedFuture(true)
+          : checkHistory(Objects.requireNonNull(position))
+              .thenRun(() -> checked = true),
+          waitEndNanos, false, read);
+    } catch (RuntimeException | Error e) {
+      read.completeExceptionally(e);
     }
-    read.whenComplete((batch, error) -> {
+    var _ = read.whenComplete(FailStop.failing(result::completeExceptionally, (batch, error) -> {
       synchronized (this) {
         pending = null;
         if (closed) follower.release();
       }
       if (error == null) result.complete(batch);
       else result.completeExceptionally(Stages.cause(error));
-    });
+    }));
     return result;
+  }
+
+  /** Each wait for a write begins a new chain of stages. A single chain would grow for as long as the caller waits. */
+  private void readAfter(CompletionStage<?> before, long waitEndNanos, boolean isPresent,
+      CompletableFuture<ChangeBatch> result) {
+    before.thenCompose(_ -> read(waitEndNanos, isPresent))
+        .whenComplete(FailStop.failing(result::completeExceptionally, (batch, error) -> {
+          if (error != null) result.completeExceptionally(error);
+          else if (batch.isPresent()) result.complete(batch.get());
+          else readAfter(awaitWrite(), waitEndNanos, true, result);
+        }));
   }
 
   /** Fails if the reader may have changes that the store has lost. Called before the first read at a given position. */
@@ -119,8 +136,12 @@ class ChangeReader implements ChangeStream {
     return feeds.source().checkHistory(given.held(), false);
   }
 
-  /** @param isPresent true if the target was opened by this call */
-  private CompletionStage<ChangeBatch> read(long waitEndNanos, boolean isPresent) {
+  /**
+   * Completes with the next batch, or empty if the caller must wait for a write.
+   *
+   * @param isPresent true if the target was opened by this call
+   */
+  private CompletionStage<Optional<ChangeBatch>> read(long waitEndNanos, boolean isPresent) {
     if (closed) return CompletableFuture.failedFuture(closedException());
     Snapshot until = follower.target();
     if (until == null) return openTarget(Duration.ZERO).thenCompose(opened -> read(waitEndNanos, true));
@@ -131,9 +152,9 @@ class ChangeReader implements ChangeStream {
         return CompletableFuture.failedFuture(new InvalidArgumentException("cannot continue after version "
             + reached.held() + ", which is after the present one, " + until.timestamp()));
       }
-      boolean waits = clock.nanos() - waitEndNanos < 0;
-      if (!waits && isPresent) return CompletableFuture.completedFuture(batch(reached, List.of()));
-      return (waits ? awaitWrite() : openTarget(Duration.ZERO)).thenCompose(opened -> read(waitEndNanos, true));
+      if (clock.nanos() - waitEndNanos < 0) return CompletableFuture.completedFuture(Optional.empty());
+      if (isPresent) return CompletableFuture.completedFuture(Optional.of(batch(reached, List.of())));
+      return openTarget(Duration.ZERO).thenCompose(opened -> read(waitEndNanos, true));
     }
     Snapshot seen = unread.until() == until.timestamp() ? until : snapshotAt(unread.until());
     return feeds.source().read(family, unread.range(), unread.after(), seen, detail).thenCompose(page -> {
@@ -142,7 +163,7 @@ class ChangeReader implements ChangeStream {
       targetChanges += page.changes().size();
       return page.changes().isEmpty() && clock.nanos() - waitEndNanos < 0
           ? read(waitEndNanos, isPresent)
-          : CompletableFuture.completedFuture(batch(next, page.changes()));
+          : CompletableFuture.completedFuture(Optional.of(batch(next, page.changes())));
     });
   }
 

@@ -1,6 +1,7 @@
 package nokv.spi.txn;
 
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import nokv.api.BusyException;
@@ -102,7 +103,8 @@ public final class RequestDeadline {
    * @param request calls the store
    */
   public static void run(Clock clock, Duration limit, Runnable request) {
-    ScopedValue.where(CURRENT, new RequestDeadline(clock, limit.toNanos(), clock.nanos())).run(request);
+    ScopedValue.where(CURRENT, new RequestDeadline(clock, TimeUnit.NANOSECONDS.convert(limit), clock.nanos()))
+        .run(request);
   }
 
   /**

@@ -6,6 +6,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import nokv.admin.text.ChangeText;
 import nokv.admin.text.JsonFields;
 import nokv.admin.text.KeyValueText;
@@ -106,7 +107,8 @@ final class AdminChangeStream implements Feed {
 
   @Override
   public CompletionStage<ChangeBatch> nextAsync(Duration wait) {
-    return Stages.on(Runnable::run, () -> next("&wait=" + wait.toMillis()));
+    return Stages.on(Runnable::run,
+        () -> next("&wait=" + Math.clamp(TimeUnit.MILLISECONDS.convert(wait), 0, Integer.MAX_VALUE)));
   }
 
   @Override

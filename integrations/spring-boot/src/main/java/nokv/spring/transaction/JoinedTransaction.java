@@ -15,6 +15,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +68,8 @@ final class JoinedTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    put(family, key, value, Timestamp.physicalMillis(startTimestamp()) + ttl.toMillis());
+    long start = Timestamp.physicalMillis(startTimestamp());
+    put(family, key, value, ttl.isPositive() ? Limits.expiry(start, ttl) : start);
   }
 
   @Override
