@@ -10,6 +10,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import nokv.api.ClosedException;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
@@ -59,7 +60,9 @@ public final class FailStop {
   public void onFailure(String part, Throwable cause) {
     if (isStopped() || isExpected(cause)) return;
     String text = "the node has stopped after an internal error in " + part + "; restart it";
-    var why = new NoKVException(text + ": " + cause, cause);
+    // The log of a server has no stack traces by default, and the error may never come again.
+    String place = Stream.of(cause.getStackTrace()).map(frame -> " at " + frame).findFirst().orElse("");
+    var why = new NoKVException(text + ": " + cause + place, cause);
     if (!reason.compareAndSet(null, why)) return;
     attempt(why, () -> events.report(EventLog.Level.ERROR, "internal-error", text, cause));
     for (var listener : listeners) if (listeners.remove(listener)) attempt(why, () -> listener.accept(why));
@@ -78,8 +81,8 @@ public final class FailStop {
     Throwable cause = error;
     for (int i = 0; cause != null && i < MAX_CAUSES; i++, cause = cause.getCause()) {
       if (cause instanceof ClosedException || cause instanceof RejectedExecutionException
-          || cause instanceof VfsException || cause instanceof IOException || cause instanceof ReadOnlyException
-          || cause instanceof DiskFullException || cause instanceof CorruptException) {
+          || cause instanceof VfsException || cause instanceof IOException || cause instanceof DiskFullException
+          || cause instanceof CorruptException || (cause instanceof ReadOnlyException && cause.getCause() == null)) {
         return true;
       }
     }

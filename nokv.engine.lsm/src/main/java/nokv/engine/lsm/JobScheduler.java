@@ -137,16 +137,17 @@ final class JobScheduler implements AutoCloseable {
     while (!requests.isEmpty() && runningJobs < parallelJobs) {
       Request request = requests.peek();
       Runnable work = request.work.get();
-      if (work == null) {
-        if (runningJobs > 0) return;
-        // No running job blocks the request, so there is nothing to do.
-        requests.poll();
-        environment.background().execute(() -> request.done.complete(null));
-        continue;
-      }
+      if (work == null && runningJobs > 0) return;
       requests.poll();
-      runningJobs++;
-      environment.background().execute(() -> runJob(work, request.done));
+      if (work != null) runningJobs++;
+      try {
+        // Without work, and without a running job that blocks it, the request has nothing to do.
+        environment.background()
+            .execute(work == null ? () -> request.done.complete(null) : () -> runJob(work, request.done));
+      } catch (RuntimeException | Error e) {
+        request.done.completeExceptionally(e);
+        throw e;
+      }
     }
   }
 
@@ -218,8 +219,7 @@ final class JobScheduler implements AutoCloseable {
       space.setFlushFailure(error instanceof DiskFullException e ? e : null);
       takeFlushWaiters(waiters);
     }
-    wake();
-    for (var waiter : waiters) completeWaiter(waiter, error);
+    wakeAndComplete(waiters, error);
   }
 
   private void runJob(Runnable job, @Nullable CompletableFuture<Void> done) {
@@ -228,8 +228,15 @@ final class JobScheduler implements AutoCloseable {
       runningJobs--;
       requestEnded |= done != null;
     }
-    wake();
-    if (done != null) completeWaiter(done, error);
+    wakeAndComplete(done == null ? List.of() : List.of(done), error);
+  }
+
+  private void wakeAndComplete(List<CompletableFuture<Void>> waiters, @Nullable Throwable error) {
+    try {
+      wake();
+    } finally {
+      for (var waiter : waiters) completeWaiter(waiter, error);
+    }
   }
 
   private static void completeWaiter(CompletableFuture<Void> waiter, @Nullable Throwable error) {

@@ -3,6 +3,7 @@ package nokv.engine.lsm;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
+import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
 import nokv.engine.lsm.compaction.CompactionRunner;
 import nokv.engine.lsm.compaction.JobValueWriter;
@@ -128,6 +129,12 @@ final class TableEditor {
           part.written.clear();
         }
         throw e;
+      } catch (DiskFullException e) {
+        throw e;
+      } catch (RuntimeException | Error e) {
+        // The manifest may name the files, and readers may hold them.
+        for (Edit part : parts) part.written.clear();
+        throw state.fail(e);
       }
       for (Edit part : parts) {
         part.written.clear();

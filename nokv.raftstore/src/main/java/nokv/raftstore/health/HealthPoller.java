@@ -158,9 +158,11 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
     }
     if (overdue) publish();
     for (long store : asked) {
-      network.call(store, POLL, TIMEOUT).whenComplete(environment.failStop().guard("the poll of the stores", (response, failure) -> {
-        if (onAnswer(store, failure == null && response.hasStoreStatus() ? response.getStoreStatus() : null)) publish();
-      }));
+      network.call(store, POLL, TIMEOUT)
+          .whenComplete(environment.failStop().guard("the poll of the stores", (response, failure) -> {
+            if (onAnswer(store, failure == null && response.hasStoreStatus() ? response.getStoreStatus() : null))
+              publish();
+          }));
     }
   }
 

@@ -15,6 +15,7 @@ import nokv.api.UnavailableException;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
+import nokv.spi.Timer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,7 @@ public final class GrpcNetwork implements Network {
   private final SnapshotSender snapshotSender;
   private volatile LongConsumer unreachable = store -> {};
   private volatile boolean closed;
+  private final Timer.Cancellable stopListener;
 
   /**
    * @param ownStoreId id of this process's store; 0 = it is a client
@@ -40,6 +42,13 @@ public final class GrpcNetwork implements Network {
     this.addresses = addresses;
     this.snapshotSender = new SnapshotSender(transport);
     transport.storeMetrics.family("transport.store_reachable", "store", this::reachability);
+    stopListener = transport.environment.failStop().listen(_ -> disconnect());
+  }
+
+  /** Fails all calls. A store that has stopped also falls silent, so that others take over its regions. */
+  private void disconnect() {
+    closed = true;
+    for (var connection : connections.values()) connection.loop().execute(connection::close);
   }
 
   /** Returns a gauge for each store in use. A store that was removed from the cluster has no address and no gauge. */
@@ -112,6 +121,7 @@ public final class GrpcNetwork implements Network {
   @Override
   public void close() {
     closed = true;
+    stopListener.cancel();
     for (var connection : connections.values()) {
       var ended = connection.loop().submit(connection::close);
       if (!connection.loop().inEventLoop()) ended.awaitUninterruptibly();

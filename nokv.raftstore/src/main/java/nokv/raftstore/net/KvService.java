@@ -66,7 +66,7 @@ final class KvService implements BindableService {
 
     RequestStream(ServerCallStreamObserver<ResponseFrame> stream) {
       this.stream = stream;
-      answers = new StreamWriteQueue<>(transport.currentLoop(), Long.MAX_VALUE,
+      answers = new StreamWriteQueue<>(transport.environment.failStop(), transport.currentLoop(), Long.MAX_VALUE,
           answer -> answer.one.getSerializedSize(),
           new StreamWriteQueue.Stream<>() {
             @Override

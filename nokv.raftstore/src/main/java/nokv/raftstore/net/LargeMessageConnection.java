@@ -100,7 +100,8 @@ final class LargeMessageConnection {
     this.ownStoreId = ownStoreId;
     loop = store.loop();
     this.onMessageLost = onMessageLost;
-    messages = new StreamWriteQueue<>(loop, MESSAGE_BYTES, RaftMessage::getSerializedSize,
+    messages = new StreamWriteQueue<>(transport.environment.failStop(), loop, MESSAGE_BYTES,
+        RaftMessage::getSerializedSize,
         new StreamWriteQueue.Stream<>() {
           @Override
           public boolean isReady() {

@@ -35,6 +35,7 @@ import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.ResponseFrame;
 import nokv.spi.Clock;
 import nokv.spi.EventLog;
+import nokv.spi.FailStop;
 import nokv.spi.LatencyHistogram;
 import org.jspecify.annotations.Nullable;
 
@@ -98,6 +99,7 @@ final class StoreConnection {
   private final LongConsumer unreachable;
   private final EventLoop loop;
   private final Clock clock;
+  private final FailStop failStop;
   private final SplittableRandom random;
   private final StreamWriteQueue<Call> calls;
   private final StreamWriteQueue<RaftMessage> messages;
@@ -163,12 +165,13 @@ final class StoreConnection {
     this.unreachable = unreachable;
     loop = transport.loops.next();
     clock = transport.environment.clock();
+    failStop = transport.environment.failStop();
     String id = Long.toString(storeId);
     bytesSent = transport.storeMetrics.counter("transport.store_bytes", "store", id);
     latencies = transport.storeMetrics.latencies("transport.store_latency", "store", id);
     random = new SplittableRandom(transport.environment.random().getAsLong());
     largeMessages = new LargeMessageConnection(transport, this, ownStoreId, this::onMessageDropped);
-    calls = new StreamWriteQueue<>(loop, CALL_BYTES, call -> call.bytes, new StreamWriteQueue.Stream<>() {
+    calls = new StreamWriteQueue<>(failStop, loop, CALL_BYTES, call -> call.bytes, new StreamWriteQueue.Stream<>() {
       @Override
       public boolean isReady() {
         return ensureConnected() && requests != null && requests.isReady();
@@ -184,7 +187,7 @@ final class StoreConnection {
         call.answer.completeExceptionally(new ClosedException("the network is closed"));
       }
     });
-    messages = new StreamWriteQueue<>(loop, MESSAGE_BYTES, RaftMessage::getSerializedSize,
+    messages = new StreamWriteQueue<>(failStop, loop, MESSAGE_BYTES, RaftMessage::getSerializedSize,
         new StreamWriteQueue.Stream<>() {
           @Override
           public boolean isReady() {
@@ -227,19 +230,28 @@ final class StoreConnection {
     if (failure != null) return CompletableFuture.failedFuture(failure);
     var answer = new CompletableFuture<Response>();
     try {
-      loop.execute(() -> {
-        ensureConnected();
-        // This connection was not watched while there were no requests.
-        if (!expectsResponse() && !largeMessages.hasCalls()) lastReceivedNanos = clock.nanos();
-        largeMessages.call(request, timeout, answer);
-        var lost = down;
-        if (lost != null) largeMessages.disconnect(lost);
-        tickLater();
-      });
+      loop.execute(guarded(() -> {
+        try {
+          sendAlone(request, timeout, answer);
+        } catch (RuntimeException | Error e) {
+          answer.completeExceptionally(e);
+          throw e;
+        }
+      }));
     } catch (RejectedExecutionException e) {
       answer.completeExceptionally(new ClosedException("the network is closed", e));
     }
     return answer;
+  }
+
+  private void sendAlone(Request request, Duration timeout, CompletableFuture<Response> answer) {
+    ensureConnected();
+    // This connection was not watched while there were no requests.
+    if (!expectsResponse() && !largeMessages.hasCalls()) lastReceivedNanos = clock.nanos();
+    largeMessages.call(request, timeout, answer);
+    var lost = down;
+    if (lost != null) largeMessages.disconnect(lost);
+    tickLater();
   }
 
   private static InvalidArgumentException tooLarge(Request request) {
@@ -334,11 +346,11 @@ final class StoreConnection {
     @Override
     public void beforeStart(ClientCallStreamObserver<Q> stream) {
       started(stream);
-      stream.setOnReadyHandler(() -> {
+      stream.setOnReadyHandler(guarded(() -> {
         if (ownConnection != connectionNumber) return;
         onStreamReady();
         ready();
-      });
+      }));
     }
 
     @Override
@@ -351,13 +363,12 @@ final class StoreConnection {
 
     @Override
     public void onError(Throwable failure) {
-      onConnectionLost(ownConnection, failure);
+      guarded(() -> onConnectionLost(ownConnection, failure)).run();
     }
 
     @Override
     public void onCompleted() {
-      onConnectionLost(ownConnection,
-          Status.UNAVAILABLE.withDescription("the store has closed the stream").asRuntimeException());
+      onError(Status.UNAVAILABLE.withDescription("the store has closed the stream").asRuntimeException());
     }
   }
 
@@ -375,8 +386,8 @@ final class StoreConnection {
   }
 
   private void writeCalls(List<Call> frame, long bytes) {
-    long now = clock.nanos();
-    if (!expectsResponse()) lastReceivedNanos = now;
+    // The calls become pending before anything can throw, so that the end of the connection finds them.
+    boolean watched = expectsResponse();
     var out = RequestFrame.newBuilder();
     for (var call : frame) {
       if (call.answer.isDone()) {
@@ -387,6 +398,7 @@ final class StoreConnection {
       if (call.request.hasAwaitWrite()) pendingWaits++;
       out.addRequests(RequestFrame.One.newBuilder().setId(lastId).setRequest(call.request));
     }
+    if (!watched) lastReceivedNanos = clock.nanos();
     recordFrame(out.getRequestsCount(), bytes);
     if (requests != null && out.getRequestsCount() > 0) requests.onNext(out.build());
     tickLater();
@@ -427,9 +439,9 @@ final class StoreConnection {
     var _ = loop.schedule(guarded(this::tick), TICK_MILLIS, TimeUnit.MILLISECONDS);
   }
 
-  /** The loop would swallow the exception, and no call would time out or connect afterwards. */
+  /** The loop and gRPC swallow exceptions. After one, a call might never time out, or the store never be connected. */
   private Runnable guarded(Runnable step) {
-    return () -> transport.environment.failStop().run("the connection to store " + storeId, step);
+    return () -> failStop.run("the connection to a store", step);
   }
 
   private void tick() {

@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
+import nokv.spi.FailStop;
 import nokv.spi.txn.LoopScope;
 
 /*
@@ -34,6 +35,7 @@ final class StreamWriteQueue<T> {
   /** Size at which a frame is closed. A larger message forms a frame of its own. */
   static final int FRAME_BYTES = 256 << 10;
 
+  private final FailStop failStop;
   private final EventLoop loop;
   private final long limitBytes;
   private final ToIntFunction<T> size;
@@ -42,6 +44,7 @@ final class StreamWriteQueue<T> {
   private final AtomicLong heldBytes = new AtomicLong();
   private final AtomicBoolean scheduled = new AtomicBoolean();
   private final Runnable drain = this::drain;
+  private final Runnable writeFrames = this::writeFrames;
   private final Runnable wakeLoop = this::wakeLoop;
 
   /** Writes frames. Called on the event loop. */
@@ -54,7 +57,8 @@ final class StreamWriteQueue<T> {
     default void onLoopEnded(T message) {}
   }
 
-  StreamWriteQueue(EventLoop loop, long limitBytes, ToIntFunction<T> size, Stream<T> stream) {
+  StreamWriteQueue(FailStop failStop, EventLoop loop, long limitBytes, ToIntFunction<T> size, Stream<T> stream) {
+    this.failStop = failStop;
     this.loop = loop;
     this.limitBytes = limitBytes;
     this.size = size;
@@ -98,6 +102,10 @@ final class StreamWriteQueue<T> {
 
   /** Writes queued messages as long as the stream is ready. */
   void drain() {
+    failStop.run("a stream between processes", writeFrames);
+  }
+
+  private void writeFrames() {
     // Reset before reading the queue: a message added later schedules another drain.
     scheduled.set(false);
     while (!queue.isEmpty() && stream.isReady()) {

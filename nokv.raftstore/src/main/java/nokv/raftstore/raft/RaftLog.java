@@ -143,7 +143,7 @@ final class RaftLog {
     if (matching < newEntries.size()) {
       long conflict = newEntries.get(matching).index();
       if (conflict <= committed)
-        throw new IllegalStateException(
+        throw new DivergedLogException(
             "entry " + conflict + " is committed, but conflicts with the leader's entry; committed up to "
                 + committed);
       unstable.append(newEntries.subList(matching, newEntries.size()));
@@ -161,7 +161,7 @@ final class RaftLog {
   void commitTo(long index) {
     if (index <= committed) return;
     if (index > lastIndex())
-      throw new IllegalStateException(
+      throw new DivergedLogException(
           "commit index " + index + " is above the last index " + lastIndex()
               + ": the log has lost acknowledged entries");
     committed = index;

@@ -24,6 +24,7 @@ import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.raft.DivergedLogException;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.StoreLoop;
@@ -477,13 +478,17 @@ final class PeerRegistry {
     peer.close(RegionErrors.notFound(peer.region().getId()));
   }
 
-  /** Stops a region after an error on this store. Its group continues without this peer. */
+  /**
+   * Stops a region after an error on this store. Its group continues without this peer. If a restart would repair the
+   * peer, the node stops too: such errors on two stores would otherwise leave the region without a majority.
+   */
   void stopBroken(RegionPeer peer, Throwable error) {
     if (loop.isClosed() || loop.stopReason() != null) return;
     long id = peer.region().getId();
+    if (!(error instanceof DivergedLogException)) loop.failStop().onFailure("region " + id, error);
     String text = "region " + id + " is stopped on store " + storeId + " until it is restarted";
     lastBroken = text;
-    eventLog.report(EventLog.Level.ERROR, "region-stopped", text, error);
+    if (!loop.failStop().isStopped()) eventLog.report(EventLog.Level.ERROR, "region-stopped", text, error);
     if (remove(peer)) removedRegions.addBroken(peer.region());
     peer.close(RegionErrors.notFound(id));
   }

@@ -308,15 +308,23 @@ public final class Manifest implements AutoCloseable {
    * Applies the changes atomically and durably.
    *
    * @throws DiskFullException nothing was changed
-   * @throws ReadOnlyException a sync failed, now or earlier
+   * @throws ReadOnlyException an edit failed and may be durable, now or earlier
    */
   public synchronized void edit(List<ManifestChange> changes) {
     checkUsable();
     var edit = new ArrayList<>(changes);
     edit.add(new NextFile(state.nextFile()));
-    append(ManifestFormat.encode(edit));
-    state.apply("an edit", edit);
-    if (end > Math.min(rewriteBytes, sizeLimit) && end > 2 * snapshotBytes) rewrite();
+    byte[] record = ManifestFormat.encode(edit);
+    try {
+      append(record);
+      state.apply("an edit", edit);
+      if (end > Math.min(rewriteBytes, sizeLimit) && end > 2 * snapshotBytes) rewrite();
+    } catch (DiskFullException | ReadOnlyException e) {
+      throw e;
+    } catch (RuntimeException | Error e) {
+      // The file may have the edit, as after a failed sync.
+      throw fail(e);
+    }
   }
 
   /**
@@ -398,7 +406,7 @@ public final class Manifest implements AutoCloseable {
     }
   }
 
-  private ReadOnlyException fail(VfsException cause) {
+  private ReadOnlyException fail(Throwable cause) {
     failure = cause;
     return new ReadOnlyException("the manifest could not be written; the engine accepts no writes until it is "
         + "reopened: " + cause.getMessage(), cause);

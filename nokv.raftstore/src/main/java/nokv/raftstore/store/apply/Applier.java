@@ -298,10 +298,7 @@ public final class Applier {
       diskFull = cause instanceof DiskFullException noSpace ? noSpace : null;
       environment.timer().schedule(RETRY_DELAY, () -> environment.io().execute(() -> retry(work)));
     } else {
-      Throwable failure = cause == null ? new IllegalStateException("the engine returned no sequence number") : cause;
-      // The engine is that of all regions.
-      environment.failStop().onFailure(PART, failure);
-      stopAfterError(work, failure);
+      stopAfterError(work, cause == null ? new IllegalStateException("the engine returned no sequence number") : cause);
     }
   }
 

@@ -157,8 +157,10 @@ public final class RaftLogWriter {
       return;
     }
     loop.failStop().onFailure("the raft log", error);
-    events.report(EventLog.Level.ERROR, "regions-stopped", "store " + storeId
-        + " cannot write its log; all its regions are stopped until it is restarted", error);
+    if (!loop.failStop().isStopped()) {
+      events.report(EventLog.Level.ERROR, "regions-stopped", "store " + storeId
+          + " cannot write its log; all its regions are stopped until it is restarted", error);
+    }
     loop.stop(RegionErrors.readOnly("the log of store " + storeId + " cannot be written: " + error.getMessage()));
   }
 }

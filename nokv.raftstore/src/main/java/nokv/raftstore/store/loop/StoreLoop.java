@@ -293,7 +293,7 @@ public final class StoreLoop {
 
   // The end
 
-  FailStop failStop() {
+  public FailStop failStop() {
     return environment.failStop();
   }
 

@@ -62,10 +62,11 @@ final class CombinedGets {
       var batch = BatchGet.newBuilder().setFamily(family).setMaxBytes(MAX_ANSWER_BYTES);
       for (Read read : group) batch.addKeys(ProtoConversions.bytes(read.key));
       return Request.newBuilder().setBatchGet(batch);
-    }).whenComplete(FailStop.failing(error -> reads.forEach(read -> read.value.completeExceptionally(error)), (answers, failure) -> {
-      if (failure != null) reads.forEach(this::readAlone);
-      else answers.forEach(answer -> complete(answer.items(), answer.response().getBatchGet()));
-    }));
+    }).whenComplete(FailStop.failing(error -> reads.forEach(read -> read.value.completeExceptionally(error)),
+        (answers, failure) -> {
+          if (failure != null) reads.forEach(this::readAlone);
+          else answers.forEach(answer -> complete(answer.items(), answer.response().getBatchGet()));
+        }));
   }
 
   private void complete(List<Read> reads, BatchGetResult result) {

@@ -114,20 +114,21 @@ public final class SafeIndexClient implements FollowerReplica {
       if (!requesting) return;
     }
     List<Replica> replicas = table.completeCopy();
-    request(replicas, SafeIndexRequest.newBuilder().setTimestamps(callers.size())).whenComplete(environment.failStop().guard(PART, (answer, failure) -> {
-      if (failure != null) {
-        failAll(callers, failure);
-        return;
-      }
-      requestForWaiting();
-      awaitApplied(replicas, answer).whenComplete(environment.failStop().guard(PART, (applied, late) -> {
-        onOutcome(late);
-        SafeIndex index = late == null
-            ? new SafeIndex(replicas, answer, () -> afterCommits(replicas, answer), slowDisk)
-            : null;
-        for (int i = 0; i < callers.size(); i++) callers.get(i).complete(new Grant(answer.getTimestamps(i), index));
-      }));
-    }));
+    request(replicas, SafeIndexRequest.newBuilder().setTimestamps(callers.size()))
+        .whenComplete(environment.failStop().guard(PART, (answer, failure) -> {
+          if (failure != null) {
+            failAll(callers, failure);
+            return;
+          }
+          requestForWaiting();
+          awaitApplied(replicas, answer).whenComplete(environment.failStop().guard(PART, (applied, late) -> {
+            onOutcome(late);
+            SafeIndex index = late == null
+                ? new SafeIndex(replicas, answer, () -> afterCommits(replicas, answer), slowDisk)
+                : null;
+            for (int i = 0; i < callers.size(); i++) callers.get(i).complete(new Grant(answer.getTimestamps(i), index));
+          }));
+        }));
   }
 
   /** Also fails the callers that came meanwhile, which would wait as long again. */

@@ -408,11 +408,12 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   private CompletionStage<Response> withLatches(
       List<RegionOrderedKey> keys, List<MemoryLockTable.Range> ranges, Supplier<CompletionStage<Response>> work) {
     var result = new CompletableFuture<Response>();
-    latches.acquire(keys, ranges, held -> toStage(work).whenComplete(failStop.guard("the latches", (response, error) -> {
-      latches.release(held);
-      if (error == null) result.complete(response);
-      else result.completeExceptionally(Stages.cause(error));
-    })));
+    latches.acquire(keys, ranges,
+        held -> toStage(work).whenComplete(failStop.guard("the latches", (response, error) -> {
+          latches.release(held);
+          if (error == null) result.complete(response);
+          else result.completeExceptionally(Stages.cause(error));
+        })));
     return result;
   }
 

@@ -1,9 +1,11 @@
 package nokv.raftstore.txn.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import nokv.raftstore.key.RegionOrderedKey;
@@ -33,6 +35,18 @@ class LatchesTest {
         earlier.or(command.covered);
       }
     }
+  }
+
+  /** A full disk or a new leader refuses all commands of a hot key, each on the thread that gives it the latch. */
+  @Test
+  void anyNumberOfWaitingCommandsCanBeRefusedInTurn() {
+    var latches = new Latches();
+    var hotKey = List.of(new RegionOrderedKey(0, new byte[] {1}));
+    var first = new CompletableFuture<Latches.LatchRequest>();
+    latches.acquire(hotKey, List.of(), first::complete);
+    for (int i = 0; i < 100_000; i++) latches.acquire(hotKey, List.of(), latches::release);
+    latches.release(first.resultNow());
+    assertFalse(latches.isRequested(hotKey.getFirst()));
   }
 
   private static Command acquire(Latches latches, SplittableRandom random) {
