@@ -60,10 +60,9 @@ final class RestoreKeyCommand {
     if (ttl < 0) throw new RedisError("ERR Invalid TTL value, must be >= 0");
     call.keys.limit.expect(call.arg(3).length / ELEMENT_BYTES);
     var in = RdbReader.of(call.arg(3));
-    long now = call.now();
-    long base = absolute ? call.view.clockOffsetMillis() : now;
+    long base = absolute ? call.view.clockOffsetMillis() : call.now();
     long expiry = ttl == 0 ? 0 : base > 0 && ttl > Long.MAX_VALUE - base ? Long.MAX_VALUE : Math.max(1, ttl + base);
-    if (expiry != 0 && expiry <= now) {
+    if (expiry != 0 && call.keys.hasPassed(expiry)) {
       if (call.keys.remove(key)) call.addEvent(key, "del");
       call.reply().ok();
       return;

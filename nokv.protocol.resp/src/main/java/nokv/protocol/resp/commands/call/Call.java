@@ -309,7 +309,7 @@ public abstract class Call implements RedisCall {
 
   @Override
   public long now() {
-    return view.now();
+    return keys.now();
   }
 
   @Override

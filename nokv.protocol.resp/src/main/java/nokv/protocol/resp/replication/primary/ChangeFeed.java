@@ -285,7 +285,9 @@ final class ChangeFeed {
   }
 
   private void sendFile(Replica replica, Snapshot state) {
-    server.start(replica, view(state), (database, key, expiry, fieldExpiry) -> expiries.putOlder(
+    Keyspace keys = server.newFileView(replica);
+    keys.view.useSnapshot(state);
+    server.start(replica, keys, (database, key, expiry, fieldExpiry) -> expiries.putOlder(
         RedisKey.metadata(key, database), earlier(expiry, fieldExpiry)), follower.share(state));
   }
 

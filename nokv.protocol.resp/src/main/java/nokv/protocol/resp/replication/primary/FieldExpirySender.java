@@ -15,6 +15,7 @@ import nokv.protocol.resp.commands.storage.collection.RedisCollection;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ElementIterator;
 import nokv.protocol.resp.commands.storage.record.ElementKind;
+import nokv.protocol.resp.commands.storage.record.InlineElements;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.type.CommandWriter;
@@ -173,7 +174,8 @@ final class FieldExpirySender {
     Position end = null;
     long aheadMillis = keys.view.clockOffsetMillis();
     if (hash.isInline()) {
-      try (ElementIterator iterator = hash.iterator(ElementKind.HASH_FIELD)) {
+      // Also those that have expired: the file has them if this server was a replica then.
+      try (ElementIterator iterator = new InlineElements(entry.value()).iterator()) {
         while (iterator.next()) {
           if (iterator.expiryMillis() != 0) script.add(iterator.element(), iterator.expiryMillis(), aheadMillis);
         }
@@ -197,7 +199,7 @@ final class FieldExpirySender {
         if (bytes >= PART_BYTES) return start.at(start.key, element);
         long millis = ByteBuffer.wrap(element).getLong();
         // a field that has expired may have been set again
-        if (millis > keys.view.readMillis()) script.add(RedisKey.expiringField(element), millis, aheadMillis);
+        if (millis > keys.expiredUntilMillis()) script.add(RedisKey.expiringField(element), millis, aheadMillis);
       }
     }
     return null;

@@ -99,7 +99,7 @@ public class ReplicationServer implements Replication {
     this.context = context;
     this.environment = context.environment();
     this.settings = context.settings();
-    this.keyspaces = context.keyspaces();
+    this.keyspaces = this::newStreamView;
     this.maxStreamBytes = context.clientMemoryBytes() / 4;
     this.changes = context.sharedStore()
         ? new ChangeFeed(this, context.store(), keyspaces, environment, maxStreamBytes)
@@ -110,6 +110,18 @@ public class ReplicationServer implements Replication {
     settings.countReplicas(this::goodReplicas);
     environment.metrics().gauge("resp.replicas", () -> replicas::size);
     environment.metrics().gauge("resp.replica_lag_bytes", () -> this::lagBytes);
+  }
+
+  /** While this server is a replica itself, its replicas too must keep all that its primary has not deleted. */
+  private Keyspace newStreamView() {
+    Keyspace keys = context.keyspaces().get();
+    if (context.primaryExpiry().exists()) keys.showExpired();
+    return keys;
+  }
+
+  /** Returns a keyspace for the file of a replica. No stream would delete what has expired in a file alone. */
+  Keyspace newFileView(Replica replica) {
+    return (replica.options.fileOnly ? context.keyspaces() : keyspaces).get();
   }
 
   private void runBetweenCommands(Runnable task) {
@@ -421,7 +433,7 @@ public class ReplicationServer implements Replication {
 
   /** Takes the snapshot for a replica. On a store of this server alone, no command is in progress meanwhile. */
   private void start(Replica replica) {
-    Keyspace keys = keyspaces.get();
+    Keyspace keys = newFileView(replica);
     try {
       keys.view.holdSnapshot();
     } catch (NoKVException e) {

@@ -133,7 +133,7 @@ final class CommandReplayer {
     if (change == null) return;
     RedisCommand command = context.server().table().get().require(args);
     if (!includes(command, args)) return;
-    if (expiredKeys != null) change = expiredKeys.deletion(database, command.keys(args), args).andThen(change);
+    if (expiredKeys != null) change = expiredKeys.execution(change, database, command.keys(args), args);
     int[] positions = command.access().apply(args) == Access.BLIND ? new int[0] : command.keys(args);
     byte[] key = positions.length == 0 ? null : RedisKey.metadata(args[positions[0]], database);
     if (transaction != null) transaction.add(new Change(size(args), key, change));

@@ -39,7 +39,7 @@ final class DeclinedWrites {
     if (command.name().equals("zadd") && !hasCondition(args)) return false;
     if (command.name().equals("persist")) return keys.entry(args[1]) == null;
     String text = reply.toString(StandardCharsets.ISO_8859_1);
-    // The field exists and has no expiry. A missing one may have expired here before the command arrived.
+    // The field exists and has no expiry.
     if (command.name().equals("hpersist") && text.contains(":-1")) return false;
     return text.lines().allMatch(NOTHING.asMatchPredicate());
   }

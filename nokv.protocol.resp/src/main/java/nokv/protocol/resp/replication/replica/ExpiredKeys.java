@@ -5,32 +5,40 @@ import java.util.function.Consumer;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
-import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.type.hash.RedisHash;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.spi.txn.KeyGroups;
 
 /**
- * The keys that have expired at a primary which sends no DEL for them. A key is deleted before the next command that
- * uses it, and the others by a scan.
+ * The keys and fields that have expired at a primary which sends no DEL or HDEL for them. They are deleted before the
+ * next command that uses their key. A scan deletes the other keys.
  *
  * @param millis wall clock time of the primary
  */
 record ExpiredKeys(long millis) {
   /**
-   * Returns the change that deletes those of the keys that a command uses.
+   * Returns the change that executes a command at this time: it first deletes what has expired of the command's keys.
    *
    * @param positions of the keys in the arguments
    */
-  Consumer<Keyspace> deletion(int database, int[] positions, byte[][] args) {
+  Consumer<Keyspace> execution(Consumer<Keyspace> command, int database, int[] positions, byte[][] args) {
     return keys -> {
       for (int position : positions) delete(keys, database, args[position]);
+      keys.setPrimaryMillis(keys.view.toStoreTime(millis));
+      try {
+        command.accept(keys);
+      } finally {
+        keys.setPrimaryMillis(0);
+      }
     };
   }
 
   private void delete(Keyspace keys, int database, byte[] key) {
     keys.database(database);
     Entry entry = keys.entry(key);
-    if (entry != null && includes(keys, Metadata.expiryMillis(entry))) keys.remove(key);
+    if (entry == null) return;
+    if (includes(keys, entry.expiryMillis())) keys.remove(key);
+    else RedisHash.deleteExpiredFields(keys, key, entry, keys.view.toStoreTime(millis));
   }
 
   private boolean includes(Keyspace keys, long expiryMillis) {

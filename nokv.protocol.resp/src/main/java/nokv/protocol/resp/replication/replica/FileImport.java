@@ -238,6 +238,7 @@ public final class FileImport {
       try {
         for (byte[][] args; (args = parser.next(bytes)) != null;) {
           if (args[0].length > 0 && args[0][0] == '#') continue; // an annotation
+          replayer.setExpiredKeys(KeyDbCommands.expiredBefore(args));
           for (byte[][] command : KeyDbCommands.unwrap(args)) replayer.replay(command);
           if (applier.isFull()) applier.commit();
         }

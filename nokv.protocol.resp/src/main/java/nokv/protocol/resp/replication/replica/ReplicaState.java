@@ -24,14 +24,15 @@ import org.jspecify.annotations.Nullable;
  *     commits of a replaced one have no effect
  * @param loss the first command of the stream that was not applied, with the reason; empty = there is none
  * @param leftOut the number of values and commands that were left out since the last snapshot began
+ * @param keepsFields false if a release up to 0.5.0 has applied commands since then, which wrote no {@code KeptFields}
  */
 record ReplicaState(String host, int port, String replicationId, long offset, int database, boolean complete,
-    long follower, long term, String loss, long leftOut) {
+    long follower, long term, String loss, long leftOut, boolean keepsFields) {
   private static final byte[] RECORD = {7};
 
   /** Returns the state before any data of the primary were applied. */
   static ReplicaState of(String host, int port) {
-    return new ReplicaState(host, port, "", 0, 0, true, 0, 0, "", 0);
+    return new ReplicaState(host, port, "", 0, 0, true, 0, 0, "", 0, true);
   }
 
   /**
@@ -65,7 +66,8 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
       long term = in.getLong();
       String loss = in.hasRemaining() ? text(in) : ""; // earlier releases neither write nor read it
       long leftOut = in.hasRemaining() ? in.getLong() : 0;
-      return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, leftOut);
+      boolean keepsFields = in.hasRemaining() && in.get() == 1;
+      return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, leftOut, keepsFields);
     } catch (BufferUnderflowException e) {
       throw new CorruptException("the record of the followed server is too short; run check", e);
     }
@@ -89,11 +91,11 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
     byte[] name = host.getBytes(StandardCharsets.UTF_8);
     byte[] id = replicationId.getBytes(StandardCharsets.UTF_8);
     byte[] lost = loss.getBytes(StandardCharsets.UTF_8);
-    int size = 2 + 5 * Integer.BYTES + 4 * Long.BYTES + name.length + id.length + lost.length;
+    int size = 3 + 5 * Integer.BYTES + 4 * Long.BYTES + name.length + id.length + lost.length;
     SystemRecords.put(keys, RECORD, ByteBuffer.allocate(size)
         .put(Metadata.FORMAT_VERSION).put((byte) (complete ? 1 : 0)).putInt(database).putLong(offset).putInt(port)
         .putInt(name.length).put(name).putInt(id.length).put(id).putLong(follower).putLong(term)
-        .putInt(lost.length).put(lost).putLong(leftOut).array());
+        .putInt(lost.length).put(lost).putLong(leftOut).put((byte) (keepsFields ? 1 : 0)).array());
   }
 
   static void delete(Keyspace keys) {
@@ -104,21 +106,21 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
   ReplicaState claimedBy(long gateway, Keyspace keys) {
     // a start timestamp: a later change of this record has a higher one, even if the record was deleted in between
     return new ReplicaState(host, port, replicationId, offset, database, complete, gateway, keys.view.elementVersion(),
-        loss, leftOut);
+        loss, leftOut, keepsFields);
   }
 
   /** Returns the state for another primary, which may continue the stream. */
   ReplicaState movedTo(String newHost, int newPort) {
-    return new ReplicaState(newHost, newPort, replicationId, offset, database, complete, follower, term, loss, leftOut);
+    return new ReplicaState(newHost, newPort, replicationId, offset, database, complete, follower, term, loss, leftOut, keepsFields);
   }
 
   ReplicaState at(long position, int selected) {
-    return new ReplicaState(host, port, replicationId, position, selected, complete, follower, term, loss, leftOut);
+    return new ReplicaState(host, port, replicationId, position, selected, complete, follower, term, loss, leftOut, keepsFields);
   }
 
   /** Returns the state while a part of a transaction is applied. Does not change that of a load, which restarts. */
   ReplicaState withoutPosition() {
-    return !complete ? this : new ReplicaState(host, port, "", 0, 0, complete, follower, term, loss, leftOut);
+    return !complete ? this : new ReplicaState(host, port, "", 0, 0, complete, follower, term, loss, leftOut, keepsFields);
   }
 
   /**
@@ -128,20 +130,24 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
    * @param position of the snapshot in that stream
    */
   ReplicaState loading(String stream, long position) {
-    return new ReplicaState(host, port, stream, position, 0, false, follower, term, "", 0);
+    return new ReplicaState(host, port, stream, position, 0, false, follower, term, "", 0, true);
   }
 
   /** Returns the state in which all data up to a position of a stream were applied. */
   ReplicaState synced(String stream, long position, int selected) {
-    return new ReplicaState(host, port, stream, position, selected, true, follower, term, loss, leftOut);
+    return new ReplicaState(host, port, stream, position, selected, true, follower, term, loss, leftOut, keepsFields);
   }
 
   /** Returns the state after a command of the stream was not applied. */
   ReplicaState withLoss(String what) {
-    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, what, leftOut);
+    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, what, leftOut, keepsFields);
   }
 
   ReplicaState withLeftOut(long count) {
-    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, count);
+    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, count, keepsFields);
+  }
+
+  ReplicaState keepingFields() {
+    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, leftOut, true);
   }
 }

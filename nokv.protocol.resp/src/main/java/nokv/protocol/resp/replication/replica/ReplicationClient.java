@@ -20,6 +20,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import nokv.api.ClosedException;
 import nokv.api.CorruptException;
+import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.api.TooNewException;
 import nokv.protocol.resp.commands.call.Access;
@@ -29,6 +30,7 @@ import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.rdb.RdbFileReader;
 import nokv.protocol.resp.commands.rdb.RdbReader;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
+import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.server.ReplicationContext;
 import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ByteString;
@@ -57,8 +59,8 @@ import org.slf4j.LoggerFactory;
  * A newer primary can send commands that this server does not have. It applies the others, but reports the link as down
  * from then on: `ReplicaState` has the loss, and the next client requests a snapshot.
  *
- * Expired keys are deleted by the primary, not by the time of this store: see `PrimaryExpiry`. For a KeyDB, which sends
- * no DEL for them, see `KeyDbCommands`.
+ * Expired keys and fields are deleted by the primary, not by the time of this store: see `PrimaryExpiry`. For a KeyDB,
+ * which sends no DEL for them, see `ExpiredKeys`.
  *
  * Invariants:
  * - After `stop`, and after the end of its term, no commit of this client takes effect: `completeCommit` checks it
@@ -111,6 +113,8 @@ final class ReplicationClient implements Runnable {
   private int failedSnapshots;
   /** True if an earlier client has not applied a command, so that the data need a snapshot. */
   private boolean needsSnapshot;
+  /** True if {@link #checkEarlierCopy} has requested a snapshot. */
+  private boolean mayLackFields;
   /** True if a command of the stream was not applied since the last snapshot. */
   private boolean incomplete;
   private @Nullable PeriodicTask acknowledgements;
@@ -263,6 +267,7 @@ final class ReplicationClient implements Runnable {
     state = stored;
     appliedOffset = stored.offset();
     if (!state.complete() && !state.replicationId().isEmpty()) repeatLoad();
+    if (state.complete() && !state.keepsFields()) checkEarlierCopy();
     String known = state.complete() && !needsSnapshot ? state.replicationId() : "";
     if (known.isEmpty()) awaitGateways();
     var address = new PrimaryAddress(state.host(), state.port(), settings.get("masteruser"), settings.get("masterauth"),
@@ -294,6 +299,24 @@ final class ReplicationClient implements Runnable {
     phase = Phase.CONNECTED;
     follower.announce();
     play(received);
+  }
+
+  /** Requests a snapshot if an earlier release has left fields that expire by this store's time. Reads all keys once. */
+  private void checkEarlierCopy() {
+    if (mayLackFields) return;
+    try (var iterator = context.keyspaces().get().allKeys(KeyRange.ALL)) {
+      while (!mayLackFields && iterator.next()) {
+        if (stopped.isDone()) throw new ClosedException("the replication was stopped");
+        byte[] record = iterator.record();
+        mayLackFields = Metadata.hasExpiringFields(record) && !Metadata.isInline(record);
+      }
+    }
+    if (mayLackFields) {
+      LOG.info("requesting a full synchronisation: an earlier release may have lost fields of large hashes");
+      needsSnapshot = true;
+    } else {
+      store(state.keepingFields());
+    }
   }
 
   private StreamBuffer receiveStream(PrimaryConnection primary) throws IOException {

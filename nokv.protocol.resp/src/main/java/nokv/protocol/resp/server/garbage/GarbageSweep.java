@@ -231,9 +231,7 @@ final class GarbageSweep {
     own.database(RedisKey.db(metadata.key()));
     try (Transaction transaction = own.staging(store.begin())) {
       own.useTransaction(transaction);
-      // Only the primary may end the key of a replica.
-      Entry current = transaction.getEntry(ColumnFamily.REDIS, metadata.key());
-      if (current != null && PrimaryExpiry.isShifted(current.expiryMillis())) own.showExpired();
+      if (PrimaryExpiry.isInUse(transaction)) return; // only the primary may end a field
       RedisHash.removeExpiredFields(own, RedisKey.userKey(metadata.key()));
       own.changes.removals.count(true, own.writtenBytes());
       own.changes.complete(own);

@@ -9,8 +9,10 @@ import nokv.api.KeyRange;
 import nokv.api.Reader;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.CollectionVersion;
+import nokv.protocol.resp.commands.storage.record.ElementKind;
 import nokv.protocol.resp.commands.storage.record.LiveRecords;
 import nokv.protocol.resp.commands.storage.record.Metadata;
+import nokv.protocol.resp.commands.storage.record.PrimaryExpiry;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.staging.StagingRecords;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +22,7 @@ final class RecordJudge {
   enum Verdict {
     /** Part of a value. */
     LIVE,
-    /** Beyond the ends of its list or stream. */
+    /** Beyond the ends of its list or stream, or the copy of a field that a replica no longer needs. */
     TRIMMED,
     /** No key refers to its element version. */
     ORPHAN,
@@ -36,6 +38,7 @@ final class RecordJudge {
   private @Nullable Entry metadata;
   private @Nullable LiveRecords live;
   private @Nullable Set<Long> leased;
+  private @Nullable Boolean hasPrimary;
 
   RecordJudge(Keyspace keys, Reader state) {
     this.keys = keys;
@@ -52,6 +55,10 @@ final class RecordJudge {
     }
     if (live != null && live.collection().equals(collection)) {
       if (live.rangeOf(element) != null) return Verdict.LIVE;
+      if (RedisKey.kind(element, RedisKey.terminator(element)) == ElementKind.KEPT_FIELD) {
+        if (hasPrimary == null) hasPrimary = PrimaryExpiry.isInUse(state);
+        return hasPrimary ? Verdict.LIVE : Verdict.TRIMMED;
+      }
       return live.isTrimmed(element) ? Verdict.TRIMMED : Verdict.KEPT;
     }
     // A gateway up to 0.3.0 may be converting a string into pieces, without a lease.

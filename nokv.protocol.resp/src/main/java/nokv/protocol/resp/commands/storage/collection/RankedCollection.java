@@ -252,7 +252,7 @@ public abstract class RankedCollection extends RedisCollection {
   }
 
   /** Counts by iteration, up to a limit. */
-  final long count(KeyRange range, long limit) {
+  protected final long count(KeyRange range, long limit) {
     long count = 0;
     try (ElementIterator elements = iterator(boundedKind(), range, Direction.FORWARD)) {
       while (count < limit && elements.next()) count++;

@@ -455,7 +455,7 @@ public abstract class RedisCollection {
   }
 
   /** Returns an element as the key of its record has it. Ranks follow the order of this form. */
-  final byte[] stored(byte kind, byte[] element) {
+  public final byte[] stored(byte kind, byte[] element) {
     return isLong(kind, element) ? LongElement.abbreviate(element) : element;
   }
 

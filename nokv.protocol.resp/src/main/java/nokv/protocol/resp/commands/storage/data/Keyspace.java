@@ -75,6 +75,8 @@ public final class Keyspace {
   /** Records that the current request has written so far. */
   private int requestWrites;
   private boolean showsExpired;
+  /** See {@link #setPrimaryMillis}. */
+  private long primaryMillis;
   private @Nullable CompletionStage<byte @Nullable []> fetched;
 
   public Keyspace(KvStore store, Clock clock) {
@@ -287,7 +289,11 @@ public final class Keyspace {
     return db;
   }
 
-  /** Makes this the view of a primary's commands: they also see expired keys, which only the primary deletes. */
+  /**
+   * Makes this the view of a primary's commands, which may arrive any time after the primary has executed them. For
+   * them no expiry has passed: a key or field ends only when the primary deletes it. So code that compares an expiry
+   * with the time must use {@link #hasPassed} or {@link #expiredUntilMillis}.
+   */
   public void showExpired() {
     showsExpired = true;
   }
@@ -298,7 +304,22 @@ public final class Keyspace {
 
   /** Returns true if a key or field with this expiry has ended, in milliseconds of the store's time. */
   public boolean hasPassed(long expiryMillis) {
-    return expiryMillis <= view.now() && !showsExpired;
+    return expiryMillis <= (showsExpired ? 0 : view.now());
+  }
+
+  /** Returns the store's time up to which keys and fields have expired for the reads of this command. */
+  public long expiredUntilMillis() {
+    return showsExpired ? 0 : view.readMillis();
+  }
+
+  /** Sets when the primary has executed the next commands, in milliseconds of the store's time; 0 = unknown. */
+  public void setPrimaryMillis(long millis) {
+    primaryMillis = millis;
+  }
+
+  /** Returns the time of the command, from which a time to live counts, in milliseconds of the store's time. */
+  public long now() {
+    return primaryMillis == 0 ? view.now() : primaryMillis;
   }
 
   /** Returns the entry with its true expiry, or null if it has passed, see {@link PrimaryExpiry}. */
@@ -447,7 +468,7 @@ public final class Keyspace {
 
   /** Returns an iterator over the keys of this database within an encoded range, see {@link KeyIterator}. */
   public KeyIterator keyIterator(KeyRange range) {
-    return new KeyIterator(scan(range, Direction.FORWARD), db, showsExpired ? 0 : view.readMillis());
+    return new KeyIterator(scan(range, Direction.FORWARD), db, expiredUntilMillis());
   }
 
   /** Returns an iterator over the keys of all databases, with those that have expired on a replica. */

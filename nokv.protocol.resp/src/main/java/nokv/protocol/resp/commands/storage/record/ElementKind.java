@@ -30,7 +30,9 @@ public final class ElementKind {
   public static final byte LIST_LEAF = 18;
   /** A large string, see {@link StringBody}. */
   public static final byte STRING_BODY = 19;
-  static final byte LAST_KIND = STRING_BODY;
+  /** A replica's copy of a hash field that expires, see {@code KeptFields}. */
+  public static final byte KEPT_FIELD = 20;
+  static final byte LAST_KIND = KEPT_FIELD;
 
   private ElementKind() {}
 }

@@ -22,7 +22,8 @@ public record LongElement(byte[] element, byte[] value) {
 
   /** Returns true if the records of a kind may have this form. */
   public static boolean appliesTo(byte kind) {
-    return kind >= ElementKind.HASH_FIELD && kind <= ElementKind.ZSET_SCORE || kind == ElementKind.FIELD_EXPIRY;
+    return kind >= ElementKind.HASH_FIELD && kind <= ElementKind.ZSET_SCORE || kind == ElementKind.FIELD_EXPIRY
+        || kind == ElementKind.KEPT_FIELD;
   }
 
   /** Returns what stands for a long element in the key of its record. */

@@ -1,5 +1,9 @@
 package nokv.protocol.resp.commands.storage.record;
 
+import nokv.api.ColumnFamily;
+import nokv.api.Reader;
+import nokv.spi.RestoredRecords;
+
 /*
  * How a replica stores the expiry of keys
  *
@@ -7,6 +11,9 @@ package nokv.protocol.resp.commands.storage.record;
  * ends, and the next commands of its stream, which arrive late, may still extend its life. So a replica stores expiries
  * so far in the future that the store never acts on them, and recognizes them by that. `Keyspace` shows the true expiry
  * and hides such keys from clients in time. Only the commands of the primary see them until the primary deletes them.
+ *
+ * A small hash has the expiries of its fields in its own record, where the store does not act on them. For a large
+ * hash, see `KeptFields`.
  *
  * The import of an append-only file needs the same, because its commands are old.
  *
@@ -27,6 +34,11 @@ public final class PrimaryExpiry {
 
   public boolean exists() {
     return exists;
+  }
+
+  /** Returns true if a state of the store has the record of a replication or import. Blocks. */
+  public static boolean isInUse(Reader state) {
+    return state.get(ColumnFamily.REDIS_SYSTEM, RestoredRecords.replicaKey()) != null;
   }
 
   public static boolean isShifted(long stored) {

@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.type.hash;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.List;
 import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
@@ -22,6 +23,8 @@ import nokv.protocol.resp.commands.storage.record.RedisKey;
  * `nextMillis`.
  *
  * A hash disappears with its last field, because its metadata record expires when all fields have.
+ *
+ * On a replica, only the primary ends a field, see `KeptFields`.
  */
 
 /**
@@ -79,6 +82,11 @@ final class FieldExpiries {
 
   /** Returns true if fields may have expired that the stored size includes. */
   boolean isDue() {
+    return nextMillis <= keys.expiredUntilMillis();
+  }
+
+  /** Like {@link #isDue}, but by the store's time in any view. */
+  boolean isDueInStore() {
     return nextMillis <= keys.view.readMillis();
   }
 
@@ -91,7 +99,7 @@ final class FieldExpiries {
   long countExpired(long limit) {
     if (!isDue()) return 0;
     try (ElementIterator iterator = hash.iterator(ElementKind.FIELD_EXPIRY,
-        new KeyRange(element(nextMillis, NOTHING), element(keys.view.readMillis() + 1, NOTHING)), Direction.FORWARD)) {
+        new KeyRange(element(nextMillis, NOTHING), element(keys.expiredUntilMillis() + 1, NOTHING)), Direction.FORWARD)) {
       while (expired < limit && iterator.next()) expired++;
     }
     return expired;
@@ -104,6 +112,22 @@ final class FieldExpiries {
         KeyRange.from(element(now + 1, NOTHING)), Direction.FORWARD)) {
       return iterator.next() ? expiryMillis(iterator.element()) : Long.MAX_VALUE;
     }
+  }
+
+  boolean contains(byte[] field, long expiryMillis) {
+    return hash.get(ElementKind.FIELD_EXPIRY, element(expiryMillis, field)) != null;
+  }
+
+  /** Returns the fields that are counted with an expiry between two times, inclusive. */
+  List<byte[]> fieldsBetween(long fromMillis, long toMillis) {
+    var fields = new ArrayList<byte[]>();
+    long from = Math.max(fromMillis, nextMillis);
+    if (from > toMillis) return fields;
+    try (ElementIterator iterator = hash.iterator(ElementKind.FIELD_EXPIRY,
+        new KeyRange(element(from, NOTHING), element(toMillis + 1, NOTHING)), Direction.FORWARD)) {
+      while (iterator.next()) fields.add(RedisKey.expiringField(iterator.element()));
+    }
+    return fields;
   }
 
   void add(byte[] field, long expiryMillis) {
@@ -132,7 +156,7 @@ final class FieldExpiries {
    */
   boolean removeExpired() {
     var removed = new ArrayList<byte[]>();
-    long now = keys.view.readMillis();
+    long now = keys.expiredUntilMillis();
     // Earlier records are deleted, and a scan would pass their tombstones.
     KeyRange left = KeyRange.from(element(nextMillis, NOTHING));
     nextMillis = Long.MAX_VALUE;

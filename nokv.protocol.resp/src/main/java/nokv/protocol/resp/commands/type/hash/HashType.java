@@ -59,7 +59,7 @@ public final class HashType extends RedisType {
     var hash = RedisHash.of(value.keys(), value.key(), value.entry());
     long first = expiries ? hash.nextFieldExpiryMillis() : 0;
     if (expiries) out.writeLittleEndian(first == 0 ? 0 : first - value.keys().view.clockOffsetMillis(), Long.BYTES);
-    out.writeElements(hash.size, hash.iterator(FIELD), each -> {
+    out.writeElements(hash.countFields(), hash.iterator(FIELD), each -> {
       if (expiries) out.writeLength(each.expiryMillis() == 0 ? 0 : each.expiryMillis() - first + 1);
       out.writeString(each.element());
       out.writeString(each.value());
@@ -102,6 +102,7 @@ public final class HashType extends RedisType {
         : RedisHash.of(change.keys(), change.key(), entry);
     boolean kept = before != null && before.isInline() && after.isInline() || change.keepsElements();
     if (!after.isInline()) {
+      if (after.kept() instanceof KeptFields copies) copies.addHiddenFields(change);
       change.sendWritten(FIELD, "HSET", "HDEL", (each, arguments) -> {
         arguments.add(each.element());
         arguments.add(Objects.requireNonNull(each.write().value));

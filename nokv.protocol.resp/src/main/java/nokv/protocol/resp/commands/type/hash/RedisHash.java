@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.type.hash;
 
 import static nokv.protocol.resp.commands.storage.record.ElementKind.FIELD_EXPIRY;
 import static nokv.protocol.resp.commands.storage.record.ElementKind.HASH_FIELD;
+import static nokv.protocol.resp.commands.storage.record.ElementKind.KEPT_FIELD;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -17,7 +18,6 @@ import nokv.protocol.resp.commands.storage.record.ElementIterator;
 import nokv.protocol.resp.commands.storage.record.InlineElements;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
-import nokv.protocol.resp.commands.storage.record.RedisKey;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,8 +45,7 @@ public final class RedisHash extends RankedCollection {
     boolean expiring = Metadata.hasExpiringFields(record);
     if (Metadata.isInline(record)) {
       var all = new InlineElements(record);
-      // Like keys, the fields of a small hash stay until the primary deletes them.
-      inline = expiring && !keys.showsExpired() ? InlineElements.of(record, keys.view.readMillis()) : all;
+      inline = expiring ? InlineElements.of(record, keys.expiredUntilMillis()) : all;
       size = inline.size();
       expiredInline = all.size() - inline.size();
     } else if (expiring) {
@@ -104,7 +103,15 @@ public final class RedisHash extends RankedCollection {
 
   @Override
   protected byte[] recordKinds() {
-    return expiries == null ? super.recordKinds() : append(super.recordKinds(), FIELD_EXPIRY);
+    if (expiries == null) return super.recordKinds();
+    byte[] kinds = append(super.recordKinds(), FIELD_EXPIRY);
+    return keys.showsExpired() ? append(kinds, KEPT_FIELD) : kinds;
+  }
+
+  /** Returns the copies of the fields that expire; null = there are none, or this view does not use them. */
+  @Nullable
+  KeptFields kept() {
+    return expiries != null && keys.showsExpired() ? new KeptFields(this, expiries) : null;
   }
 
   @Override
@@ -152,7 +159,7 @@ public final class RedisHash extends RankedCollection {
 
   @Override
   protected boolean countsExpiredFields() {
-    return expiries != null && (expiries.expired() > 0 || expiries.isDue());
+    return expiries != null && (expiries.expired() > 0 || expiries.isDueInStore());
   }
 
   @Override
@@ -166,11 +173,19 @@ public final class RedisHash extends RankedCollection {
   public void prefetch(byte kind, List<byte[]> elements) {
     if (inline != null) named = elements;
     else super.prefetch(kind, elements);
+    if (kept() instanceof KeptFields kept) kept.prefetch(elements);
   }
 
   @Override
   public byte @Nullable [] get(byte kind, byte[] element) {
-    return inline != null ? inline.get(element) : super.get(kind, element);
+    if (inline != null) return inline.get(element);
+    byte[] value = super.get(kind, element);
+    if (value != null || kind != HASH_FIELD) return value;
+    return findKept(element) instanceof KeptFields.Field field ? field.value() : null;
+  }
+
+  private KeptFields.@Nullable Field findKept(byte[] field) {
+    return kept() instanceof KeptFields kept ? kept.find(field) : null;
   }
 
   @Override
@@ -179,10 +194,11 @@ public final class RedisHash extends RankedCollection {
       if (inline.put(element, value, elementExpiryMillis)) return;
       moveToRecords(inline, element);
     }
-    // A primary's expiry may have passed, but the size of the hash counts the field as present.
-    long expiry = elementExpiryMillis == 0 ? 0 : Math.max(elementExpiryMillis, keys.view.readMillis() + 1);
-    if (kind == HASH_FIELD) replaceExpiry(element, expiry);
-    super.put(kind, element, value, expiry);
+    if (kind == HASH_FIELD) {
+      replaceExpiry(element, elementExpiryMillis);
+      if (elementExpiryMillis != 0 && kept() instanceof KeptFields kept) kept.put(element, value, elementExpiryMillis);
+    }
+    super.put(kind, element, value, elementExpiryMillis);
   }
 
   /**
@@ -220,6 +236,20 @@ public final class RedisHash extends RankedCollection {
     return inline != null ? inline.iterator() : super.iterator(kind);
   }
 
+  @Override
+  public ElementIterator iterator(byte kind, KeyRange range, Direction direction) {
+    ElementIterator stored = super.iterator(kind, range, direction);
+    return kind == HASH_FIELD && kept() instanceof KeptFields kept ? kept.mergeWith(stored, range, direction) : stored;
+  }
+
+  /**
+   * Returns the number of fields that {@link #iterator} has. In a primary's view, the size can include more: those that
+   * a client has written, and that have expired.
+   */
+  long countFields() {
+    return kept() != null && countsExpiredFields() ? count(KeyRange.ALL, Long.MAX_VALUE) : size;
+  }
+
   // ---- expiry of fields
 
   /** Returns true if a metadata record is that of a large hash which still counts expired fields at this time. */
@@ -231,7 +261,7 @@ public final class RedisHash extends RankedCollection {
   /** Removes some expired fields of the hash at a key, if it has any, without counting the others. */
   public static void removeExpiredFields(Keyspace keys, byte[] key) {
     Entry entry = keys.entry(key);
-    if (entry == null || !countsExpiredFields(entry.value(), keys.view.readMillis())) return;
+    if (entry == null || !countsExpiredFields(entry.value(), keys.expiredUntilMillis())) return;
     var hash = new RedisHash(keys, key, entry);
     hash.size -= Objects.requireNonNull(hash.expiries).countExpired(FieldExpiries.MAX_REMOVED);
     hash.save();
@@ -243,13 +273,38 @@ public final class RedisHash extends RankedCollection {
     long old = fieldExpiryMillis(field);
     if (old == millis) return;
     if (old != 0) expiries.remove(field, old);
-    if (millis != 0) expiries.add(field, millis);
+    if (millis == 0) {
+      if (kept() instanceof KeptFields kept) kept.delete(field);
+    } else if (keys.showsExpired() && millis <= keys.view.now() && expiries.contains(field, millis)) {
+      // A file is imported again: the hash still counts the field that has ended after the earlier import.
+      size--;
+      countChange(field, -1);
+    } else {
+      expiries.add(field, millis);
+    }
+  }
+
+  /** Deletes the fields of a hash that have expired at this time of the store, for a primary that does not. */
+  public static void deleteExpiredFields(Keyspace keys, byte[] key, Entry entry, long millis) {
+    long next = Metadata.nextFieldExpiryMillis(entry.value());
+    if (next == 0 || next > millis) return;
+    var hash = of(keys, key, entry);
+    List<byte[]> fields = hash.expiries == null ? storedFields(entry.value()) : hash.expiries.fieldsBetween(0, millis);
+    hash.prefetch(HASH_FIELD, fields);
+    for (byte[] field : fields) {
+      long expiry = hash.fieldExpiryMillis(field);
+      if (expiry != 0 && expiry <= millis) hash.remove(HASH_FIELD, field);
+    }
+    hash.save();
   }
 
   /** Returns when a hash field expires, in milliseconds of the store's time; 0 = never, or there is no such field. */
   public long fieldExpiryMillis(byte[] field) {
     if (inline != null) return inline.expiryMillis(field);
-    return expiries == null ? 0 : elementExpiryMillis(HASH_FIELD, field);
+    if (expiries == null) return 0;
+    long millis = elementExpiryMillis(HASH_FIELD, field);
+    if (millis != 0 || !keys.showsExpired() || super.get(HASH_FIELD, field) != null) return millis;
+    return findKept(field) instanceof KeptFields.Field kept ? kept.expiryMillis() : 0;
   }
 
   /** Returns all fields of a small hash from its metadata record, with those that have expired. */
@@ -266,13 +321,8 @@ public final class RedisHash extends RankedCollection {
     Entry entry = keys.entry(key);
     if (entry == null || !Metadata.hasExpiringFields(entry.value())) return List.of();
     if (Metadata.isInline(entry.value())) return of(keys, key, entry).missing(storedFields(entry.value()));
-    var range = new KeyRange(ByteBuffer.allocate(Long.BYTES).putLong(sinceMillis).array(),
-        ByteBuffer.allocate(Long.BYTES).putLong(keys.view.readMillis() + 1).array());
     var hash = new RedisHash(keys, key, entry);
-    var fields = new ArrayList<byte[]>();
-    try (ElementIterator iterator = hash.iterator(FIELD_EXPIRY, range, Direction.FORWARD)) {
-      while (iterator.next()) fields.add(RedisKey.expiringField(iterator.element()));
-    }
+    List<byte[]> fields = Objects.requireNonNull(hash.expiries).fieldsBetween(sinceMillis, keys.expiredUntilMillis());
     return hash.missing(fields);
   }
 
@@ -295,7 +345,7 @@ public final class RedisHash extends RankedCollection {
   public long nextFieldExpiryMillis() {
     long next = inline != null
         ? inline.nextExpiryMillis()
-        : expiries == null ? Long.MAX_VALUE : expiries.nextMillis(keys.view.readMillis());
+        : expiries == null ? Long.MAX_VALUE : expiries.nextMillis(keys.expiredUntilMillis());
     return next == Long.MAX_VALUE ? 0 : next;
   }
 }

@@ -1,0 +1,165 @@
+package nokv.protocol.resp.commands.type.hash;
+
+import static nokv.protocol.resp.commands.storage.record.ElementKind.HASH_FIELD;
+import static nokv.protocol.resp.commands.storage.record.ElementKind.KEPT_FIELD;
+
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import nokv.api.Direction;
+import nokv.api.KeyRange;
+import nokv.protocol.resp.commands.storage.data.WrittenRecords;
+import nokv.protocol.resp.commands.storage.record.ElementIterator;
+import nokv.protocol.resp.commands.type.ChangedKey;
+import nokv.protocol.resp.commands.type.ChangedKey.ElementChange;
+import nokv.protocol.resp.wire.ByteString;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How a replica keeps the fields of a large hash
+ *
+ * The store hides the record of a field when its expiry has passed, but a late command of the primary may still use the
+ * field. So the primary's commands write each field with an expiry a second time, in a record that does not expire, and
+ * read that record when the first is gone. They never remove a field because of the time: its record of `FieldExpiries`
+ * stays, and the size counts it, until the primary deletes it.
+ *
+ * Clients and earlier releases read the first record only. So the copies need no format level, and the end of a
+ * replication converts nothing: the garbage collector deletes them.
+ *
+ * Only the primary's commands maintain the copies. So a copy counts only while `FieldExpiries` has its field and expiry.
+ */
+
+/**
+ * The copies of one hash's fields, for a keyspace that shows expired keys. An instance lives for one command call.
+ * <pre>
+ *  0        8
+ *  +--------+-------+
+ *  | expiry | value |
+ *  +--------+-------+
+ * </pre>
+ */
+record KeptFields(RedisHash hash, FieldExpiries expiries) {
+  /** A field's value, and its expiry in milliseconds of the store's time. */
+  record Field(byte[] value, long expiryMillis) {}
+
+  void put(byte[] field, byte[] value, long expiryMillis) {
+    hash.putRecord(KEPT_FIELD, field,
+        ByteBuffer.allocate(Long.BYTES + value.length).putLong(expiryMillis).put(value).array(), 0);
+  }
+
+  void delete(byte[] field) {
+    hash.deleteRecord(KEPT_FIELD, field);
+  }
+
+  /** Reads the copies of several fields with one request. */
+  void prefetch(List<byte[]> fields) {
+    if (fields.size() > 1) hash.keys.prefetch(fields.stream().map(each -> hash.elementKey(KEPT_FIELD, each)).toList());
+  }
+
+  /** Returns a field, or null if the primary has deleted it or has given it no expiry. */
+  @Nullable
+  Field find(byte[] field) {
+    return hash.get(KEPT_FIELD, field) instanceof byte[] record ? decode(field, record) : null;
+  }
+
+  private @Nullable Field decode(byte[] field, byte[] record) {
+    long expiryMillis = ByteBuffer.wrap(record).getLong();
+    return expiries.contains(field, expiryMillis)
+        ? new Field(Arrays.copyOfRange(record, Long.BYTES, record.length), expiryMillis)
+        : null;
+  }
+
+  /** Completes a change that was read from the store, which has hidden the written fields that had expired by then. */
+  void addHiddenFields(ChangedKey change) {
+    var shown = new HashSet<ByteString>();
+    for (ElementChange each : change.elements(HASH_FIELD)) {
+      if (each.write().value != null) shown.add(new ByteString(each.element()));
+    }
+    var hidden = new LinkedHashMap<ByteString, ElementChange>();
+    for (ElementChange each : change.elements(KEPT_FIELD)) {
+      var name = new ByteString(each.element());
+      if (each.write().value instanceof byte[] record && !shown.contains(name)
+          && decode(each.element(), record) instanceof Field field) {
+        WrittenRecords.Write write = each.write().withValue(field.value);
+        write.expiryMillis = field.expiryMillis;
+        hidden.put(name, new ElementChange(HASH_FIELD, each.version(), each.element(), write));
+      }
+    }
+    if (hidden.isEmpty()) return;
+    change.elements().removeIf(each -> each.kind() == HASH_FIELD && hidden.containsKey(new ByteString(each.element())));
+    change.elements().addAll(hidden.values());
+  }
+
+  /** Adds the fields that the store hides to an iterator over those of a range, and takes ownership of it. */
+  ElementIterator mergeWith(ElementIterator shown, KeyRange range, Direction direction) {
+    try {
+      return new MergingIterator(shown, hash.iterator(KEPT_FIELD, range, direction), direction);
+    } catch (RuntimeException e) {
+      shown.close();
+      throw e;
+    }
+  }
+
+  private final class MergingIterator implements ElementIterator {
+    private final ElementIterator shown;
+    private final ElementIterator copies;
+    private final int sign;
+    private boolean hasShown = true;
+    private boolean hasCopy = true;
+    /** Which iterator is at the current field: negative = {@link #shown}, positive = {@link #copies}, 0 = both. */
+    private int order;
+    /** The current field, if the store hides it. */
+    private @Nullable Field hidden;
+
+    MergingIterator(ElementIterator shown, ElementIterator copies, Direction direction) {
+      this.shown = shown;
+      this.copies = copies;
+      this.sign = direction == Direction.FORWARD ? 1 : -1;
+    }
+
+    @Override
+    public boolean next() {
+      do {
+        if (order <= 0) hasShown = hasShown && shown.next();
+        if (order >= 0) hasCopy = hasCopy && copies.next();
+        if (!hasShown && !hasCopy) return false;
+        order = !hasCopy ? -1 : !hasShown ? 1 : sign * Arrays.compareUnsigned(position(shown), position(copies));
+        hidden = order > 0 ? decode(copies.element(), copies.value()) : null;
+      } while (order > 0 && hidden == null);
+      return true;
+    }
+
+    private byte[] position(ElementIterator iterator) {
+      return hash.stored(HASH_FIELD, iterator.element());
+    }
+
+    @Override
+    public byte[] element() {
+      return (order > 0 ? copies : shown).element();
+    }
+
+    @Override
+    public byte[] value() {
+      return hidden == null ? shown.value() : hidden.value;
+    }
+
+    @Override
+    public long valueLength() {
+      return hidden == null ? shown.valueLength() : hidden.value.length;
+    }
+
+    @Override
+    public long expiryMillis() {
+      return hidden == null ? shown.expiryMillis() : hidden.expiryMillis;
+    }
+
+    @Override
+    public void close() {
+      try (shown) {
+        copies.close();
+      }
+    }
+  }
+}
