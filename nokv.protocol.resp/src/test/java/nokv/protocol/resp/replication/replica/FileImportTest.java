@@ -21,13 +21,17 @@ import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
+import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.NoKVException;
 import nokv.api.WriteBatch;
 import nokv.protocol.resp.TestServer;
+import nokv.protocol.resp.commands.storage.record.ElementKind;
+import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.replication.RedisReplication;
 import nokv.protocol.resp.replication.replica.KeySelection.Existing;
+import nokv.protocol.resp.server.RespFrontend;
 import nokv.protocol.resp.wire.Glob;
 import nokv.spi.Command;
 import nokv.spi.Options;
@@ -169,6 +173,27 @@ final class FileImportTest {
       assertEquals(":-1\r\n:4000000000000\r\n", client.call("PEXPIRETIME a") + client.call("PEXPIRETIME c"));
       assertEquals("+OK\r\n", client.call("SET b 2 NX"));
       assertNull(served.store().get(ColumnFamily.REDIS_SYSTEM, REPLICA_STATE));
+    }
+  }
+
+  /** Method: the second import meets the count of a field that has ended after the first, with or without its copy. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anAppendOnlyFileThatIsImportedAgainCountsNoFieldTwice(boolean keepsCopy) throws IOException {
+    Path file = file("appendonly.aof", MockPrimary.encode("HSET h ended 1 other " + "v".repeat(3000))
+        + MockPrimary.encode("HPEXPIREAT h 1000 FIELDS 1 ended"));
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      ((RespFrontend) served.frontend()).collector().close();
+      var arguments = Options.parse("import", ImportJob.command(context -> Map.of()).options(),
+          Map.of("rdb", file.toString(), "replace", "true"));
+      for (int i = 0; i < 2; i++) {
+        RedisReplication.of(served.frontend()).importJob().run(arguments, (done, total) -> {});
+        assertEquals(":1\r\n", client.call("HLEN h"));
+        byte[] copies = RedisKey.metadata(new byte[] {'h'}, 0);
+        copies[copies.length - 1] = ElementKind.KEPT_FIELD;
+        if (!keepsCopy) served.store().write(new WriteBatch().deleteRange(ColumnFamily.REDIS, KeyRange.prefix(copies)));
+      }
+      assertEquals(":1\r\n:0\r\n", client.call("HDEL h other") + client.call("EXISTS h"));
     }
   }
 

@@ -44,6 +44,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("extended")
 final class PrimaryFollowerTest {
   private static final long DEADLINE_NANOS = Duration.ofSeconds(30).toNanos();
+  /** A value that gives the fields of its hash records of their own. */
+  private static final String LARGE = "v".repeat(3000);
 
   /** A file with the string {@code new} = {@code 1}, without a checksum. */
   private static byte[] snapshot() {
@@ -144,16 +146,41 @@ final class PrimaryFollowerTest {
   @ValueSource(strings = {"HPERSIST h FIELDS 1 f", "HPEXPIREAT h 9000000000000 FIELDS 1 f",
       "RENAME h other;RENAME other h;HPERSIST h FIELDS 1 f", "PEXPIREAT h 9000000000000;HPERSIST h FIELDS 1 f",
       "HSET h g 1;HPEXPIREAT h 1000 FIELDS 1 g;HPERSIST h FIELDS 2 f absent"})
-  void aFieldOfASmallHashStaysUntilThePrimaryDeletesIt(String commands) throws Exception {
+  void aFieldStaysUntilThePrimaryDeletesIt(String commands) throws Exception {
     try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
       follow(client, primary);
-      primary.execute("HSETEX h PXAT 1000 FIELDS 1 f v", "SET done 1");
-      await(client, "GET done", "\n1\r");
-      assertEquals(":0\r\n", client.call("EXISTS h"));
-      primary.execute((commands + ";SET done 2").split(";", -1));
-      await(client, "GET done", "\n2\r");
-      assertEquals("*2\r\n$1\r\nf\r\n$1\r\nv\r\n", client.call("HGETALL h"));
-      assertTrue(client.call("INFO replication").contains("master_link_status:up"));
+      for (String value : List.of("v", LARGE)) {
+        primary.execute("DEL h", "HSETEX h PXAT 1000 FIELDS 1 f " + value, "SET done 1");
+        await(client, "GET done", "\n1\r");
+        assertEquals(":0\r\n", client.call("EXISTS h"));
+        primary.execute((commands + ";SET done 2").split(";", -1));
+        await(client, "GET done", "\n2\r");
+        assertEquals("*2\r\n$1\r\nf\r\n$" + value.length() + "\r\n" + value + "\r\n", client.call("HGETALL h"));
+        assertEquals(":1\r\n", client.call("HLEN h"));
+        assertTrue(client.call("INFO replication").contains("master_link_status:up"));
+      }
+    }
+  }
+
+  /** Method: the record of the replication loses its last byte, which releases up to 0.5.0 do not write. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theCopyOfAnEarlierReleaseIsReplacedOnlyIfItMayLackFields(boolean large) throws Exception {
+    try (KvStore store = NoKV.options().vfs("mem").set("engine.sync", "none").open();
+        var primary = new MockPrimary(snapshot())) {
+      for (int start = 0; start < 3; start++) {
+        try (var served = TestServer.on(store, false); var client = served.client()) {
+          if (start == 0) follow(client, primary);
+          boolean full = start == 0 || start == 1 && large;
+          assertEquals(full, primary.awaitRequest("PSYNC").equals("PSYNC ? -1"), "start " + start);
+          await(client, "INFO replication", "master_link_status:up");
+          primary.execute("HSETEX h PXAT 4000000000000 FIELDS 1 f " + (large ? LARGE : "v"), "SET start " + start);
+          await(client, "GET start", "\n" + start + "\r");
+        }
+        if (start > 0) continue;
+        byte[] record = store.get(ColumnFamily.REDIS_SYSTEM, RestoredRecords.replicaKey());
+        store.put(ColumnFamily.REDIS_SYSTEM, RestoredRecords.replicaKey(), Arrays.copyOf(record, record.length - 1));
+      }
     }
   }
 
@@ -619,6 +646,22 @@ final class PrimaryFollowerTest {
           keyDb(2000, 0, "INCR ended"), keyDb(2000, 0, "SET done 1"));
       await(client, "GET done", "\n1\r");
       assertEquals("*2\r\n$1\r\n1\r\n$1\r\n5\r\n", client.call("MGET ended renamed"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFieldThatKeyDbDoesNotDeleteEndsBeforeTheNextCommandAfterItsExpiry(boolean large) throws Exception {
+    try (var primary = new MockPrimary(snapshot()); var served = TestServer.inMemory(); var client = served.client()) {
+      follow(client, primary);
+      primary.execute(keyDb(1000, 0, "HSET h ended 5 kept 5 timed 5 other " + (large ? LARGE : "v")),
+          keyDb(1000, 0, "PEXPIREMEMBERAT h ended 2000"), keyDb(1000, 0, "PEXPIREMEMBERAT h kept 2000"),
+          keyDb(1000, 0, "EXPIREMEMBER h timed 1000 ms"), keyDb(1999, 0, "PEXPIREMEMBERAT h kept 4000000000000"),
+          keyDb(2000, 0, "HINCRBY h ended 1"), keyDb(2000, 0, "HSETNX h timed 2"), keyDb(2000, 0, "SET done 1"));
+      await(client, "GET done", "\n1\r");
+      assertEquals("*3\r\n$1\r\n1\r\n$1\r\n5\r\n$1\r\n2\r\n", client.call("HMGET h ended kept timed"));
+      assertEquals(":4\r\n", client.call("HLEN h"));
+      assertTrue(client.call("INFO replication").contains("master_link_status:up"));
     }
   }
 

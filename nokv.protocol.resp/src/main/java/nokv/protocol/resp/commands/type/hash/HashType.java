@@ -102,7 +102,7 @@ public final class HashType extends RedisType {
         : RedisHash.of(change.keys(), change.key(), entry);
     boolean kept = before != null && before.isInline() && after.isInline() || change.keepsElements();
     if (!after.isInline()) {
-      if (after.kept() instanceof KeptFields copies) copies.addHiddenFields(change);
+      KeptFields.complete(change, after);
       change.sendWritten(FIELD, "HSET", "HDEL", (each, arguments) -> {
         arguments.add(each.element());
         arguments.add(Objects.requireNonNull(each.write().value));

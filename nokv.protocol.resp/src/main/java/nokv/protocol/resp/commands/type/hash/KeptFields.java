@@ -5,7 +5,6 @@ import static nokv.protocol.resp.commands.storage.record.ElementKind.KEPT_FIELD;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import nokv.api.Direction;
@@ -71,25 +70,34 @@ record KeptFields(RedisHash hash, FieldExpiries expiries) {
         : null;
   }
 
-  /** Completes a change that was read from the store, which has hidden the written fields that had expired by then. */
-  void addHiddenFields(ChangedKey change) {
-    var shown = new HashSet<ByteString>();
+  /**
+   * Completes the written fields of a change from their copies. What was read from the store lacks the values of hidden
+   * fields, and has only the abbreviation of a long one that was deleted.
+   *
+   * @param after the hash after the change
+   */
+  static void complete(ChangedKey change, RedisHash after) {
+    List<ElementChange> copies = change.elements(KEPT_FIELD);
+    if (copies.isEmpty()) return;
+    var fields = new LinkedHashMap<ByteString, ElementChange>();
     for (ElementChange each : change.elements(HASH_FIELD)) {
-      if (each.write().value != null) shown.add(new ByteString(each.element()));
+      fields.put(new ByteString(after.stored(HASH_FIELD, each.element())), each);
     }
-    var hidden = new LinkedHashMap<ByteString, ElementChange>();
-    for (ElementChange each : change.elements(KEPT_FIELD)) {
-      var name = new ByteString(each.element());
-      if (each.write().value instanceof byte[] record && !shown.contains(name)
-          && decode(each.element(), record) instanceof Field field) {
-        WrittenRecords.Write write = each.write().withValue(field.value);
+    for (ElementChange copy : copies) {
+      var name = new ByteString(after.stored(HASH_FIELD, copy.element()));
+      ElementChange known = fields.get(name);
+      if (known != null && known.write().value != null) continue;
+      if (copy.write().value instanceof byte[] record && after.kept() instanceof KeptFields kept
+          && kept.decode(copy.element(), record) instanceof Field field) {
+        WrittenRecords.Write write = copy.write().withValue(field.value);
         write.expiryMillis = field.expiryMillis;
-        hidden.put(name, new ElementChange(HASH_FIELD, each.version(), each.element(), write));
+        fields.put(name, new ElementChange(HASH_FIELD, copy.version(), copy.element(), write));
+      } else if (known != null && known.element().length < copy.element().length) {
+        fields.put(name, new ElementChange(HASH_FIELD, copy.version(), copy.element(), known.write()));
       }
     }
-    if (hidden.isEmpty()) return;
-    change.elements().removeIf(each -> each.kind() == HASH_FIELD && hidden.containsKey(new ByteString(each.element())));
-    change.elements().addAll(hidden.values());
+    change.elements().removeIf(each -> each.kind() == HASH_FIELD);
+    change.elements().addAll(fields.values());
   }
 
   /** Adds the fields that the store hides to an iterator over those of a range, and takes ownership of it. */
