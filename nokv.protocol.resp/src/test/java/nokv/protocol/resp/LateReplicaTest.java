@@ -103,7 +103,7 @@ final class LateReplicaTest {
   @EnumSource
   void aLateReplicaOfRedisLosesNothing(Form form) throws Exception {
     begin(Long.getLong("nokv.seed", form.ordinal()), form, false);
-    followLate(startRedis("no"), form);
+    followLate(startRedis("no"), form, true);
   }
 
   /** NoKV sends the effects of commands, and has a module. */
@@ -112,7 +112,7 @@ final class LateReplicaTest {
     begin(Long.getLong("nokv.seed", 3), Form.NODE, true);
     TestServer server = closeLater(serve(newStore(), Form.NODE));
     primary = closeLater(server.client());
-    followLate(port(server), Form.NODE);
+    followLate(port(server), Form.NODE, false);
   }
 
   @Tag("long")
@@ -121,7 +121,7 @@ final class LateReplicaTest {
   void aLateReplicaOfRedisLosesNothingForManySeeds(Form form) {
     LongRun.forSeeds(20, each -> {
       begin(each, form, false);
-      followLate(startRedis("no"), form);
+      followLate(startRedis("no"), form, true);
       closeAll();
     });
   }
@@ -137,7 +137,7 @@ final class LateReplicaTest {
         Map.of("rdb", directory.resolve("appendonlydir").toString()));
     var result = RedisReplication.of(server.frontend()).importJob().run(arguments, (done, total) -> {});
     assertEquals(Map.of(), result.get("left_out"), "seed " + seed);
-    assertSameData(server, "the import");
+    assertSameData(server, "the import", false);
   }
 
   private void begin(long chosen, Form form, boolean withModule) {
@@ -148,7 +148,7 @@ final class LateReplicaTest {
   }
 
   /** While the replica is late for the second time, it restarts, and its own replica gets a new copy. */
-  private void followLate(int primaryPort, Form form) throws Exception {
+  private void followLate(int primaryPort, Form form, boolean fromRedis) throws Exception {
     FaultyProxy link = closeLater(new FaultyProxy(primaryPort));
     KvStore store = form == Form.FIRST_LEVEL ? TestServer.keepFirstLevel(newStore()) : newStore();
     TestServer replica = serve(store, form);
@@ -171,8 +171,8 @@ final class LateReplicaTest {
         }
         link.repair();
         catchUp(replica, last);
-        assertSameData(replica, "the replica in round " + round);
-        assertSameData(last, "its replica in round " + round);
+        assertSameData(replica, "the replica in round " + round, !fromRedis);
+        assertSameData(last, "its replica in round " + round, true);
         try (var client = last.client()) {
           assertEquals(":2\r\n", client.call("EXISTS first second"), "a full resync in round " + round);
         }
@@ -183,8 +183,8 @@ final class LateReplicaTest {
       Await.until("the replication has ended",
           () -> store.get(ColumnFamily.REDIS_SYSTEM, RestoredRecords.replicaKey()) == null);
       collectGarbage(replica);
-      assertSameData(replica, "the promoted replica");
-      assertSameData(last, "the replica of the promoted one");
+      assertSameData(replica, "the promoted replica", false);
+      assertSameData(last, "the replica of the promoted one", true);
       assertEquals(0, countKeptFields(store), "seed " + seed);
     } finally {
       replica.close();
@@ -247,12 +247,13 @@ final class LateReplicaTest {
 
   // ---- the data
 
-  /** Waits, because the expiries of fields follow a snapshot of NoKV. */
-  private void assertSameData(TestServer server, String who) throws IOException {
+  /** @param waits true for a replica of NoKV, which sends the expiries of fields some time after its snapshot */
+  private void assertSameData(TestServer server, String who, boolean waits) throws IOException {
     Map<String, String> expected = data(primary, false);
     try (var client = server.client()) {
-      Await.result(who + " has the primary's data, seed " + seed, () -> differences(expected, data(client, true)),
-          List::isEmpty);
+      String goal = who + " has the primary's data, seed " + seed;
+      assertEquals(List.of(), Await.result(goal, () -> differences(expected, data(client, true)),
+          found -> found.isEmpty() || !waits), goal);
       String info = client.call("INFO replication");
       assertFalse(info.contains("master_link_status:down"), who + ", seed " + seed + ": " + info);
     }
