@@ -63,8 +63,9 @@ final class LateReplicaTest {
       "PEXPIREAT @ ! GT", "RENAME @ %", "COPY @ % REPLACE", "MOVE @ 0", "MOVE @ 1", "RESTORE", "RESTORE",
       "MULTI;PEXPIRE @ ~;RENAME @ %;PEXPIREAT % !;EXEC",
       "EVAL \"redis.call('PEXPIRE', KEYS[1], ARGV[1]) redis.call('COPY', KEYS[1], KEYS[2], 'REPLACE')\" 2 @ % ~");
+  /** HPERSIST names one field: with several, Redis also sends its replicas those that it has found expired. */
   private static final List<String> ON_HASHES = List.of("HPEXPIRE @ ~ FIELDS 2 $ $", "HPEXPIRE @ ~ FIELDS 3 $ $ $",
-      "HPEXPIREAT @ ! FIELDS 2 $ $", "HPEXPIREAT @ ! GT FIELDS 1 $", "HPERSIST @ FIELDS 2 $ $", "HINCRBY @ $ 3",
+      "HPEXPIREAT @ ! FIELDS 2 $ $", "HPEXPIREAT @ ! GT FIELDS 1 $", "HPERSIST @ FIELDS 1 $", "HINCRBY @ $ 3",
       "HINCRBYFLOAT @ $ 2", "HSET @ $ 7 $ 8", "HSETNX @ $ 9", "HDEL @ $", "HGETDEL @ FIELDS 1 $",
       "HGETEX @ PX ~ FIELDS 1 $", "HGETEX @ PERSIST FIELDS 1 $", "HSETEX @ PX ~ FIELDS 2 $ 1 $ 2",
       "HSETEX @ FXX KEEPTTL FIELDS 1 $ 5", "EXPIRE ALL FIELDS",

@@ -67,7 +67,8 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
       String loss = in.hasRemaining() ? text(in) : ""; // earlier releases neither write nor read it
       long leftOut = in.hasRemaining() ? in.getLong() : 0;
       boolean keepsFields = in.hasRemaining() && in.get() == 1;
-      return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, leftOut, keepsFields);
+      return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, leftOut,
+          keepsFields);
     } catch (BufferUnderflowException e) {
       throw new CorruptException("the record of the followed server is too short; run check", e);
     }
@@ -111,16 +112,20 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
 
   /** Returns the state for another primary, which may continue the stream. */
   ReplicaState movedTo(String newHost, int newPort) {
-    return new ReplicaState(newHost, newPort, replicationId, offset, database, complete, follower, term, loss, leftOut, keepsFields);
+    return new ReplicaState(newHost, newPort, replicationId, offset, database, complete, follower, term, loss, leftOut,
+        keepsFields);
   }
 
   ReplicaState at(long position, int selected) {
-    return new ReplicaState(host, port, replicationId, position, selected, complete, follower, term, loss, leftOut, keepsFields);
+    return new ReplicaState(host, port, replicationId, position, selected, complete, follower, term, loss, leftOut,
+        keepsFields);
   }
 
   /** Returns the state while a part of a transaction is applied. Does not change that of a load, which restarts. */
   ReplicaState withoutPosition() {
-    return !complete ? this : new ReplicaState(host, port, "", 0, 0, complete, follower, term, loss, leftOut, keepsFields);
+    return !complete
+        ? this
+        : new ReplicaState(host, port, "", 0, 0, complete, follower, term, loss, leftOut, keepsFields);
   }
 
   /**
@@ -140,11 +145,13 @@ record ReplicaState(String host, int port, String replicationId, long offset, in
 
   /** Returns the state after a command of the stream was not applied. */
   ReplicaState withLoss(String what) {
-    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, what, leftOut, keepsFields);
+    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, what, leftOut,
+        keepsFields);
   }
 
   ReplicaState withLeftOut(long count) {
-    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, count, keepsFields);
+    return new ReplicaState(host, port, replicationId, offset, database, complete, follower, term, loss, count,
+        keepsFields);
   }
 
   ReplicaState keepingFields() {

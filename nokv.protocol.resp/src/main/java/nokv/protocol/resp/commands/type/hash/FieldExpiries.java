@@ -99,7 +99,8 @@ final class FieldExpiries {
   long countExpired(long limit) {
     if (!isDue()) return 0;
     try (ElementIterator iterator = hash.iterator(ElementKind.FIELD_EXPIRY,
-        new KeyRange(element(nextMillis, NOTHING), element(keys.expiredUntilMillis() + 1, NOTHING)), Direction.FORWARD)) {
+        new KeyRange(element(nextMillis, NOTHING), element(keys.expiredUntilMillis() + 1, NOTHING)),
+        Direction.FORWARD)) {
       while (expired < limit && iterator.next()) expired++;
     }
     return expired;
