@@ -301,7 +301,7 @@ final class ReplicationClient implements Runnable {
     play(received);
   }
 
-  /** Requests a snapshot if an earlier release has left fields that expire by this store's time. Reads all keys once. */
+  /** Requests a snapshot if an earlier release has left fields without a copy. Reads all keys, once. */
   private void checkEarlierCopy() {
     if (mayLackFields) return;
     try (var iterator = context.keyspaces().get().allKeys(KeyRange.ALL)) {

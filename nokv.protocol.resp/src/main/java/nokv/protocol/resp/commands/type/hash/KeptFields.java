@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * Clients and earlier releases read the first record only. So the copies need no format level, and the end of a
  * replication converts nothing: the garbage collector deletes them.
  *
- * Only the primary's commands maintain the copies. So a copy counts only while `FieldExpiries` has its field and expiry.
+ * Only the primary's commands maintain the copies. So one counts only while `FieldExpiries` has its field and expiry.
  */
 
 /**
