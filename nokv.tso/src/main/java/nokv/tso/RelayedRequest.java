@@ -16,13 +16,13 @@ final class RelayedRequest implements StreamObserver<TimestampResponse> {
 
   private RelayedRequest() {}
 
-  /** Completes with {@code count} timestamps, or with none if no server gave any within its stub's deadline. */
-  static CompletionStage<TimestampResponse> send(List<TimestampsStub> servers, int count) {
+  /** Completes with the timestamps, or with none if no server gave any within its stub's deadline. */
+  static CompletionStage<TimestampResponse> send(List<TimestampsStub> servers, TimestampRequest original) {
     var request = new RelayedRequest();
     for (TimestampsStub server : servers) {
       request.openCalls.incrementAndGet();
       StreamObserver<TimestampRequest> call = server.give(request);
-      call.onNext(TimestampRequest.newBuilder().setCount(count).build());
+      call.onNext(original.toBuilder().clearUnreachable().build());
       call.onCompleted();
     }
     request.onCompleted();

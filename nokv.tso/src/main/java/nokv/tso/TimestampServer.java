@@ -62,7 +62,7 @@ import org.slf4j.LoggerFactory;
  * the holder try one server after the other, again and again. A server that was asked only once does not take over:
  * that client has found the holder, which may be idle again.
  *
- * Each server has its own number, from a second register, which it stores in the low bits of its ceilings. After a
+ * Each server has its own numbers, from a second register, and stores one in the low bits of each ceiling. After a
  * compare-and-set with an unknown outcome (its response was lost), the server reads the register. If it finds its own
  * number, no other server has intervened, and it continues from that value without an observation period. Otherwise it
  * observes like any other server.
@@ -71,7 +71,7 @@ import org.slf4j.LoggerFactory;
  * others observe the ceiling in their store's replica, so most of a lease has passed when one of them is elected. A
  * holder that is no longer the primary, or stops, soon releases the lease: it stops serving, and then lowers the
  * ceiling to just above its last timestamp, with the number RELEASED. That value needs no observation. It is the only
- * step down, and no value recurs, because the ceilings of each server still grow. A running cluster can get or lose its
+ * step down, and no value recurs, because the ceilings of each number still grow. A running cluster can get or lose its
  * primary; that changes only which server tries to take over.
  *
  * Pauses. `take` reads the clock after it has taken the timestamps. If the lease is still valid then, no other server
@@ -87,11 +87,17 @@ import org.slf4j.LoggerFactory;
  * ceiling is one lease ahead of that time. A takeover starts at the ceiling it found, and takes one lease to happen.
  * Timestamps therefore do not drift away from the time.
  *
- * Slow writes. Timestamps follow the time up to one margin below the ceiling. The rest, 32 million timestamps by
- * default, is a reserve: if a renewal is late, they count on there and *lag* behind the time. Reads at such timestamps
- * see entries expire late, so a request first waits briefly for the renewal. The time itself runs on, and responses
- * carry it. A ceiling further ahead would avoid the lag, but a takeover would then jump to it, and entries would expire
- * early, such as the locks of applications.
+ * Slow writes. The ceiling must be so far ahead that the next one is stored before the time reaches it. But a takeover
+ * starts at the ceiling, so entries would expire early unless it waits as long. After two slow renewals in a row, the
+ * holder therefore doubles its lease, up to three times, and halves it again when renewals are quick. It has a number
+ * for each of these leases, so a ceiling tells the servers of every release how long to wait. Before a renewal with a
+ * shorter lease, the holder shortens its present one: observers may see the new ceiling before the holder does.
+ *
+ * Timestamps follow the time up to one margin below the ceiling. The rest, 32 million timestamps by default, is a
+ * reserve: if a renewal is late all the same, they count on there and *lag* behind the time. Entries then expire late,
+ * so a request first waits briefly for the renewal. The time itself runs on, and responses carry it, so that new
+ * lifetimes count from it. Clients up to 0.4.0 count them from the timestamp, and those of 0.5.0 let reads and writes
+ * disagree about an expiry. They get no timestamp that lags.
  *
  * A new holder continues with its predecessor's time instead of its own machine's clock, which may be hours off. It
  * knows that time from the timestamps its process has received, and from each new ceiling it observes, which is one
@@ -99,7 +105,7 @@ import org.slf4j.LoggerFactory;
  * of all servers.
  *
  * Invariants: every issued timestamp < `ceiling` ≤ the register; `last` ≥ every timestamp issued by any server below
- * the current range; all register operations but confirmations form a single chain (`step`).
+ * the current range; all operations on the ceiling but confirmations form a single chain (`step`).
  */
 
 /**
@@ -113,6 +119,10 @@ final class TimestampServer implements AutoCloseable {
   /** Number of leases after an unanswered request during which the register is checked frequently. */
   private static final int ACTIVE_LEASES = 5;
   private static final int RENEWALS_PER_LEASE = 3;
+  /** The margin is this part of a lease. */
+  private static final int MARGIN_PART = 8;
+  /** How often a lease is doubled at most. By default, a takeover then still ends within the timeout of a caller. */
+  private static final int MAX_DOUBLINGS = 3;
   /** Maximum number of renewals without a request, after which the holder becomes idle. */
   private static final int MAX_CREDIT = 10 * RENEWALS_PER_LEASE;
   /** The first requests after an idle period buy no renewal. Background work sends so many at a time. */
@@ -123,6 +133,8 @@ final class TimestampServer implements AutoCloseable {
   private static final int ASKED_AGAIN_PART = 4;
   /** The number in a ceiling whose lease was released. No server has it. */
   private static final long RELEASED = Timestamp.LOGICAL_COUNT - 1;
+  /** Servers have the numbers from 1 to this one. */
+  private static final long NUMBERS = RELEASED - 1;
   /** Parts of a lease: how often a replica is read, and how often a new primary looks for a released lease. */
   private static final int REPLICA_READS = 10;
   private static final int PRIMARY_READS = 250;
@@ -157,12 +169,19 @@ final class TimestampServer implements AutoCloseable {
   private volatile @Nullable CompletableFuture<@Nullable Void> stopping;
 
   // State of the register operations; accessed only by their chain.
+  /** The number for the configured lease. Each of the next ones stands for twice the lease of the one before. */
   private volatile long number;
+  /** The doublings that the next renewal should have. */
+  private int wantedDoublings;
+  /** The doublings that the duration of the last renewal called for. */
+  private int neededDoublings;
+  /** The doublings whose lease other servers can look up; negative = this server has never had the lease. */
+  private volatile int publishedDoublings = -1;
   /** The last result of {@link #readCeiling}. */
   private volatile Reading lastReading = new Reading(0, 0);
   private long heldCeiling;
-  /** The greatest ceiling that this server has tried to set. */
-  private long lastTarget;
+  /** By doublings: the greatest ceiling that this server has tried to set. */
+  private final long[] lastTargets = new long[MAX_DOUBLINGS + 1];
   private long observedCeiling;
   private long observedSinceNanos;
   /** Start of the last read that returned the observed ceiling. */
@@ -232,7 +251,7 @@ final class TimestampServer implements AutoCloseable {
     this.history = new ClusterHistory(replicator::register, clock);
     this.name = name;
     this.leaseNanos = options.lease().toNanos();
-    this.marginNanos = leaseNanos / 8;
+    this.marginNanos = leaseNanos / MARGIN_PART;
     this.graceNanos = Math.min(leaseNanos / GRACE_PART, MAX_GRACE.toNanos());
     this.confirmedUntilNanos = leaseClock.nanos();
     this.windowMillis = options.lease().toMillis();
@@ -288,15 +307,21 @@ final class TimestampServer implements AutoCloseable {
    * @param count 1 to {@value #MAX_COUNT}
    */
   long take(int count) {
+    return take(count, true);
+  }
+
+  private long take(int count, boolean mayLag) {
     if (count < 1 || count > MAX_COUNT)
       throw new IllegalArgumentException("count is " + count + ", expected 1 to " + MAX_COUNT);
-    return options.confirms() ? 0 : issue(count, false);
+    return options.confirms() ? 0 : issue(count, mayLag, false);
   }
 
   /** @param confirmed true if a read of the register that began after the request has found this server's ceiling */
-  private synchronized long issue(int count, boolean confirmed) {
+  private synchronized long issue(int count, boolean mayLag, boolean confirmed) {
     if (!leased) return 0;
-    long first = Math.max(last + 1, Timestamp.of(Math.min(time.slewedMillis(), reserveMillis()), 0));
+    long now = time.slewedMillis();
+    if (now > reserveMillis() && !mayLag) return 0;
+    long first = Math.max(last + 1, Timestamp.of(Math.min(now, reserveMillis()), 0));
     if (first + count > ceiling) return 0;
     last = first + count - 1;
     // Checked after the timestamps are taken: see "Pauses" above.
@@ -316,22 +341,24 @@ final class TimestampServer implements AutoCloseable {
   /**
    * As {@link #take}, but confirms the request if necessary. Clients try the next server on a 0. An idle server first
    * checks whether it may serve.
+   *
+   * @param mayLag true if the client accepts timestamps that lag behind the time
    */
-  CompletionStage<Long> takeAsync(int count) {
-    long first = take(count);
+  CompletionStage<Long> takeAsync(int count, boolean mayLag) {
+    long first = take(count, mayLag);
     if (first != 0) return CompletableFuture.completedFuture(first);
-    if (options.confirms() && hasLease()) return confirmAndIssue(count);
+    if (options.confirms() && hasLease()) return confirmAndIssue(count, mayLag);
     lastUnansweredNanos = clock.nanos();
     IdlePeriod now = idlePeriod;
-    if (now == null) return confirmAndIssue(count);
+    if (now == null) return confirmAndIssue(count, mayLag);
     if (now.ended.compareAndSet(false, true)) {
       schedule(0, this::step);
       // After a long idle period, timestamps below the ceiling would show entries that have expired long ago.
       if (hasRecentCeiling()) schedule(graceNanos, () -> now.checked.complete(null));
     }
     return now.checked.thenCompose(ignored -> {
-      long renewed = take(count);
-      return renewed == 0 ? confirmAndIssue(count) : CompletableFuture.completedFuture(renewed);
+      long renewed = take(count, mayLag);
+      return renewed == 0 ? confirmAndIssue(count, mayLag) : CompletableFuture.completedFuture(renewed);
     });
   }
 
@@ -339,7 +366,7 @@ final class TimestampServer implements AutoCloseable {
     return leased && time.slewedMillis() - reserveMillis() < ACTIVE_LEASES * windowMillis;
   }
 
-  private CompletionStage<Long> confirmAndIssue(int count) {
+  private CompletionStage<Long> confirmAndIssue(int count, boolean mayLag) {
     long known;
     synchronized (this) {
       if (!leased) return CompletableFuture.completedFuture(0L);
@@ -349,7 +376,7 @@ final class TimestampServer implements AutoCloseable {
     // A lower ceiling means that the stores have gone back to an earlier state.
     return register.read().handle((value, error) -> error == null && isOwnCeiling(value) && value >= known)
         .thenCompose(own -> own
-            ? awaitLateRenewal().thenApply(ignored -> issue(count, true))
+            ? awaitLateRenewal().thenApply(ignored -> issue(count, mayLag, true))
             : CompletableFuture.completedFuture(0L));
   }
 
@@ -396,7 +423,7 @@ final class TimestampServer implements AutoCloseable {
   }
 
   /**
-   * Allocates this server's number. The upper half of the second register counts the servers. The lower half is random,
+   * Allocates this server's numbers. The upper half of the second register counts them. The lower half is random,
    * so that two servers never write the same value: a replicator that repeats a request after a lost response reports
    * success if the register already has the new value.
    */
@@ -407,12 +434,12 @@ final class TimestampServer implements AutoCloseable {
         return;
       }
       long count = (before >>> Integer.SIZE) + 1;
-      long after = count << Integer.SIZE | (environment.random().getAsLong() & 0xffff_ffffL);
+      long after = (count + MAX_DOUBLINGS) << Integer.SIZE | (environment.random().getAsLong() & 0xffff_ffffL);
       callRegister(() -> setUnique(servers, before, after), (done, failure) -> {
         if (!Boolean.TRUE.equals(done)) {
           schedule(retryNanos(), this::allocateNumber);
         } else {
-          number = 1 + count % (RELEASED - 1);
+          number = 1 + count % NUMBERS;
           publishOptions();
         }
       });
@@ -424,6 +451,39 @@ final class TimestampServer implements AutoCloseable {
       if (Boolean.TRUE.equals(done)) step();
       else schedule(retryNanos(), this::publishOptions);
     });
+  }
+
+  /** Publishes the longer leases, one after the other, beside the chain. */
+  private void publishLongerLease(int doublings) {
+    if (doublings > MAX_DOUBLINGS) return;
+    var longer = new ServerOptions(Duration.ofNanos(leaseNanos << doublings), options.portOffset(), options.confirms());
+    callRegister(() -> registry.publish(numberFor(doublings), longer), (done, error) -> {
+      if (Boolean.TRUE.equals(done)) {
+        publishedDoublings = doublings;
+        publishLongerLease(doublings + 1);
+      } else {
+        schedule(leaseNanos, () -> publishLongerLease(doublings));
+      }
+    });
+  }
+
+  private long numberFor(int doublings) {
+    return 1 + (number - 1 + doublings) % NUMBERS;
+  }
+
+  /** Returns how often the lease of an own ceiling was doubled. */
+  private int doublingsOf(long value) {
+    return (int) Math.floorMod(Timestamp.logical(value) - number, NUMBERS);
+  }
+
+  /** Returns the lease that belongs to an own ceiling. */
+  private long leaseNanosOf(long value) {
+    return leaseNanos << doublingsOf(value);
+  }
+
+  /** Returns how long the holder relies on a lease. */
+  private static long withoutMargin(long nanos) {
+    return nanos - nanos / MARGIN_PART;
   }
 
   private void step() {
@@ -582,6 +642,7 @@ final class TimestampServer implements AutoCloseable {
     // Read first, so that the lease ends before the time reaches the ceiling, even after a pause between the two.
     long beganNanos = leaseClock.nanos();
     long target = nextCeiling(found);
+    shortenLease(beganNanos + withoutMargin(leaseNanosOf(target)));
     callRegister(() -> setUnique(register, found, target), (done, error) -> {
       if (done == null) {
         // The outcome is unknown, and the current lease remains valid. The number in the register will reveal the
@@ -590,11 +651,12 @@ final class TimestampServer implements AutoCloseable {
         stepAfter(retryNanos());
       } else if (done) {
         heldCeiling = target;
+        adaptLease(target, leaseClock.nanos() - beganNanos);
         noteGap(target, () -> {
           startLease(target, beganNanos);
           endGrace();
           endIdlePeriod();
-          long untilRenewal = beganNanos + leaseNanos / RENEWALS_PER_LEASE - leaseClock.nanos();
+          long untilRenewal = beganNanos + renewalIntervalNanos(target) - leaseClock.nanos();
           if (hasPrimary()) pause(untilRenewal, true);
           else schedule(untilRenewal, () -> {
             if (spendCredit()) step();
@@ -607,6 +669,30 @@ final class TimestampServer implements AutoCloseable {
         step();
       }
     });
+  }
+
+  /** Chooses the next lease, which must last for two renewals. A single stall, or one quick write, changes nothing. */
+  private void adaptLease(long held, long renewalNanos) {
+    if (publishedDoublings < 0) {
+      publishedDoublings = 0;
+      publishLongerLease(1);
+    }
+    int before = neededDoublings;
+    int needed = 0;
+    while (needed < MAX_DOUBLINGS && withoutMargin(leaseNanos << needed) / 2 < renewalNanos) needed++;
+    neededDoublings = needed;
+    int present = doublingsOf(held);
+    wantedDoublings = Math.max(present - 1, Math.clamp(present, Math.min(before, needed), Math.max(before, needed)));
+  }
+
+  /** Ceilings only grow, so half a lease can follow only when more than half of the present one is over. */
+  private long renewalIntervalNanos(long held) {
+    long lease = leaseNanosOf(held);
+    return wantedDoublings < doublingsOf(held) ? lease / 2 + lease / MARGIN_PART : lease / RENEWALS_PER_LEASE;
+  }
+
+  private synchronized void shortenLease(long endNanos) {
+    if (endNanos - leaseEndNanos < 0) leaseEndNanos = endNanos;
   }
 
   /**
@@ -632,7 +718,7 @@ final class TimestampServer implements AutoCloseable {
    */
   private void noteGap(long target, Runnable then) {
     long from = gapStart;
-    long to = Timestamp.of(Timestamp.physicalMillis(target) - windowMillis, 0) - 1;
+    long to = Timestamp.of(Timestamp.physicalMillis(target) - (windowMillis << doublingsOf(target)), 0) - 1;
     gapStart = 0;
     if (from == 0 || to - from <= Timestamp.of(windowMillis, 0)) then.run();
     else callRegister(() -> history.addGap(from, to), 1, new AtomicBoolean(), (noted, error) -> then.run());
@@ -643,7 +729,8 @@ final class TimestampServer implements AutoCloseable {
   }
 
   private boolean isOwnCeiling(long value) {
-    return Timestamp.logical(value) == number;
+    long holder = Timestamp.logical(value);
+    return holder != 0 && holder != RELEASED && doublingsOf(value) <= MAX_DOUBLINGS;
   }
 
   private synchronized void raiseLast(long floor) {
@@ -652,14 +739,18 @@ final class TimestampServer implements AutoCloseable {
   }
 
   /**
-   * Returns the next ceiling: one window above the present and the last timestamp, above {@code found}, with this
-   * server's number.
+   * Returns the next ceiling: one lease above the present and the last timestamp, above {@code found}, with this
+   * server's number for that lease.
    */
   private synchronized long nextCeiling(long found) {
-    long millis = Math.max(time.slewedMillis(), Timestamp.physicalMillis(last)) + windowMillis;
-    long above = Timestamp.physicalMillis(Math.max(found, lastTarget)) + 1;
-    lastTarget = Timestamp.of(Math.max(millis, above), number);
-    return lastTarget;
+    long now = Math.max(time.slewedMillis(), Timestamp.physicalMillis(last));
+    int doublings = Math.clamp(publishedDoublings, 0, wantedDoublings);
+    int present = isOwnCeiling(found) ? doublingsOf(found) : 0;
+    while (doublings < present && now + (windowMillis << doublings) <= Timestamp.physicalMillis(found)) doublings++;
+    assert doublings <= Math.max(0, publishedDoublings) : "other servers must be able to look up the lease";
+    long above = Timestamp.physicalMillis(Math.max(found, lastTargets[doublings])) + 1;
+    lastTargets[doublings] = Timestamp.of(Math.max(now + (windowMillis << doublings), above), numberFor(doublings));
+    return lastTargets[doublings];
   }
 
   /** Returns true if the next renewal is paid for. */
@@ -673,7 +764,7 @@ final class TimestampServer implements AutoCloseable {
     renewsSlowly = leaseClock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_PART;
     if (!leased) credit = MAX_CREDIT;
     ceiling = target;
-    leaseEndNanos = beganNanos + leaseNanos - marginNanos;
+    leaseEndNanos = beganNanos + withoutMargin(leaseNanosOf(target));
     renewals.inc();
     if (leased) return;
     leased = true;

@@ -148,7 +148,7 @@ final class TimestampService implements AutoCloseable {
                 .asException());
         return;
       }
-      CompletionStage<TimestampResponse> taken = timestamps.takeAsync(count).thenApply(
+      CompletionStage<TimestampResponse> taken = timestamps.takeAsync(count, request.getMayLag()).thenApply(
           first -> TimestampResponse.newBuilder().setFirst(first).setTimeMillis(timestamps.millis()).build());
       if (request.getUnreachableCount() > 0) {
         taken = taken.thenCompose(

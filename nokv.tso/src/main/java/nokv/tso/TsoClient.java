@@ -241,7 +241,7 @@ final class TsoClient implements Oracle {
     if (timeoutCheck == null) timeoutCheck = environment.timer().schedule(attemptTimeout, this::checkTimeout);
     var asked = stream == null ? streamTo(addresses.get(serverIndex)) : stream;
     stream = asked;
-    var request = TimestampRequest.newBuilder().setCount(count);
+    var request = TimestampRequest.newBuilder().setCount(count).setMayLag(true);
     if (isRelayed()) request.addAllUnreachable(unreachable);
     asked.send(request.build(), number);
     // Without a connection, the stream may have failed before this attempt was registered.
@@ -263,7 +263,7 @@ final class TsoClient implements Oracle {
           .map(address -> stub(connect(address)).withDeadlineAfter(attemptTimeout.toNanos() / 2, TimeUnit.NANOSECONDS))
           .toList();
     }
-    return RelayedRequest.send(servers, request.getCount());
+    return RelayedRequest.send(servers, request);
   }
 
   private ManagedChannel connect(String address) {

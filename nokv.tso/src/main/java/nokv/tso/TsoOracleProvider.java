@@ -47,7 +47,8 @@ public final class TsoOracleProvider implements OracleProvider {
         Option.of("lease", Option.Type.DURATION, "1s",
             "Time without a renewal after which another timestamp server takes over. Longer: fewer renewals (one per "
                 + "third of the lease, each a small replicated write), but a longer pause of all writes after a "
-                + "failure of the active server. It can be changed process by process.")
+                + "failure of the active server. While renewals are slow, the server lengthens it up to eightfold. It "
+                + "can be changed process by process.")
             .within("100ms", ""),
         Option.of("timeout", Option.Type.DURATION, "10s",
             "How long a caller waits for a timestamp before it fails.").within("1ms", ""));

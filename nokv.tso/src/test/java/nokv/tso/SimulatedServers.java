@@ -96,6 +96,11 @@ final class SimulatedServers {
   /** The end of the last sync that has begun or is waiting. */
   private long syncedAt;
   long laggingAnswers;
+  /** False = the clients are of a release up to 0.5.0. */
+  boolean mayLag = true;
+  /** The most by which a timestamp was behind the time of its request, or ahead of the time of its answer. */
+  long greatestLagMillis;
+  long greatestLeadMillis;
   private boolean silent;
   int registerOperations;
   private long order;
@@ -393,7 +398,7 @@ final class SimulatedServers {
     after(random.nextLong(5 * MILLI), machine, () -> {
       if (machine.life != born) return;
       boolean old = variants.contains(Variant.RELEASES_DIFFER) && machines.indexOf(machine) % 2 == 1;
-      machine.server.takeAsync(count).thenAccept(given -> {
+      machine.server.takeAsync(count, mayLag).thenAccept(given -> {
         long first = old ? machine.server.take(count) : given;
         long millis = machine.server.millis();
         if (machine.life == born) after(delay(), null, () -> answer(machine, floor, askedNanos, first, count, millis));
@@ -419,6 +424,9 @@ final class SimulatedServers {
     if (below != null && below.getValue() >= first) throw new AssertionError(first + " was given twice");
     ranges.put(first, first + count - 1);
     if (millis - Timestamp.physicalMillis(first) > LEASE.toMillis()) laggingAnswers++;
+    long issuedMillis = Timestamp.physicalMillis(first) - BEGIN_MILLIS;
+    greatestLagMillis = Math.max(greatestLagMillis, askedNanos / MILLI - issuedMillis);
+    greatestLeadMillis = Math.max(greatestLeadMillis, issuedMillis - now / MILLI);
     clientTime.observe(Math.max(first, Timestamp.of(millis, 0)), askedNanos);
     answers++;
     issued.add(first);
@@ -508,7 +516,7 @@ final class SimulatedServers {
   /** Asks the servers in turn, as a client does. Returns the one that has answered. */
   int askFrom(int first) {
     for (int index = first;; index = (index + 1) % machines.size()) {
-      var answer = machines.get(index).server.takeAsync(1).toCompletableFuture();
+      var answer = machines.get(index).server.takeAsync(1, true).toCompletableFuture();
       do proceed(Duration.ofMillis(5));
       while (!answer.isDone());
       if (answer.join() != 0) return index;

@@ -149,6 +149,63 @@ final class TimestampServerTest {
     }
   }
 
+  private static SimulatedServers withAccurateClocks(long seed) {
+    var world = seed % 2 == 0 ? SimulatedServers.withPrimary(seed, 3, 0) : new SimulatedServers(seed, 3, 0, true);
+    world.run(Duration.ofSeconds(5), false);
+    return world;
+  }
+
+  /** Timestamps decide about expiry, so entries would expire late or early otherwise. */
+  @ParameterizedTest
+  @ValueSource(ints = {300, 500, 1_000, 1_700})
+  void timestampsKeepUpWithTheTimeOnSlowDisksAndATakeoverDoesNotJumpAhead(int syncMillis) {
+    for (long seed = 1; seed <= 6; seed++) {
+      var world = withAccurateClocks(seed);
+      world.setSyncs(Duration.ofMillis(syncMillis));
+      world.proceed(Duration.ofMillis(6L * syncMillis + 1_000));
+      world.greatestLagMillis = 0;
+      world.proceed(Duration.ofMillis(30_000 + 777 * seed));
+      assertTrue(world.greatestLagMillis < 20, "seed " + seed + ": " + world.greatestLagMillis + " ms behind");
+      world.setSyncs(Duration.ZERO);
+      if (seed % 2 == 0) world.switchPrimary(seed == 2 ? 0 : 800);
+      else world.killActiveServer();
+      world.proceed(Duration.ofSeconds(2));
+      assertEquals(2, world.takeovers(), "seed " + seed);
+      assertTrue(world.greatestLeadMillis < 20, "seed " + seed + ": " + world.greatestLeadMillis + " ms ahead");
+    }
+  }
+
+  @Test
+  void aTakeoverIsQuickAgainAfterSlowDisksAndAfterASingleStall() {
+    for (long seed = 1; seed <= 8; seed++) {
+      var world = withAccurateClocks(seed);
+      boolean stall = seed > 4;
+      world.setSyncs(Duration.ofSeconds(6));
+      world.proceed(Duration.ofMillis(stall ? 400 : 40_000));
+      world.setSyncs(Duration.ZERO);
+      world.proceed(Duration.ofSeconds(stall ? 6 : 45));
+      long millis = seed % 2 == 0 ? world.switchPrimary(800) : world.killActiveServer();
+      assertTrue(millis < 2 * SimulatedServers.LEASE.toMillis(), "seed " + seed + ": " + millis + " ms");
+    }
+  }
+
+  /** Those up to 0.4.0 count lifetimes from their timestamps. */
+  @Test
+  void clientsOfEarlierReleasesGetTimestampsOnSlowDisksButNoneThatLags() {
+    for (long seed = 1; seed <= 6; seed++) {
+      var world = withAccurateClocks(seed);
+      world.mayLag = false;
+      world.setSyncs(Duration.ofSeconds(2));
+      world.proceed(Duration.ofSeconds(15));
+      world.longestGap = 0;
+      world.proceed(Duration.ofSeconds(20));
+      assertTrue(world.longestGap < 500_000_000, "seed " + seed + ": no timestamp for " + world.longestGap + " ns");
+      world.setSyncs(Duration.ofHours(1));
+      world.proceed(Duration.ofSeconds(30));
+      assertTrue(world.greatestLagMillis < 20, "seed " + seed + ": " + world.greatestLagMillis + " ms behind");
+    }
+  }
+
   @Test
   void timestampsGoOnBelowTheCeilingWhileAllDisksAreStalled() {
     var world = SimulatedServers.withPrimary(1, 3, 0);
