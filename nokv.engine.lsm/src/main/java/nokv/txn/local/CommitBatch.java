@@ -31,7 +31,7 @@ final class CommitBatch extends EngineBatch {
   private @Nullable Set<FamilyKey> keys;
   private int searches;
   private @Nullable Throwable failure;
-  /** The last timestamp below this commit's version, once the oracle has assigned that; 0 = unknown. */
+  /** A recent timestamp below this commit's version; 0 = unknown. */
   private volatile long precedingTimestamp;
 
   /** Creates the batch of a plain write. */

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ClosedException;
 import nokv.api.ConflictException;
@@ -38,6 +39,10 @@ import org.jspecify.annotations.Nullable;
  * greater timestamp. If something is in flight, the timestamp just below the oldest commit in flight is safe; `visible`
  * may be hours old if there was no earlier write.
  *
+ * Expiry. Plain reads judge it by a safe timestamp too, and no reader gets an earlier millisecond than one before it
+ * (`reached`). Otherwise a transaction could find an entry that a plain read has already seen as expired. So an entry
+ * expires only when the commits that precede its expiry are visible.
+ *
  * Conflicts. `lastCommit` has, by hash of the key, the last version assigned to any key with that hash; `lastWrite` has
  * the same by family. If a slot is at or below the transaction's start, none of its keys conflicts. If it is above,
  * there may be a conflict, and an exact check follows: first of the batches in flight, then of the engine. The order
@@ -49,7 +54,7 @@ import org.jspecify.annotations.Nullable;
  * commits would wait for that read. Instead the commit leaves the queue, `checkAside` checks it up to `visible`, and it
  * enters the queue again, where only later versions are left to check.
  *
- * Invariants: other threads read only the volatile fields and `inFlight`; only `prepare` changes `started`. A
+ * Invariants: other threads use only the volatile and atomic fields and `inFlight`; only `prepare` changes `started`. A
  * caller's version (a managed commit) never lowers a field. The oracle does not learn managed versions: a new version
  * is above the last one assigned even if the oracle's timestamp is not.
  */
@@ -59,8 +64,6 @@ final class CommitSequencer {
   private static final int SLOT_BITS = 14;
   /** Small compared with a memtable, so that a flush finds few overwritten versions that must still be kept. */
   private static final long ADVANCE_BYTES = 2 << 20;
-  /** Spins while a commit in flight has no version yet. */
-  private static final int SPINS = 1_000;
   /** A transaction that meets another flush each time must end, too: it then reads in the queue. */
   private static final int MAX_CHECKS_ASIDE = 4;
 
@@ -79,7 +82,9 @@ final class CommitSequencer {
   private volatile long visible;
   private volatile long managedCommits;
   /** The oracle does not know of this read timestamp, so it might give it to a commit. */
-  private volatile long lastUnstored;
+  private final AtomicLong lastUnstored = new AtomicLong();
+  /** A safe timestamp in the last millisecond that a reader has had. */
+  private final AtomicLong reached = new AtomicLong();
   private long lastGiven;
   private long written;
   final SnapshotList snapshots;
@@ -131,40 +136,53 @@ final class CommitSequencer {
    * {@link #NO_TIMESTAMP} if the caller must wait for {@link Oracle#next}.
    */
   long safeTimestamp() {
-    long visibleNow = visible;
-    long startedBefore = started;
-    CommitBatch oldest = inFlight.peek();
-    if (oldest != null) return Math.max(visibleNow, precedingTimestamp(oldest));
-    long fresh = oracle.tryNext();
-    if (fresh == 0) return NO_TIMESTAMP;
-    return started == startedBefore ? Math.max(visibleNow, fresh) : visibleNow;
+    while (true) {
+      long startedBefore = started;
+      CommitBatch oldest = inFlight.peek();
+      if (oldest != null) return reach(oldest.precedingTimestamp());
+      long fresh = oracle.tryNext();
+      if (fresh == 0) return NO_TIMESTAMP;
+      if (started == startedBefore) return reach(fresh);
+    }
   }
 
   /**
-   * Like {@link #safeTimestamp} while the oracle has none: the present, which the oracle has not stored. One thread at
-   * a time.
+   * Like {@link #safeTimestamp}, but needs no timestamp of the oracle, which may wait for the disk.
+   *
+   * @param nowMillis the store's time
    */
-  long unstoredTimestamp() {
-    long startedBefore = started;
-    long millis = oracle.tryNow();
-    if (millis == 0) return NO_TIMESTAMP;
-    long present = Timestamp.of(millis, 0);
-    lastUnstored = present;
-    return inFlight.isEmpty() && started == startedBefore ? Math.max(visible, present) : visible;
+  long unstoredTimestamp(long nowMillis) {
+    long present = Timestamp.of(nowMillis, 0);
+    while (true) {
+      long known = Math.max(visible, reached.get());
+      if (known >= present) return known;
+      long startedBefore = started;
+      CommitBatch oldest = inFlight.peek();
+      if (oldest != null) return reach(oldest.precedingTimestamp());
+      lastUnstored.accumulateAndGet(present, Math::max);
+      if (inFlight.isEmpty() && started == startedBefore) return reach(present);
+    }
+  }
+
+  /** Returns the millisecond in which a plain read sees all visible commits and judges expiry. */
+  long readMillis(long nowMillis) {
+    long millis = Timestamp.physicalMillis(unstoredTimestamp(nowMillis));
+    // The versions of a caller say nothing about the time, so they must not hold it up.
+    return millis < nowMillis && inFlight.peek() instanceof CommitBatch oldest && oldest.givenVersion != 0
+        ? nowMillis
+        : millis;
+  }
+
+  /** Records that a reader has a safe timestamp. Returns it, or a later one that is known to be safe. */
+  private long reach(long safe) {
+    long known = reached.get();
+    if (Timestamp.physicalMillis(safe) > Timestamp.physicalMillis(known)) reached.accumulateAndGet(safe, Math::max);
+    return Math.max(visible, Math.max(known, safe));
   }
 
   /** The store's time in milliseconds; 0 = currently unknown to the oracle. */
   long now() {
     return oracle.tryNow();
-  }
-
-  /**
-   * A commit gets its version right after it has entered the list. Returns 0 if that takes long, or if the version is a
-   * caller's.
-   */
-  private static long precedingTimestamp(CommitBatch oldest) {
-    for (int i = 0; i < SPINS && oldest.precedingTimestamp() == 0; i++) Thread.onSpinWait();
-    return oldest.precedingTimestamp();
   }
 
   // Called by the engine through the commit, one at a time, in sequence order.
@@ -176,10 +194,13 @@ final class CommitSequencer {
       throw new InvalidArgumentException("commit version " + commit.givenVersion + " is not above the last one, "
           + lastGiven + ", so the feeds of this store could miss it");
     }
+    // Readers use this bound until the commit has its version.
+    long below = commit.givenVersion == 0 ? Math.max(0, Timestamp.of(oracle.tryNow(), 0) - 1) : 0;
+    commit.setPrecedingTimestamp(below);
     inFlight.add(commit);
     started++;
     try {
-      assignVersion(commit);
+      assignVersion(commit, below);
     } catch (RuntimeException | Error e) {
       // The engine reports no failure of a commit that is not prepared. In flight, it would hold all snapshots back.
       inFlight.remove(commit);
@@ -187,12 +208,12 @@ final class CommitSequencer {
     }
   }
 
-  private void assignVersion(CommitBatch commit) {
+  private void assignVersion(CommitBatch commit, long below) {
     long version = commit.givenVersion;
     if (version == 0) {
       long next = oracle.tryNext();
       if (next == 0) throw NoTimestamp.INSTANCE;
-      version = Math.max(next, Math.max(lastGiven, lastUnstored) + 1);
+      version = Math.max(next, Math.max(Math.max(lastGiven, below), lastUnstored.get()) + 1);
       commit.setPrecedingTimestamp(version - 1);
     }
     pauses.onCommit(lastGiven, version);

@@ -56,8 +56,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The {@link KvStore} of one process. Plain reads go directly to the engine. Their timestamp is above every visible
- * version and not before the oracle's present, so they miss no commit and expiry is exact. Only the engine decides
- * which versions are visible.
+ * version, so they miss no commit. It lies in the millisecond that a snapshot would get, so both agree about expiry.
+ * Only the engine decides which versions are visible.
  */
 final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups.Sampler, PromptSnapshots {
   /**
@@ -196,6 +196,11 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   }
 
   private long readTimestamp() {
+    return Timestamp.endOf(sequencer.readMillis(now()));
+  }
+
+  /** Returns a timestamp at or above every version that this store has returned. */
+  private long presentTimestamp() {
     return Math.max(sequencer.visible(), Timestamp.endOf(now()));
   }
 
@@ -449,8 +454,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
 
   /** Refuses a version that this store has not given to any write, or that was lost when the store went back. */
   void checkHistory(long version) {
-    if (version > readTimestamp()) {
-      throw new InvalidArgumentException("version " + version + " is after the present one, " + readTimestamp()
+    if (version > presentTimestamp()) {
+      throw new InvalidArgumentException("version " + version + " is after the present one, " + presentTimestamp()
           + "; expected one that this store has returned");
     }
     lost.check(version, false);
@@ -486,7 +491,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   public long backup(Path directory, long fromVersion, LongConsumer progress) {
     check();
     if (fromVersion > 0) checkHistory(fromVersion - 1);
-    long present = readTimestamp();
+    long present = presentTimestamp();
     if (fromVersion > present + 1) {
       throw new InvalidArgumentException("cannot back up from version " + fromVersion + ", which is after the present "
           + "one, " + present + "; expected 0 or the value that the previous backup returned");

@@ -103,8 +103,8 @@ final class SnapshotList {
   /** Like {@link #open}, but takes the time of the clock if the oracle has no timestamp. Null = it knows no time. */
   synchronized @Nullable ReadPoint openPromptly() {
     if (open() instanceof ReadPoint point) return point;
-    long timestamp = versions.unstoredTimestamp();
-    return timestamp == CommitSequencer.NO_TIMESTAMP ? null : add(Math.max(lastTimestamp, timestamp));
+    long now = versions.now();
+    return now == 0 ? null : add(Math.max(lastTimestamp, versions.unstoredTimestamp(now)));
   }
 
   /** Opens a read point at the caller's timestamp. */

@@ -153,6 +153,37 @@ final class LocalStoreTest {
     assertEquals("2", text(store.get(bytes("lock"))));
   }
 
+  /** Snapshots cannot pass a commit that waits for the disk, so a plain read must not pass it either. */
+  @Test
+  void allReadsAgreeAboutAnExpiryWhileACommitIsInFlight() {
+    store.put(ColumnFamily.DEFAULT, bytes("lock"), bytes("1"), Duration.ofSeconds(1));
+    engine.delayVisibility();
+    var write = store.writeAsync(new WriteBatch().put(bytes("a"), bytes("1")));
+    world.advance(Duration.ofSeconds(2));
+    String seen = text(store.get(bytes("lock")));
+    assertEquals(seen, text(store.multiGet(ColumnFamily.DEFAULT, List.of(bytes("lock"))).getFirst()));
+    try (var transaction = store.begin()) {
+      assertEquals(seen, text(transaction.get(bytes("lock"))));
+    }
+    engine.makeVisible();
+    value(write);
+    assertNull(store.get(bytes("lock")));
+  }
+
+  @Test
+  void aCommitInTheMillisecondOfAnExpiryDoesNotBringTheEntryBack() {
+    store.put(ColumnFamily.DEFAULT, bytes("lock"), bytes("1"), Duration.ofSeconds(1));
+    world.advance(Duration.ofSeconds(1));
+    assertNull(store.get(bytes("lock")));
+    engine.delayVisibility();
+    var write = store.writeAsync(new WriteBatch().put(bytes("a"), bytes("1")));
+    try (var snapshot = store.snapshot()) {
+      assertNull(snapshot.get(bytes("lock")));
+    }
+    engine.makeVisible();
+    value(write);
+  }
+
   // Commits in flight
 
   @Test
