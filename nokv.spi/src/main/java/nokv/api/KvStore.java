@@ -120,8 +120,9 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Returns the store's time, which decides for all clients when entries expire. It follows the wall clock. If the wall
-   * clock is set, the store's time keeps a steady rate and approaches the new time gradually.
+   * Returns the store's time, in which all clients give expiry times. It follows the wall clock. If the wall clock is
+   * set, the store's time keeps a steady rate and approaches the new time gradually. An entry expires, for all clients
+   * at once, when the store's timestamps reach its expiry time. They lag behind this time while they wait for a disk.
    *
    * <p>Add a lifetime to it for an expiry time: {@code now() + ttl}. Convert a wall-clock time by adding
    * {@code now() - System.currentTimeMillis()}. In a client of a cluster, the call may ask the oracle and blocks like a

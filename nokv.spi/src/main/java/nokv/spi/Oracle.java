@@ -26,8 +26,8 @@ public interface Oracle extends AutoCloseable {
   CompletionStage<Long> next();
 
   /**
-   * Returns the store's time if it is known without a request. This time, the physical part of a new timestamp, decides
-   * when entries expire. It has a steady rate even if wall clocks are set, so it can differ from them.
+   * Returns the store's time if it is known without a request. Lifetimes count from this time, and the physical part of
+   * timestamps follows it. It has a steady rate even if wall clocks are set, so it can differ from them.
    *
    * @return milliseconds since 1970; 0 = unknown, use {@link #now}
    */

@@ -18,6 +18,10 @@ final class SimulatedOracle implements Oracle {
   private final Simulation.Node life;
   private final OracleClock time;
   private long last;
+  /** Timestamps stay at this time while the store's time runs on, as when no ceiling can be stored. */
+  long ceilingMillis = Long.MAX_VALUE;
+  /** True for tests that call a blocking method, which cannot wait for a request. */
+  boolean alwaysKnowsTime;
 
   SimulatedOracle(Simulation world) {
     this.world = world;
@@ -39,7 +43,7 @@ final class SimulatedOracle implements Oracle {
   public CompletionStage<Long> next() {
     var result = new CompletableFuture<Long>();
     life.schedule(Duration.ofNanos(world.random().nextInt(300_000)), () -> {
-      last = Math.max(last + 1, Timestamp.of(time.slewedMillis(), 0));
+      last = Math.max(last + 1, Timestamp.of(Math.min(time.slewedMillis(), ceilingMillis), 0));
       result.complete(last);
     });
     return result;
@@ -47,7 +51,7 @@ final class SimulatedOracle implements Oracle {
 
   @Override
   public long tryNow() {
-    return world.random().nextInt(4) == 0 ? 0 : time.slewedMillis();
+    return !alwaysKnowsTime && world.random().nextInt(4) == 0 ? 0 : time.slewedMillis();
   }
 
   @Override

@@ -13,7 +13,6 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
-import nokv.api.Timestamp;
 import nokv.spi.ForwardingTransaction;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
@@ -68,7 +67,7 @@ final class JoinedTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    long start = Timestamp.physicalMillis(startTimestamp());
+    long start = whole.begunMillis();
     put(family, key, value, ttl.isPositive() ? Limits.expiry(start, ttl) : start);
   }
 

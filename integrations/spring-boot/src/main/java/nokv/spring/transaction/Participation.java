@@ -11,6 +11,7 @@ import nokv.api.Entry;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
+import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.txn.FamilyKey;
@@ -40,6 +41,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 final class Participation implements TransactionSynchronization {
   private final KvStore store;
   private final Transaction transaction;
+  private final long begunMillis;
   private final List<Write> log = new ArrayList<>();
   private final Map<FamilyKey, Write> latest = new HashMap<>();
   private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
@@ -60,6 +62,7 @@ final class Participation implements TransactionSynchronization {
 
   private Participation(KvStore store) {
     this.store = store;
+    begunMillis = store.now();
     Integer isolation = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
     // For other managers, read-only is a hint about their own resource.
     transaction = store.begin(new TransactionOptions(StoreTransactionManager.isReadOnly(),
@@ -83,6 +86,11 @@ final class Participation implements TransactionSynchronization {
 
   Transaction transaction() {
     return transaction;
+  }
+
+  /** Returns the time from which lifetimes count. The start timestamp may lag, and entries would expire early. */
+  long begunMillis() {
+    return Math.max(begunMillis, Timestamp.physicalMillis(transaction.startTimestamp()));
   }
 
   /** @param value null = delete the key */

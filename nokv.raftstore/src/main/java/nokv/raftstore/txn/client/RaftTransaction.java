@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -15,6 +16,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.raftstore.proto.Mutation;
@@ -37,6 +39,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
 
   private final RaftStore store;
   private final long start;
+  private final long begunNanos;
   private final TransactionOptions options;
   private final Footprint footprint;
   private final WriteSet writes;
@@ -49,6 +52,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
     super(reads);
     this.store = store;
     this.start = start;
+    begunNanos = store.environment.clock().nanos();
     this.options = options;
     this.pin = pin;
     prefetchedReads = new PrefetchedReads(clusterReader, start, KEPT_READ_BYTES);
@@ -166,6 +170,17 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
     check();
     footprint.put(family.id(), key, value, expiryMillis);
+  }
+
+  /** The start timestamp may lag behind the store's time, and the entry would then expire early. */
+  @Override
+  public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
+    long begun = Timestamp.physicalMillis(start);
+    if (!options.managed()) {
+      long now = store.now();
+      begun = Math.max(begun, now - Math.ceilDiv(store.environment.clock().nanos() - begunNanos, 1_000_000));
+    }
+    put(family, key, value, begun + ttl.toMillis());
   }
 
   @Override

@@ -9,6 +9,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
+import nokv.api.Timestamp;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.store.Lease;
 import nokv.raftstore.store.ReadableRegion;
@@ -117,10 +118,13 @@ public final class LocalReader {
     if (avoidsDisk()) return getFromMemory(family, key, version);
     try {
       if (!hasNoLocks(region, 1) && reader.records().lock(ordered) != null) return UNKNOWN;
-      long at = version != 0 ? version : newestTimestamp();
+      long now = version != 0 ? 0 : reader.maxReadTimestamp().tryNow();
+      long at = version != 0 ? version : newestTimestamp(now);
       if (at == 0) return UNKNOWN;
+      boolean pending = version == 0 && reader.memoryLocks().findBlocking(ordered, at) != null;
       Entry found = engine.getEntry(family, key, at);
       if (region.hasEnded() || reader.isTooOld(at)) return UNKNOWN;
+      if (version == 0 && (found == null ? pending : mayHaveExpired(found, region, now))) return UNKNOWN;
       loadStats.recordRead(region.region().getId(), List.of(ordered));
       return found;
     } catch (NoKVException e) {
@@ -224,11 +228,21 @@ public final class LocalReader {
     FetchWaits.await(commit);
   }
 
-  /** Returns a timestamp that judges expiry and is at or above every version; 0 = none is known. */
-  private long newestTimestamp() {
+  /**
+   * Returns a timestamp that is at or above every version, in a millisecond that the oracle has reached; 0 = none is
+   * known. A version beyond the store's time was chosen by a caller.
+   *
+   * @param now the store's time; 0 = unknown
+   */
+  private long newestTimestamp(long now) {
     long newest = engine.maxVersion();
-    long now = reader.maxReadTimestamp().tryNow();
-    long present = now == 0 ? 0 : reader.currentTimestamp(now);
-    return present >= newest ? present : 0;
+    long issued = Math.max(reader.maxReadTimestamp().greatest(), reader.safePoint().get());
+    if (now == 0 || newest > Math.max(issued, Timestamp.endOf(now))) return 0;
+    return Timestamp.endOf(Timestamp.physicalMillis(Math.max(issued, newest)));
+  }
+
+  private boolean mayHaveExpired(Entry found, ReadableRegion region, long now) {
+    return found.expiryMillis() != 0
+        && (found.expiryMillis() <= now || !reader.maxReadTimestamp().covers(region.region().getId()));
   }
 }

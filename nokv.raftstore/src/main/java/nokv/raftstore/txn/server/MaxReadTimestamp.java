@@ -92,6 +92,11 @@ final class MaxReadTimestamp implements RegionAccess.LeadershipListener {
         RegionErrors.busy("this store cannot determine the time: " + Stages.cause(error).getMessage())));
   }
 
+  /** Returns true if the greatest timestamp covers the reads at the earlier leaders of a region. */
+  boolean covers(long regionId) {
+    return coveredTerms.containsKey(regionId);
+  }
+
   boolean isKnown(RegionAccess.Leadership lead) {
     return new LeaderTerm(lead.term(), lead.region().getEpoch().getVersion())
         .equals(coveredTerms.get(lead.region().getId()));

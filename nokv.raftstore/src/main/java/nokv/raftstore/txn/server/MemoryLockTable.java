@@ -101,7 +101,7 @@ final class MemoryLockTable {
       minVersion = version;
     }
 
-    private boolean blocks(long readVersion) {
+    boolean blocks(long readVersion) {
       return minVersion <= readVersion;
     }
 

@@ -54,13 +54,13 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   private static final int PREFETCHED_KEYS = 1024;
   private static final int FAMILIES = 256;
 
-  /** Thrown if an entry may have expired, but the store's time has to be fetched from the oracle first. */
-  static final class TimeUnknownException extends RuntimeException {
+  /** Thrown if a read of the newest state cannot tell yet whether an entry has expired, see {@link #hasExpired}. */
+  static final class ExpiryInDoubtException extends RuntimeException {
     private static final long serialVersionUID = 1L;
-    private static final TimeUnknownException INSTANCE = new TimeUnknownException();
+    private static final ExpiryInDoubtException INSTANCE = new ExpiryInDoubtException();
 
-    private TimeUnknownException() {
-      super("the store's time is not known locally", null, false, false);
+    private ExpiryInDoubtException() {
+      super("the entry may have expired", null, false, false);
     }
   }
 
@@ -136,13 +136,13 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
    *
    * @param now the store's time in milliseconds as answered by the oracle; 0 = use the locally known time
    * @param lockFree true if the region is known to have no lock
-   * @throws TimeUnknownException if the store's time has to be fetched first
+   * @throws ExpiryInDoubtException if the read has to wait for the oracle, or for a write of the key
    */
-  GetResult get(Get get, long now, boolean lockFree) {
+  GetResult get(Get get, long regionId, long now, boolean lockFree) {
     var key = RegionOrderedKey.of(get.getKey());
     KeyError locked = lockFree ? null : blockingLock(key, get.getVersion());
     if (locked != null) return GetResult.newBuilder().setError(locked).build();
-    Entry entry = findEntry(key, get.getVersion(), now);
+    Entry entry = findEntry(key, get.getVersion(), regionId, now);
     if (isTooOld(get.getVersion())) return GetResult.newBuilder().setError(snapshotTooOld(safePoint)).build();
     return entry == null ? GetResult.getDefaultInstance() : GetResult.newBuilder().setEntry(entry).build();
   }
@@ -154,9 +154,10 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
 
   /**
    * Reads several keys; parameters and errors as for {@link #get}. In {@link MemoryOnly}, independent keys end at the
-   * first miss. Their client reads the rest one by one, so a cached key does not wait for the disk.
+   * first miss. Their client reads the rest one by one, so a cached key does not wait for the disk. They also end at an
+   * expiry that is in doubt.
    */
-  BatchGetResult batchGet(BatchGet batch, long now, boolean lockFree) {
+  BatchGetResult batchGet(BatchGet batch, long regionId, long now, boolean lockFree) {
     var keys = new ArrayList<byte[]>(batch.getKeysCount());
     for (var key : batch.getKeysList()) keys.add(key.toByteArray());
     boolean unlocked = lockFree || !hasIndependentKeys(batch) && records.areManyWithoutLockRecords(keys, key -> key);
@@ -176,8 +177,8 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
       try {
         KeyError locked = unlocked ? null : blockingLock(key, batch.getVersion());
         if (locked != null) return BatchGetResult.newBuilder().setError(locked).build();
-        entry = findEntry(key, batch.getVersion(), now);
-      } catch (RerunException miss) {
+        entry = findEntry(key, batch.getVersion(), regionId, now);
+      } catch (RerunException | ExpiryInDoubtException miss) {
         if (!hasIndependentKeys(batch)) throw miss;
         result.setUnread(batch.getKeysCount() - i);
         break;
@@ -228,17 +229,19 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
         .build();
   }
 
-  private @Nullable Entry findEntry(RegionOrderedKey key, long version, long now) {
+  private @Nullable Entry findEntry(RegionOrderedKey key, long version, long regionId, long now) {
     if (version != 0) {
       // Unlike a search for the version, this uses the row cache.
       var live = records.engine.getEntry(key.family(), key.key(), version);
       return live == null ? null : entry(key, live.value(), live.version(), live.expiryMillis());
     }
+    long greatest = maxReadTimestamp.greatest();
+    MemoryLockTable.MemoryLock pending = memoryLocks.findBlocking(key, greatest);
     Version found = records.newest(key, Timestamp.MAX);
     while (found != null && (found.kind() == Kind.LOCK_ONLY || found.kind() == Kind.ROLLBACK))
       found = records.newest(key, found.version() - 1);
     if (found == null || found.kind() != Kind.PUT) return null;
-    if (found.expiryMillis() != 0 && Timestamp.expired(found.expiryMillis(), currentTimestamp(now))) return null;
+    if (found.expiryMillis() != 0 && hasExpired(found.expiryMillis(), greatest, pending, regionId, now)) return null;
     return entry(key, found.value(), found.version(), found.expiryMillis());
   }
 
@@ -248,13 +251,32 @@ record MvccReader(MvccRecords records, MaxReadTimestamp maxReadTimestamp, Memory
   }
 
   /**
-   * Returns the timestamp at which a read of the newest state judges expiry: the later of the store's time and the
-   * greatest read timestamp. An expired entry thus never reappears.
+   * Decides for a read of the newest state whether an entry has expired. As in all other reads, only a timestamp of the
+   * oracle ends an entry, because every later snapshot and transaction gets a greater one. The store's time only tells
+   * when it is worth asking for a timestamp.
+   *
+   * @param greatest the greatest read timestamp before the read
+   * @param pending the write of the key that was in progress then. If it precedes the expiry, it may move the expiry
    */
-  long currentTimestamp(long now) {
-    long millis = now != 0 ? now : maxReadTimestamp.tryNow();
-    if (millis == 0) throw TimeUnknownException.INSTANCE;
-    return Math.max(Timestamp.endOf(millis), maxReadTimestamp.greatest());
+  private boolean hasExpired(long expiryMillis, long greatest, MemoryLockTable.@Nullable MemoryLock pending,
+      long regionId, long now) {
+    if (Timestamp.expired(expiryMillis, greatest)) {
+      if (pending == null || !pending.blocks(Timestamp.endOf(expiryMillis - 1))) return true;
+    } else if (isAlive(expiryMillis, regionId, now)) {
+      return false;
+    }
+    throw ExpiryInDoubtException.INSTANCE;
+  }
+
+  /**
+   * Returns true if an entry that no read timestamp of this store has ended needs no new timestamp. A new leader does
+   * not know which entries the readers of its predecessor have seen as expired.
+   *
+   * @param now as in {@link #get}
+   */
+  private boolean isAlive(long expiryMillis, long regionId, long now) {
+    long millis = now != 0 ? now : maxReadTimestamp.covers(regionId) ? maxReadTimestamp.tryNow() : 0;
+    return millis != 0 && expiryMillis > millis;
   }
 
   /** @param lockFree true if the region is known to have no lock */

@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.net.Network;
@@ -175,10 +176,11 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     return switch (request.getCommandCase()) {
       case GET ->
         read(request, (lead, now) -> Response.newBuilder()
-            .setGet(mvccReader.get(request.getGet(), now, hasNoLocks(lead, 1))).build());
+            .setGet(mvccReader.get(request.getGet(), lead.region().getId(), now, hasNoLocks(lead, 1))).build());
       case BATCH_GET ->
         read(request, (lead, now) -> Response.newBuilder().setBatchGet(
-            mvccReader.batchGet(request.getBatchGet(), now, hasNoLocks(lead, request.getBatchGet().getKeysCount())))
+            mvccReader.batchGet(request.getBatchGet(), lead.region().getId(), now,
+                hasNoLocks(lead, request.getBatchGet().getKeysCount())))
             .build());
       case SCAN -> read(request, (lead, now) -> Response.newBuilder()
           .setScan(
@@ -254,9 +256,9 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
 
   // Reads
 
-  /** Placeholder for the response to a read that needs the store's time while it is not known locally. */
-  private static final Response TIME_UNKNOWN = Response.newBuilder()
-      .setRegionError(RegionErrors.busy("the store's time is not known locally").error()).build();
+  /** Placeholder for the response to a read that cannot tell yet whether its entry has expired. */
+  private static final Response IN_DOUBT = Response.newBuilder()
+      .setRegionError(RegionErrors.busy("the entry may have expired").error()).build();
 
   /** Evaluates a read on the region's leader, or on a replica that has applied enough of the log. */
   @FunctionalInterface
@@ -292,15 +294,14 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
   }
 
   /**
-   * Repeats a read that needs the store's time or met the lock of an asynchronous commit. Such a lock is often about to
+   * Repeats a read that met an expiry in doubt or the lock of an asynchronous commit. Such a lock is often about to
    * become a version because the read follows closely after the commit. Waiting for the key's latch and reading once
    * more avoids asking other stores for the transaction's outcome.
    */
   @SuppressWarnings("ReferenceEquality")
   private CompletionStage<Response> retryAfterLock(Request request, List<RegionOrderedKey> keys, ReadEvaluator read,
       Response response) {
-    if (response == TIME_UNKNOWN)
-      return maxReadTimestamp.now().thenCompose(now -> registerAndRead(request, keys, read, now));
+    if (response == IN_DOUBT) return decideExpiry(request, keys, read);
     KeyError error = switch (response.getResultCase()) {
       case GET -> response.getGet().getError();
       case BATCH_GET -> response.getBatchGet().getError();
@@ -310,9 +311,41 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     if (!error.getLocked().getAsyncCommit()) return CompletableFuture.completedFuture(response);
     return withLatches(List.of(RegionOrderedKey.of(error.getLocked().getKey())), List.of(),
         () -> CompletableFuture.completedFuture(response)).thenCompose(same -> registerAndRead(request, keys, read, 0))
-        .thenCompose(retried -> retried == TIME_UNKNOWN
+        .thenCompose(retried -> retried == IN_DOUBT
             ? retryAfterLock(request, keys, read, retried)
             : CompletableFuture.completedFuture(retried));
+  }
+
+  /**
+   * Repeats a read of the newest state until it can tell whether its entry has expired. It asks for the store's time if
+   * that is unknown, which works even while no server issues timestamps. If that does not suffice, it asks for a
+   * timestamp. What then remains in doubt is a key whose write began before the expiry, and the read waits for it.
+   */
+  @SuppressWarnings("ReferenceEquality")
+  private CompletionStage<Response> decideExpiry(Request request, List<RegionOrderedKey> keys, ReadEvaluator read) {
+    boolean needsTime = maxReadTimestamp.covers(request.getContext().getRegionId()) && maxReadTimestamp.tryNow() == 0;
+    CompletionStage<Response> byTime = needsTime
+        ? maxReadTimestamp.now().thenCompose(now -> registerAndRead(request, keys, read, now))
+        : CompletableFuture.completedFuture(IN_DOUBT);
+    return byTime.thenCompose(response -> response == IN_DOUBT
+        ? maxReadTimestamp.next().thenCompose(timestamp -> readAfter(timestamp, request, keys, read))
+        : CompletableFuture.completedFuture(response));
+  }
+
+  @SuppressWarnings("ReferenceEquality")
+  private CompletionStage<Response> readAfter(long timestamp, Request request, List<RegionOrderedKey> keys,
+      ReadEvaluator read) {
+    maxReadTimestamp.raise(timestamp);
+    return registerAndRead(request, keys, read, Timestamp.physicalMillis(timestamp)).thenCompose(response -> {
+      if (response != IN_DOUBT) return CompletableFuture.completedFuture(response);
+      var writes = new ArrayList<CompletableFuture<?>>();
+      for (RegionOrderedKey key : keys) {
+        var pending = memoryLocks.findBlocking(key, maxReadTimestamp.greatest());
+        if (pending != null) writes.add(pending.released());
+      }
+      return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new))
+          .thenCompose(applied -> readAfter(timestamp, request, keys, read));
+    });
   }
 
   private CompletionStage<Response> registerAndRead(Request request, List<RegionOrderedKey> keys, ReadEvaluator read,
@@ -342,8 +375,8 @@ public final class TransactionScheduler implements RequestHandler, AutoCloseable
     return evaluator.run(brief ? Cost.BRIEF : bounded ? Cost.BOUNDED : Cost.LONG, prefetch, () -> {
       try {
         return read.evaluate(lead, now);
-      } catch (MvccReader.TimeUnknownException e) {
-        return TIME_UNKNOWN;
+      } catch (MvccReader.ExpiryInDoubtException e) {
+        return IN_DOUBT;
       }
     });
   }
