@@ -117,6 +117,40 @@ final class LifetimeTest {
     assertEquals(30, integer("TTL moment"), 1.0);
   }
 
+  private long idMillis(RawClient at, String stream) throws IOException {
+    return Long.parseLong(at.call("XADD " + stream + " * f v").split("\r\n", -1)[1].split("-", -1)[0]);
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {-365, 365})
+  void theTimesOfStreamsFollowTheClockAfterItWasWrong(long days) throws IOException {
+    time.stepTo(Duration.ofDays(days).toMillis());
+    long now = time.millis();
+    assertEquals(now, idMillis(client, "s"), 1_000.0);
+    client.call("XGROUP CREATE s g 0");
+    client.call("XADD s " + (now + 2_000) + "-0 f v");
+    client.call("XCLAIM s g reader 0 " + (now + 2_000) + "-0 FORCE TIME " + (now - 5_000));
+    client.call("EVAL \"redis.call('RESTORE', 'copy', 0, redis.call('DUMP', 's'))\" 2 s copy");
+    for (String key : List.of("s", "copy")) {
+      assertEquals(5_000, integer("EVAL \"return redis.call('XPENDING', KEYS[1], 'g', '-', '+', 1)[1][3]\" 1 " + key),
+          1_000.0);
+      String[] info = client.call("XINFO STREAM " + key + " FULL").split("seen-time\r\n:", -1);
+      assertEquals(now, Long.parseLong(info[1].split("\r\n", -1)[0]), 1_000.0);
+    }
+    says(":1\r\n", "XTRIM s MINID " + (now + 1_000));
+  }
+
+  @Test
+  void aGatewayWhoseClockIsAheadDoesNotMoveTheIdsOfStreams() throws IOException {
+    try (var gateway = time.serveGateway(); var other = gateway.client()) {
+      long now = time.millis();
+      time.stepTo(3_600_000);
+      assertEquals(now, idMillis(other, "ahead"), 1_000.0);
+      time.stepTo(-3_600_000);
+      assertEquals(time.millis(), idMillis(other, "behind"), 1_000.0);
+    }
+  }
+
   @Test
   void expiredEventsAreOnTimeAfterTheClockWasSetBack() throws IOException {
     client.call("CONFIG SET notify-keyspace-events Ex");

@@ -1,64 +1,92 @@
 package nokv.protocol.resp.server;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import nokv.api.KvStore;
-import nokv.api.Snapshot;
 import nokv.protocol.resp.ManualTime;
 import nokv.spi.ForwardingKvStore;
-import org.jspecify.annotations.Nullable;
+import nokv.testkit.RawClient;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Goal: clients read no expired key while the timestamps of a cluster stand still, as they do when no majority of its
- * disks writes. Method: a gateway whose snapshots all have one old timestamp.
+ * Goal: all commands and events agree about an expiry while the timestamps of a cluster lag, as they do when no
+ * majority of its disks writes. Method: a gateway whose store tells a time ahead of its timestamps.
  */
+@Timeout(60)
 final class LaggingTimestampsTest {
+  private static final Duration LAG = Duration.ofSeconds(6);
+
   private static final class LaggingStore extends ForwardingKvStore {
-    volatile @Nullable Snapshot frozen;
+    volatile long lagMillis;
 
     LaggingStore(KvStore store) {
       super(store);
     }
 
     @Override
-    public Snapshot snapshot() {
-      if (!(frozen instanceof Snapshot old)) return inner.snapshot();
-      return (Snapshot) Proxy.newProxyInstance(Snapshot.class.getClassLoader(), new Class<?>[] {Snapshot.class},
-          (proxy, method, arguments) -> method.getName().equals("close") ? null : method.invoke(old, arguments));
+    public long now() {
+      return inner.now() + lagMillis;
     }
+  }
 
-    @Override
-    public CompletionStage<Snapshot> snapshotAsync() {
-      return CompletableFuture.completedFuture(snapshot());
-    }
+  /** Asserts that the reads have one answer, whether they come alone, in a pipeline or in a transaction that writes. */
+  private static void assertReads(String expected, RawClient client) throws IOException {
+    var reads = List.of("GET a", "MGET a", "EXISTS a", "HGET h f", "HLEN h", "HEXISTS large f0", "HLEN large");
+    var alone = new ArrayList<String>();
+    for (String read : reads) alone.add(client.call(read));
+    assertEquals(expected, String.join("", alone).replace("\r\n", " "));
+    assertEquals(alone, client.pipeline(reads.size(), reads::get));
+    client.call("MULTI");
+    for (String read : reads) client.call(read);
+    client.call("SET other 1");
+    assertEquals("*8\r\n" + String.join("", alone) + "+OK\r\n", client.call("EXEC"));
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void readsFromAnOldSnapshotFindNoKeyThatHasExpiredSince(boolean onEventLoop) throws IOException {
+  void keysAndFieldsExpireForAllCommandsAtOnce(boolean onEventLoop) throws IOException {
     try (var time = new ManualTime()) {
       var store = new LaggingStore(time.store());
       try (var gateway = time.serveGateway(onEventLoop ? new DelayedStore(store) : store);
           var client = gateway.client()) {
-        for (String write : List.of("SET a 1 EX 5", "SET b 2 EX 60", "SET c 3", "HSET h f v", "EXPIRE h 5")) {
+        for (int i = 0; i < 200; i++) client.call("HSET large f" + i + " v");
+        for (String write : List.of("SET a 1 EX 5", "HSET h f v g v", "HEXPIRE h 5 FIELDS 1 f",
+            "HEXPIRE large 5 FIELDS 1 f0")) {
           client.call(write);
         }
-        try (Snapshot last = time.store().snapshot()) {
-          store.frozen = last;
-          time.pass(Duration.ofSeconds(6));
-          var reads = List.of("GET a", "GET b", "MGET a c", "EXISTS a b h", "TTL a", "HGET h f", "HLEN h");
-          assertEquals(List.of("$-1\r\n", "$1\r\n2\r\n", "*2\r\n$-1\r\n$1\r\n3\r\n", ":1\r\n", ":-2\r\n", "$-1\r\n",
-              ":0\r\n"), client.pipeline(reads.size(), reads::get));
-          store.frozen = null;
-        }
+        store.lagMillis = LAG.toMillis();
+        assertReads("$1 1 *1 $1 1 :1 $1 v :2 :1 :200 ", client);
+        client.call("SET new 1 EX 5");
+        time.pass(LAG);
+        store.lagMillis = 0;
+        assertReads("$-1 *1 $-1 :0 $-1 :1 :0 :199 ", client);
+        assertEquals(":5\r\n", client.call("TTL new"));
+      }
+    }
+  }
+
+  @Test
+  void noEventReportsAKeyThatALaterCommandFinds() throws IOException, InterruptedException {
+    try (var time = new ManualTime()) {
+      var store = new LaggingStore(time.store());
+      try (var gateway = time.serveGateway(store); var client = gateway.client(); var listener = gateway.client()) {
+        client.call("CONFIG SET notify-keyspace-events Ex");
+        listener.call("SUBSCRIBE __keyevent@0__:expired");
+        client.call("SET a 1 PX 50");
+        store.lagMillis = LAG.toMillis();
+        Thread.sleep(300); // the timer of the event is a real one
+        assertTrue(listener.call("PING").contains("pong"));
+        time.pass(LAG);
+        assertTrue(listener.reply().endsWith("\r\na\r\n"));
+        assertEquals("$-1\r\n", client.call("GET a"));
       }
     }
   }

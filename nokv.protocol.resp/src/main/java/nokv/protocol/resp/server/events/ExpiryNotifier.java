@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
@@ -18,6 +19,7 @@ import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.storage.data.ChangeListener;
 import nokv.protocol.resp.commands.storage.data.ChangeSet;
 import nokv.protocol.resp.commands.storage.data.Keyspace;
+import nokv.protocol.resp.commands.storage.data.StoreView;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.type.hash.RedisHash;
@@ -28,6 +30,7 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.Environment;
 import nokv.spi.Timer;
 import nokv.spi.txn.KeyGroups;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,7 +42,8 @@ import org.slf4j.LoggerFactory;
  * <p>It covers the keys that had an expiry when {@code expired} events were switched on or a replica received them, and
  * those that received one from this frontend while notifications were active. If they exceed {@link #MAX_BYTES}, those
  * that expire first are held; the store is scanned for the others before their time. Expiry times follow the store's
- * clock; a timer that fires too early is set again.
+ * clock; a timer that fires too early is set again. A key is reported only once a timestamp has passed its expiry, so
+ * that no later command finds it.
  *
  * <p>A key that was deleted, or lost its expiry, must not be reported. Changes by this frontend therefore remove it
  * here, and a report waits for the commands in progress. If other gateways write to the store too, the store is asked
@@ -63,6 +67,8 @@ public final class ExpiryNotifier implements ChangeListener {
   private static final long SCAN_LEAD_MILLIS = 2000;
   /** The clocks are compared again after this time at the latest. */
   private static final long MAX_TIMER_MILLIS = 60_000;
+  /** While timestamps lag behind an expiry, the next one is taken after this time at the latest. */
+  private static final long MAX_LAG_PAUSE_MILLIS = 100;
 
   /** @param fields true = not the key expires, but a field of its hash */
   private record ExpiringKey(int database, ByteString name, boolean fields) {}
@@ -353,15 +359,16 @@ public final class ExpiryNotifier implements ChangeListener {
   /** Reports the keys that have expired by now, between the next commands. */
   public void reportDue() {
     long now;
+    StoreView view;
     try {
-      now = keyspaces.get().view.now();
+      view = keyspaces.get().view;
+      now = view.now();
     } catch (ClosedException e) {
       return;
     } catch (NoKVException e) {
       environment.timer().schedule(RETRY_INTERVAL, this::reportDue);
       return;
     }
-    List<ScheduledExpiry> due;
     synchronized (this) {
       timer = null;
       if (now >= nextScanMillis()) {
@@ -370,13 +377,38 @@ public final class ExpiryNotifier implements ChangeListener {
         environment.io().execute(this::scan);
       }
       clockOffsetMillis = now - monotonicMillis();
-      due = reporting
-          ? List.of()
-          : queue.stream().takeWhile(each -> each.millis <= now).limit(MAX_REPORTED_TOGETHER).toList();
-      reporting |= !due.isEmpty();
-      schedule();
+      if (reporting || queue.isEmpty() || queue.first().millis > now) {
+        schedule();
+        return;
+      }
+      reporting = true;
     }
-    if (due.isEmpty()) return;
+    CompletableFuture<Long> reached = view.readMillisAsync().toCompletableFuture();
+    var _ = reached.whenCompleteAsync((millis, failure) -> {
+      if (failure == null) reportUntil(millis, now - millis);
+      else if (!(Stages.cause(failure) instanceof ClosedException)) resumeAfter(RETRY_INTERVAL);
+    }, reached.isDone() ? Runnable::run : environment.io());
+  }
+
+  private void resumeAfter(Duration pause) {
+    environment.timer().schedule(pause, () -> report(List.of()));
+  }
+
+  /**
+   * Reports the keys that have expired for every later command.
+   *
+   * @param millis the time of a new timestamp
+   * @param lagMillis how far that is behind the store's time, as it is while a disk is slow
+   */
+  private void reportUntil(long millis, long lagMillis) {
+    List<ScheduledExpiry> due;
+    synchronized (this) {
+      due = queue.stream().takeWhile(each -> each.millis <= millis).limit(MAX_REPORTED_TOGETHER).toList();
+    }
+    if (due.isEmpty()) {
+      resumeAfter(Duration.ofMillis(Math.clamp(lagMillis, 1, MAX_LAG_PAUSE_MILLIS)));
+      return;
+    }
     if (replication.isActive()) {
       // The report reads these keys while commands wait.
       keyspaces.get()

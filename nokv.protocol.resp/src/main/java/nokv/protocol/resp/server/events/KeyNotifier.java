@@ -48,7 +48,9 @@ public record KeyNotifier(ServerSettings settings, PubSub pubSub, ChangeListener
       Object source = call.client() instanceof Session session && session.executing != null
           ? session.executing.place()
           : null;
-      ChangeSet.Command command = call.changes.addCommand(source, timed ? call.view.readMillis() : 0);
+      // A blind write has read nothing, and has no timestamp yet.
+      long millis = !timed ? 0 : call.view.hasSnapshot() ? call.view.readMillis() : call.now();
+      ChangeSet.Command command = call.changes.addCommand(source, millis);
       call.changes.afterCommit(() -> {
         for (ChangeListener each : listeners) each.onChanged(command);
       });

@@ -66,7 +66,6 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
     try {
       enter(pipeline, Stage.EXECUTE);
       call.keys.heap.begin(memory.headroomBytes());
-      call.view.readsPresent = true;
       return executeRequests(pipeline, call, prefetches, values);
     } catch (RuntimeException | Error e) {
       // The connection drops the remaining requests when it gets the pipeline back.
@@ -74,7 +73,6 @@ public record ReadExecutor(CommandRunner runner, ClientMemoryLimiter memory) {
       return null;
     } finally {
       values.end();
-      call.view.readsPresent = false;
       call.clear();
     }
   }

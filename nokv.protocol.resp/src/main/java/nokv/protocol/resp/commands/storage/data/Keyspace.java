@@ -326,16 +326,15 @@ public final class Keyspace {
   private @Nullable Entry visible(@Nullable Entry entry) {
     if (entry == null || entry.expiryMillis() == 0) return entry;
     long expiry = PrimaryExpiry.of(entry.expiryMillis());
-    if (expiry <= view.presentMillis() && !showsExpired) return null;
     if (!PrimaryExpiry.isShifted(entry.expiryMillis())) return entry;
-    return expiry <= view.readMillis() && !showsExpired
+    return !showsExpired && view.hasExpired(expiry)
         ? null
         : new Entry(entry.key(), entry.value(), entry.version(), expiry);
   }
 
   /** Returns true if the store may return keys that have expired. */
   private boolean checksExpiry() {
-    return primaryExpiry.exists() || view.presentMillis() != 0;
+    return primaryExpiry.exists();
   }
 
   /** Replaces the expiry that a replica has stored by the true one, see {@link PrimaryExpiry}. */
@@ -468,7 +467,8 @@ public final class Keyspace {
 
   /** Returns an iterator over the keys of this database within an encoded range, see {@link KeyIterator}. */
   public KeyIterator keyIterator(KeyRange range) {
-    return new KeyIterator(scan(range, Direction.FORWARD), db, expiredUntilMillis());
+    long millis = view.hasSnapshot() || checksExpiry() ? expiredUntilMillis() : 0;
+    return new KeyIterator(scan(range, Direction.FORWARD), db, millis);
   }
 
   /** Returns an iterator over the keys of all databases, with those that have expired on a replica. */

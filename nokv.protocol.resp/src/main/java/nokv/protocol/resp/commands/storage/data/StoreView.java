@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.storage.data;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletionStage;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
 import nokv.api.Reader;
@@ -16,18 +17,16 @@ import nokv.spi.Clock;
 import nokv.spi.ForwardingTransaction;
 import nokv.spi.internal.fetch.PromptSnapshots;
 import nokv.spi.txn.KeyGroups;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the reads and writes of commands go: to the store, a snapshot, a transaction or a write batch. Its time decides
- * which keys have expired. Not thread-safe.
+ * Where the reads and writes of commands go: to the store, a snapshot, a transaction or a write batch. Their timestamp
+ * decides which keys have expired. Not thread-safe.
  */
 public final class StoreView {
   /** Clock differences up to this value are ignored, so that a client reads back exactly the expiry it has set. */
   private static final long IGNORED_CLOCK_OFFSET_MILLIS = 500;
-  /** The timestamps of a cluster lag behind its time while no majority stores their ceiling. Less is no such lag. */
-  private static final long LEAST_LAG_MILLIS = 100;
-  private static final long UNKNOWN = -1;
 
   public final KvStore store;
   public final Clock clock;
@@ -38,14 +37,11 @@ public final class StoreView {
   public @Nullable WriteBatch batch;
   /** True if other processes write to the store too. Set before the first use. */
   public boolean sharedStore;
-  /** True while the reads answer a client, which asks for the present. Replicas need the exact state of a version. */
-  public boolean readsPresent;
   long writeCount;
   private @Nullable Snapshot snapshot;
   private boolean snapshotHeld;
   /** The time of the transaction or of {@link #readAtomically}, in milliseconds; 0 = none is fixed. */
   private long currentMillis;
-  private long presentMillis = UNKNOWN;
 
   StoreView(KvStore store, Clock clock) {
     this.store = store;
@@ -111,9 +107,12 @@ public final class StoreView {
   /** Makes all reads until the end of the call use one snapshot. A transaction has one already. */
   public void pinSnapshot() {
     if (hasSnapshot()) return;
-    snapshot = store instanceof PromptSnapshots node ? node.promptSnapshot() : store.snapshot();
+    snapshot = takeSnapshot();
     reader = snapshot;
-    presentMillis = UNKNOWN;
+  }
+
+  private Snapshot takeSnapshot() {
+    return store instanceof PromptSnapshots node ? node.promptSnapshot() : store.snapshot();
   }
 
   /** Returns true if all reads use one snapshot. */
@@ -126,7 +125,6 @@ public final class StoreView {
     snapshot = taken;
     snapshotHeld = true;
     reader = taken;
-    presentMillis = UNKNOWN;
   }
 
   /** Ends {@link #useSnapshot}, and leaves the snapshot open. */
@@ -169,9 +167,9 @@ public final class StoreView {
   }
 
   /**
-   * Returns the store's time in milliseconds, which decides about expiry. It is constant within a transaction, and at
-   * least its start time, which can be ahead of the store's clock: a key that is given a time to live then keeps all of
-   * it.
+   * Returns the store's time in milliseconds, from which times to live count. It is constant within a transaction, and
+   * at least its start time, which can be ahead of the store's clock: a key that is given a time to live then keeps all
+   * of it.
    */
   public long now() {
     if (transaction == null) return currentMillis == 0 ? store.now() : currentMillis;
@@ -179,24 +177,30 @@ public final class StoreView {
     return currentMillis;
   }
 
-  /** Returns the store's time that decides whether a key has expired for the reads of this command. */
+  /**
+   * Returns the time that decides whether a key has expired for the reads of this command: that of their timestamp.
+   * Without one, it takes a new timestamp, for which a cluster may need a request.
+   */
   public long readMillis() {
-    if (transaction != null) return Timestamp.physicalMillis(transaction.startTimestamp());
-    return snapshot != null ? Timestamp.physicalMillis(snapshot.timestamp()) : store.now();
+    if (hasSnapshot()) return Timestamp.physicalMillis(startVersion());
+    try (Snapshot present = takeSnapshot()) {
+      return Timestamp.physicalMillis(present.timestamp());
+    }
   }
 
-  /**
-   * Returns the store's time, fixed for the snapshot, if that lags and so still has keys that have expired; otherwise
-   * 0. This machine's clock is asked first, because the store may have to ask another process.
-   */
-  long presentMillis() {
-    if (!sharedStore || !readsPresent || transaction != null || snapshot == null) return 0;
-    if (presentMillis == UNKNOWN) {
-      long read = readMillis();
-      long now = Math.abs(clock.millis() - read) < LEAST_LAG_MILLIS ? read : store.now();
-      presentMillis = now - read < LEAST_LAG_MILLIS ? 0 : now;
-    }
-    return presentMillis;
+  /** Completes with the time of a new timestamp, see {@link #readMillis}. Does not block. */
+  public CompletionStage<Long> readMillisAsync() {
+    if (store instanceof PromptSnapshots) return Stages.on(Runnable::run, this::readMillis);
+    return store.snapshotAsync().thenApply(present -> {
+      try (present) {
+        return Timestamp.physicalMillis(present.timestamp());
+      }
+    });
+  }
+
+  /** Returns true if an expiry has come for the reads of this command. Takes no timestamp before its time. */
+  boolean hasExpired(long expiryMillis) {
+    return (hasSnapshot() || expiryMillis <= store.now()) && expiryMillis <= readMillis();
   }
 
   /**
@@ -211,6 +215,11 @@ public final class StoreView {
   /** Converts an expiry by the clock of another server to the store's time; 0 = none. */
   public long toStoreTime(long millis) {
     return millis == 0 ? 0 : Math.max(1, millis + clockOffsetMillis());
+  }
+
+  /** Converts a time of the store to this machine's clock. 0 and less are no times, and stay. */
+  public long toMachineTime(long millis) {
+    return millis <= 0 ? millis : Math.max(1, millis - clockOffsetMillis());
   }
 
   /** Returns the version up to which the transaction or snapshot sees all commits. */

@@ -61,11 +61,11 @@ public final class RedisHash extends RankedCollection {
   public static @Nullable RedisHash find(Keyspace keys, byte[] key) {
     Entry entry = entry(keys, key, Type.HASH);
     if (entry == null) return null;
-    var found = new RedisHash(keys, key, entry);
-    if (found.expiries != null && found.expiries.isDue() && !keys.view.hasSnapshot()) {
-      keys.view.pinSnapshot();
+    if (Metadata.hasExpiringFields(entry.value()) && !keys.view.hasSnapshot()) {
+      keys.view.pinSnapshot(); // its timestamp decides which fields have expired
       return find(keys, key);
     }
+    var found = new RedisHash(keys, key, entry);
     found.subtractExpired();
     return found.size == 0 ? null : found;
   }

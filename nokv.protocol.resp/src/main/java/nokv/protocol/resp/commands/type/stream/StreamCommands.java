@@ -110,7 +110,7 @@ final class StreamCommands {
       throw new RedisError("ERR The stream has exhausted the last possible ID, unable to add more items");
     }
     StreamId id = now
-        ? nextId(stream.lastId, call.now())
+        ? nextId(stream.lastId, idMillis(call))
         : numbered
             ? given
             : nextIdWithin(stream.lastId, given.millis());
@@ -186,6 +186,15 @@ final class StreamCommands {
     return Long.compareUnsigned(now, last.millis()) > 0
         ? new StreamId(now, 0)
         : java.util.Objects.requireNonNull(last.next());
+  }
+
+  /**
+   * Returns the time for a new ID. Clients compare IDs with their clocks, so it is that of the machine. In a cluster it
+   * is at most the store's time: one gateway whose clock is ahead would otherwise move the IDs of all, for good.
+   */
+  private static long idMillis(Call call) {
+    long millis = call.view.toMachineTime(call.now());
+    return call.view.sharedStore ? Math.min(millis, call.now()) : millis;
   }
 
   /** Returns the next ID with the given milliseconds. */

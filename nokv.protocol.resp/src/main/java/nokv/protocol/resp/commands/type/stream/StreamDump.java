@@ -112,7 +112,7 @@ public final class StreamDump {
     out.writeLength(group.pendingCount);
     group.forEachPending(StreamId.MIN, StreamId.MAX, false, pending -> {
       out.writeBytes(pending.id().bytes(), 0, StreamId.BYTES);
-      out.writeLittleEndian(pending.deliveredMillis(), Long.BYTES);
+      out.writeLittleEndian(group.stream.keys.view.toMachineTime(pending.deliveredMillis()), Long.BYTES);
       out.writeLength(pending.deliveries());
       return true;
     });
@@ -120,7 +120,7 @@ public final class StreamDump {
     out.writeLength(consumers.size());
     for (StreamGroup.Consumer consumer : consumers) {
       out.writeString(consumer.name);
-      out.writeLittleEndian(consumer.lastSeenMillis, Long.BYTES);
+      out.writeLittleEndian(group.stream.keys.view.toMachineTime(consumer.lastSeenMillis), Long.BYTES);
       out.writeLength(consumer.pendingCount);
       for (StreamId start = StreamId.MIN; start != null;) {
         List<StreamId> page = group.pendingIds(consumer.name, start, StreamId.MAX, PENDING_PAGE);

@@ -295,6 +295,11 @@ final class StreamGroupCommands {
         new RedisError("ERR Invalid min-idle-time argument for " + call.name().toUpperCase(java.util.Locale.ROOT))));
   }
 
+  /** Converts a client's time to that of the store. As in Redis, a negative or future time is the present. */
+  private static long deliveryTime(Call call, long millis) {
+    return millis < 0 || millis > call.view.toMachineTime(call.now()) ? call.now() : call.view.toStoreTime(millis);
+  }
+
   static void xclaim(Call call) {
     StreamGroup group = group(call, 1);
     if (group.stream.hasChanges()) ChangesReader.requireAllKeys(call, call.arg(1));
@@ -312,7 +317,7 @@ final class StreamGroupCommands {
       if (args.accepts("FORCE")) force = true;
       else if (args.accepts("JUSTID")) justId = true;
       else if (args.accepts("IDLE", 1)) delivered = now - number(args, "IDLE");
-      else if (args.accepts("TIME", 1)) delivered = number(args, "TIME");
+      else if (args.accepts("TIME", 1)) delivered = deliveryTime(call, number(args, "TIME"));
       else if (args.accepts("RETRYCOUNT", 1)) deliveries = number(args, "RETRYCOUNT");
       else if (args.accepts("LASTID", 1)) last = StreamId.parse(args.next(), 0);
       else throw new RedisError("ERR Unrecognized XCLAIM option '" + args.nextText() + "'");

@@ -96,7 +96,7 @@ final class StreamInfoCommands {
         reply.array(4);
         reply.bulk(pending.id().toString());
         reply.bulk(pending.consumer());
-        reply.integer(pending.deliveredMillis());
+        reply.integer(group.stream.keys.view.toMachineTime(pending.deliveredMillis()));
         reply.integer(pending.deliveries());
         return true;
       });
@@ -110,8 +110,8 @@ final class StreamInfoCommands {
     for (StreamGroup.Consumer consumer : consumers) {
       reply.map(5);
       reply.field("name").bulk(consumer.name);
-      reply.field("seen-time").integer(consumer.lastSeenMillis);
-      reply.field("active-time").integer(consumer.lastActiveMillis);
+      reply.field("seen-time").integer(group.stream.keys.view.toMachineTime(consumer.lastSeenMillis));
+      reply.field("active-time").integer(group.stream.keys.view.toMachineTime(consumer.lastActiveMillis));
       reply.field("pel-count").integer(consumer.pendingCount);
       reply.bulk("pending");
       List<StreamId> ids = group.pendingIds(consumer.name, StreamId.MIN, StreamId.MAX,
@@ -121,7 +121,7 @@ final class StreamInfoCommands {
         StreamGroup.PendingEntry pending = java.util.Objects.requireNonNull(group.pending(id));
         reply.array(3);
         reply.bulk(id.toString());
-        reply.integer(pending.deliveredMillis());
+        reply.integer(group.stream.keys.view.toMachineTime(pending.deliveredMillis()));
         reply.integer(pending.deliveries());
       }
     }

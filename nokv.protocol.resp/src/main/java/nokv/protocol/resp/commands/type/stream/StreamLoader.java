@@ -83,7 +83,8 @@ public abstract class StreamLoader implements StreamDecoder.Contents {
   @Override
   public void consumer(byte[] name, long seenMillis) {
     consumer = name;
-    addStep(List.of(group, name), inGroup(group, into -> into.save(into.activeConsumer(name, seenMillis))));
+    addStep(List.of(group, name), inGroup(group,
+        into -> into.save(into.activeConsumer(name, into.stream.keys.view.toStoreTime(seenMillis)))));
   }
 
   @Override
@@ -93,7 +94,10 @@ public abstract class StreamLoader implements StreamDecoder.Contents {
       pending = entries;
       steps.add(inGroup(group, into -> {
         StreamGroup.Consumer owner = Objects.requireNonNull(into.consumer(entries.getFirst().consumer()));
-        for (var each : entries) into.putPending(each.id(), null, owner, each.deliveredMillis(), each.deliveries());
+        for (var each : entries) {
+          long delivered = into.stream.keys.view.toStoreTime(each.deliveredMillis());
+          into.putPending(each.id(), null, owner, delivered, each.deliveries());
+        }
         into.save(owner);
       }));
     }
