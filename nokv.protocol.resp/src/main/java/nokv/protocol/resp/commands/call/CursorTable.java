@@ -19,7 +19,7 @@ public final class CursorTable {
   /** Used cursors keep the size divided by this, for commands that run again and scans that share a cursor. */
   private static final int USED_DIVISOR = 4;
 
-  /** @param position the element at which the scan continues */
+  /** Where a scan continues: the next element, and how far the scan has come. */
   public record Cursor(byte[] position, ScanProgress progress) {
     long bytes() {
       return position.length + ENTRY_BYTES;
