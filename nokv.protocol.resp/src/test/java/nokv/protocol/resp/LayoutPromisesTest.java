@@ -18,12 +18,15 @@ import nokv.api.Entry;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
 import nokv.protocol.resp.commands.module.NotesModule;
+import nokv.protocol.resp.commands.storage.data.Keyspace;
 import nokv.protocol.resp.commands.storage.record.ElementKind;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.RedisKey;
 import nokv.protocol.resp.commands.storage.record.StringBody;
+import nokv.protocol.resp.commands.type.hash.RedisHash;
 import nokv.protocol.resp.server.RespFrontend;
+import nokv.spi.Clock;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
 import nokv.testkit.RawClient;
@@ -311,6 +314,7 @@ final class LayoutPromisesTest {
     server.raiseLevel();
     setup = new Setup(Level.NEWEST, false);
     forEachRow(row -> run(row.create("new" + row)));
+    writeFieldOfPrimary();
     for (Entry each : server.store().entries(ColumnFamily.REDIS, KeyRange.ALL)) {
       byte kind = RedisKey.kind(each.key(), RedisKey.terminator(each.key()));
       found.add(kind == RedisKey.KIND_METADATA ? Metadata.type(each.value()) + " " + each.value()[0] : "kind " + kind);
@@ -330,6 +334,19 @@ final class LayoutPromisesTest {
       }
     }
     assertEquals(readable, found);
+  }
+
+  /** Only a replica writes copies of fields. {@link LateReplicaTest} checks the rows with such copies. */
+  private void writeFieldOfPrimary() {
+    ((RespFrontend) server.frontend()).collector().close();
+    var keys = new Keyspace(server.store(), Clock.SYSTEM);
+    keys.showExpired();
+    keys.useTransaction(server.store().begin());
+    var hash = RedisHash.findOrCreate(keys, new byte[] {'h'});
+    hash.add(ElementKind.HASH_FIELD, new byte[] {'f'}, new byte[3000], Layout.FAR);
+    hash.save();
+    keys.changes.complete(keys);
+    keys.commit();
   }
 
   // The table
