@@ -6,6 +6,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -49,16 +50,17 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
    * Tasks beyond the maximum get a virtual thread all the same: in a queue they might wait for each other.
    */
   private static final Executor TIMED = new ThreadPoolExecutor(0, MAX_TIMER_THREADS, IDLE_SECONDS, TimeUnit.SECONDS,
-      new SynchronousQueue<>(), daemons("nokv-scheduled-"), (task, _) -> IO.execute(task));
-
-  /** The timer's thread has no caller that could handle the lack of a thread, and the task would be lost. */
-  private static void runTimed(Runnable task) {
-    try {
-      TIMED.execute(task);
-    } catch (OutOfMemoryError _) {
-      IO.execute(task);
+      new SynchronousQueue<>(), daemons("nokv-scheduled-")) {
+    @Override
+    public void execute(Runnable task) {
+      try {
+        super.execute(task);
+      } catch (RejectedExecutionException | OutOfMemoryError _) {
+        // Also if the process may start no further thread: the timer has no caller that could handle it.
+        IO.execute(task);
+      }
     }
-  }
+  };
 
   /**
    * Creates daemon threads with numbered names. The JDK's own factory of such threads needs milliseconds for the first
@@ -175,7 +177,7 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
         new LinkedBlockingQueue<>(), daemons("nokv-background-"));
     backgroundPool.allowCoreThreadTimeOut(true);
     var background = new TaskGroup(backgroundPool);
-    var timed = new TaskGroup(Environment::runTimed);
+    var timed = new TaskGroup(TIMED);
     var timer = new SharedTimer(timed);
     var seeds = new SplittableRandom();
     LongSupplier random = () -> {

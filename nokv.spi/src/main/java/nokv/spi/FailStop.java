@@ -47,6 +47,14 @@ public final class FailStop {
   private final AtomicReference<@Nullable NoKVException> reason = new AtomicReference<>();
   private final List<Consumer<NoKVException>> listeners = new CopyOnWriteArrayList<>();
 
+  /** Not a lambda, which the JVM would have to generate while a store opens. */
+  private record GuardedTask(FailStop stop, String part, Runnable task) implements Runnable {
+    @Override
+    public void run() {
+      stop.run(part, task);
+    }
+  }
+
   FailStop(EventLog events) {
     this.events = events;
   }
@@ -175,7 +183,17 @@ public final class FailStop {
    * @return the guarded executor
    */
   public Executor executor(String part, Executor threads) {
-    return task -> run(part, () -> threads.execute(() -> run(part, task)));
+    return new Executor() {
+      @Override
+      public void execute(Runnable task) {
+        try {
+          threads.execute(new GuardedTask(FailStop.this, part, task));
+        } catch (RuntimeException | Error e) {
+          onFailure(part, e);
+          throw e;
+        }
+      }
+    };
   }
 
   /**
@@ -190,7 +208,7 @@ public final class FailStop {
       @Override
       public Cancellable schedule(Duration delay, Runnable task) {
         try {
-          return timer.schedule(delay, () -> run(part, task));
+          return timer.schedule(delay, new GuardedTask(FailStop.this, part, task));
         } catch (RuntimeException | Error e) {
           onFailure(part, e);
           throw e;

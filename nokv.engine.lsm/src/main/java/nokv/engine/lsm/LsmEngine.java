@@ -125,7 +125,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   private final AtomicReference<RetentionWatermarks> retention = new AtomicReference<>(
       RetentionWatermarks.KEEP_EVERYTHING);
   private long nextReclaim;
-  private Timer.Cancellable stopListener = () -> {};
+  private Timer.@Nullable Cancellable stopListener;
 
   /**
    * @param wal null = opened read-only
@@ -641,7 +641,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   public void close() {
     if (state.isClosed()) return;
     state.close();
-    stopListener.cancel();
+    if (stopListener != null) stopListener.cancel();
     var parts = new ArrayList<>(ownedResources);
     parts.add(manifest);
     if (wal != null) parts.add(wal);

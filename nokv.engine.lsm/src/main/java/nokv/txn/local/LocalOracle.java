@@ -154,7 +154,7 @@ final class LocalOracle implements Oracle {
   /** Raises the ceiling in another thread, unless that is running already. */
   private void extend() {
     if (extending.get() || !extending.compareAndSet(false, true)) return;
-    var _ = Stages.on(environment.syncs(), this::raiseCeiling).thenCompose(raised -> raised)
+    var _ = CompletableFuture.completedFuture(true).thenComposeAsync(_ -> raiseCeiling(), environment.syncs())
         .whenComplete((target, error) -> finishExtension(target == null ? 0 : target, error));
   }
 
@@ -171,9 +171,10 @@ final class LocalOracle implements Oracle {
   private CompletionStage<Long> raise(long stored) {
     long now = Timestamp.of(clock.slewedMillis(), 0);
     long target = Math.max(stored, Math.max(last.get(), now) + window + 2 * slack);
-    return register.compareAndSet(stored, target)
-        .whenComplete((_, _) -> noteUpdate(Timestamp.of(clock.slewedMillis(), 0) - now))
-        .thenCompose(done -> done ? CompletableFuture.completedFuture(target) : raiseCeiling());
+    return register.compareAndSet(stored, target).thenCompose(done -> {
+      noteUpdate(Timestamp.of(clock.slewedMillis(), 0) - now);
+      return done ? CompletableFuture.completedFuture(target) : raiseCeiling();
+    });
   }
 
   private void noteUpdate(long duration) {

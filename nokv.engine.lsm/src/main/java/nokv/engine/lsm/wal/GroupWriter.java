@@ -57,7 +57,6 @@ final class GroupWriter {
   private final int threshold;
   private final Runnable writeLog;
   private final Runnable rotateLog;
-  private final Runnable syncLog;
   private volatile long lastSequence;
   /** True if values were appended since the last sync of the value store. */
   private boolean valuesDirty;
@@ -72,23 +71,9 @@ final class GroupWriter {
     this.policy = policy;
     this.target = target;
     this.threshold = values.thresholdBytes();
-    this.writeLog = failingLog(wal::write);
-    this.rotateLog = failingLog(wal::rotate);
-    this.syncLog = failingLog(wal::sync);
+    this.writeLog = wal::write;
+    this.rotateLog = wal::rotate;
     this.lastSequence = lastSequence;
-  }
-
-  /** After an exception that the log does not know, its files may have a record that cannot be undone. */
-  private Runnable failingLog(Runnable step) {
-    return () -> {
-      try {
-        step.run();
-      } catch (DiskFullException | ReadOnlyException | VfsException e) {
-        throw e;
-      } catch (RuntimeException | Error e) {
-        throw wal.fail("writing the log failed", e);
-      }
-    };
   }
 
   long lastSequence() {
@@ -153,7 +138,18 @@ final class GroupWriter {
   private void rotate(CommitRequest group) {
     long bytes = 0;
     for (CommitRequest c = group; c != null; c = c.next) if (c.logged) bytes += c.bytes;
-    if (wal.needsRotation(bytes)) runWithReservedSpace(rotateLog, group);
+    try {
+      if (wal.needsRotation(bytes)) runWithReservedSpace(rotateLog, group);
+    } catch (RuntimeException | Error e) {
+      throw logFailure(e);
+    }
+  }
+
+  /** After an exception that the log does not know, its files may have a record that cannot be undone. */
+  private RuntimeException logFailure(Throwable cause) {
+    boolean known = cause instanceof DiskFullException || cause instanceof ReadOnlyException
+        || cause instanceof VfsException;
+    return known ? (RuntimeException) cause : wal.fail("writing the log failed", cause);
   }
 
   /**
@@ -233,10 +229,14 @@ final class GroupWriter {
     // Separate from the sync, because a write that fails for lack of space can be undone and a failed sync cannot.
     if (valueMark != null) values.write();
     if (sync) syncValues();
-    runWithReservedSpace(writeLog, group);
-    // The log refers to the values now, so they can no longer be rewound.
-    releaseValueMark();
-    if (sync) syncLog.run();
+    try {
+      runWithReservedSpace(writeLog, group);
+      // The log refers to the values now, so they can no longer be rewound.
+      releaseValueMark();
+      if (sync) wal.sync();
+    } catch (RuntimeException | Error e) {
+      throw logFailure(e);
+    }
   }
 
   private void markValues() {
