@@ -203,6 +203,7 @@ final class ExtremeArgumentsTest {
     }
   }
 
+  @SuppressWarnings("deprecation") // programs still use TypedMap
   private Map<Class<?>, Object> samples(byte[] key) {
     Path folder = directory.resolve("folder-" + calls);
     var samples = new HashMap<Class<?>, Object>(Map.of(byte[].class, key, ColumnFamily.class, FAMILY,
