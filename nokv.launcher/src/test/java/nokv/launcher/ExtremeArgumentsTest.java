@@ -52,6 +52,7 @@ import nokv.spi.Node;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -90,6 +91,7 @@ final class ExtremeArgumentsTest {
     }
   }
 
+  @Tag("slow")
   @Test
   void aClusterTakesOrRefusesEveryExtremeArgument() throws Exception {
     Path file = Files.writeString(directory.resolve("cluster.conf"), """

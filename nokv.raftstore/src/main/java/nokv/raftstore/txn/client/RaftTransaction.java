@@ -180,7 +180,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
       long now = store.now();
       begun = Math.max(begun, now - Math.ceilDiv(store.environment.clock().nanos() - begunNanos, 1_000_000));
     }
-    put(family, key, value, begun + ttl.toMillis());
+    put(family, key, value, ttl.isPositive() ? Limits.expiry(begun, ttl) : begun);
   }
 
   @Override
