@@ -2,7 +2,7 @@ package nokv.api;
 
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
-import nokv.spi.txn.Limits;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Transaction under snapshot isolation. It reads the store's state at {@link #startTimestamp} plus its own writes, and
@@ -68,7 +68,7 @@ public interface Transaction extends Reader, AutoCloseable {
    */
   default void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     long start = Timestamp.physicalMillis(startTimestamp());
-    put(family, key, value, ttl.isPositive() ? Limits.expiry(start, ttl) : start);
+    put(family, key, value, start + Math.clamp(TimeUnit.MILLISECONDS.convert(ttl), 0, Long.MAX_VALUE - start));
   }
 
   /**
