@@ -172,8 +172,8 @@ final class LocalStoreTest {
 
   @Test
   void aCommitInTheMillisecondOfAnExpiryDoesNotBringTheEntryBack() {
-    store.put(ColumnFamily.DEFAULT, bytes("lock"), bytes("1"), Duration.ofSeconds(1));
-    world.advance(Duration.ofSeconds(1));
+    store.put(ColumnFamily.DEFAULT, bytes("lock"), bytes("1"), Duration.ofMillis(100));
+    world.advance(Duration.ofMillis(100));
     assertNull(store.get(bytes("lock")));
     engine.delayVisibility();
     var write = store.writeAsync(new WriteBatch().put(bytes("a"), bytes("1")));

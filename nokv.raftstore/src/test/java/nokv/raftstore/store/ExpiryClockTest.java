@@ -35,7 +35,7 @@ final class ExpiryClockTest {
   private final SimulatedOracle oracle = script.cluster.oracle;
 
   private long now() {
-    return script.get(oracle.now());
+    return oracle.millis();
   }
 
   private void put(byte[] key, long expiryMillis) {

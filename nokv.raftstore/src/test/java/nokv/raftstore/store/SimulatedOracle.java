@@ -34,6 +34,11 @@ final class SimulatedOracle implements Oracle {
     life.stepWallClock(by);
   }
 
+  /** Returns the store's time, which clients do not always know. */
+  long millis() {
+    return time.slewedMillis();
+  }
+
   @Override
   public long tryNext() {
     return 0;
