@@ -173,8 +173,8 @@ final class TimestampServer implements AutoCloseable {
   private volatile long number;
   /** The doublings that the next renewal should have. */
   private int wantedDoublings;
-  /** The doublings that the duration of the last renewal called for. */
-  private int neededDoublings;
+  /** The duration of the last renewal. */
+  private long lastRenewalNanos;
   /** The doublings whose lease other servers can look up; negative = this server has never had the lease. */
   private volatile int publishedDoublings = -1;
   /** The last result of {@link #readCeiling}. */
@@ -677,12 +677,19 @@ final class TimestampServer implements AutoCloseable {
       publishedDoublings = 0;
       publishLongerLease(1);
     }
-    int before = neededDoublings;
-    int needed = 0;
-    while (needed < MAX_DOUBLINGS && withoutMargin(leaseNanos << needed) / 2 < renewalNanos) needed++;
-    neededDoublings = needed;
+    long shorter = Math.min(renewalNanos, lastRenewalNanos);
+    long longer = Math.max(renewalNanos, lastRenewalNanos);
+    lastRenewalNanos = renewalNanos;
     int present = doublingsOf(held);
-    wantedDoublings = Math.max(present - 1, Math.clamp(present, Math.min(before, needed), Math.max(before, needed)));
+    if (doublingsFor(shorter) > present) wantedDoublings = doublingsFor(longer);
+    // A shorter lease is renewed more often, so each renewal may also wait for the sync before its own.
+    else wantedDoublings = doublingsFor(2 * longer) < present ? present - 1 : present;
+  }
+
+  private int doublingsFor(long renewalNanos) {
+    int doublings = 0;
+    while (doublings < MAX_DOUBLINGS && withoutMargin(leaseNanos << doublings) / 2 < renewalNanos) doublings++;
+    return doublings;
   }
 
   /** Ceilings only grow, so half a lease can follow only when more than half of the present one is over. */

@@ -157,7 +157,7 @@ final class TimestampServerTest {
 
   /** Timestamps decide about expiry, so entries would expire late or early otherwise. */
   @ParameterizedTest
-  @ValueSource(ints = {300, 500, 1_000, 1_700})
+  @ValueSource(ints = {300, 500, 700, 1_000, 1_300, 1_700})
   void timestampsKeepUpWithTheTimeOnSlowDisksAndATakeoverDoesNotJumpAhead(int syncMillis) {
     for (long seed = 1; seed <= 6; seed++) {
       var world = withAccurateClocks(seed);
