@@ -16,7 +16,8 @@ module nokv.spi {
   exports nokv.spi.standby;
   exports nokv.spi.txn;
 
-  exports nokv.spi.internal.assembly to nokv.engine.lsm, nokv.launcher, nokv.service, nokv.vfs.encrypted;
+  exports nokv.spi.internal.assembly to nokv.config, nokv.engine.lsm, nokv.launcher, nokv.service,
+      nokv.vfs.encrypted;
   exports nokv.spi.internal.commit to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore;
   exports nokv.spi.internal.fetch to nokv.engine.lsm, nokv.protocol.resp, nokv.raftstore, nokv.vlog;
   exports nokv.spi.internal.health to nokv.launcher, nokv.protocol.resp, nokv.raftstore;

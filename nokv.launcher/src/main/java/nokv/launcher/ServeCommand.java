@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.Callable;
 import nokv.api.ConfigException;
 import nokv.launcher.cli.Logging;
+import nokv.launcher.cli.Members;
 import nokv.launcher.cli.NodeOptions;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
@@ -44,8 +45,8 @@ final class ServeCommand implements Callable<Integer> {
     checkFlags(config);
     var frontends = config.storeId() == null ? config.plugins().frontends() : Node.frontendsInStores(config, plugins);
     HostNames.awaitOwn(config, HostNames.blocks(frontends, plugins));
-    if (options.members != null && config.storeId() instanceof Long id) {
-      options.members().checkPorts(config, id, trustedNetwork, plugins);
+    if (options.members() instanceof Members members && config.storeId() instanceof Long id) {
+      members.checkPorts(config, id, trustedNetwork, plugins);
     }
     StartCheck.beforeNewStore(config, plugins, frontends);
     return ServiceLifecycle.run(service -> NodeServices.openNode(service, config, plugins, frontends, store -> {},
@@ -61,9 +62,10 @@ final class ServeCommand implements Callable<Integer> {
           + ", or start all of them with nokv-launcher cluster "
           + (byFile ? "--config " + options.config : "--members " + options.members));
     }
-    if (options.members == null && (trustedNetwork || bind != null)) {
+    if (options.members() == null && (trustedNetwork || bind != null)) {
       throw new ConfigException(
-          (trustedNetwork ? "--trusted-network" : "--bind") + " applies only with --members; remove it");
+          (trustedNetwork ? "--trusted-network" : "--bind")
+              + " applies only with --members or the key members; remove it");
     }
     if (stopWaitSeconds < 0) throw new ConfigException("--stop-wait is " + stopWaitSeconds + ", expected 0 or more");
     if (stopWaitSeconds > 0 && config.storeId() == null) {

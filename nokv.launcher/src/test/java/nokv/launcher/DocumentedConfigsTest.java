@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Goal: every {@code hocon} block of the docs works. Method: validate it as it is, then start a server with it. That
- * server has the test's own files and loopback addresses in place of the example's, and no TLS.
+ * server has the test's own files and loopback addresses in place of the example's, no TLS and no other members.
  */
 final class DocumentedConfigsTest {
   private static final Pattern EXAMPLE = Pattern.compile("(?s)```hocon\n(.*?)```");
@@ -58,7 +58,7 @@ final class DocumentedConfigsTest {
     Path csv = folder.resolve("csv");
     var process = new ServiceLifecycle();
     try (var receiver = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
-      String text = example.replaceAll("(tls_\\w+|client_auth) = [\\w./]+,?", "")
+      String text = example.replaceAll("(tls_\\w+|client_auth) = [\\w./]+,?", "").replaceAll("(?m)^members = .*", "")
           .replaceAll("\"[\\w.-]+:\\d+\"", "\"127.0.0.1:" + receiver.getLocalPort() + "\"")
           .replaceAll("\"\\w+://[^\"]*\"", "\"" + folder.resolve("bucket") + "\"")
           .replace("/etc/nokv/master.key", "\"" + key + "\"").replace("\"csv\"", "\"" + csv + "\"")

@@ -11,7 +11,7 @@ import nokv.spi.internal.assembly.StoreAssembler;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Entry point for applications: opens stores and restores backups.
+ * Entry point for applications: opens stores, connects to clusters and restores backups.
  * <pre>{@code
  * try (KvStore store = NoKV.open(Path.of("data"))) {
  *   store.put(key, value);
@@ -61,9 +61,9 @@ public final class NoKV {
   }
 
   /**
-   * Opens the store that a topology file describes: a client of a cluster if the file lists stores, otherwise an
-   * embedded store. Requires {@code nokv.config} on the module path or class path, because it contains the reader for
-   * these files.
+   * Opens the store that a topology file describes: a client of a cluster if the file has {@code members} or
+   * {@code stores}, otherwise an embedded store. Requires {@code nokv.config} on the module path or class path, because
+   * it contains the reader for these files.
    *
    * @param file the topology file, see {@code docs/reference/configuration.md}
    * @return the store; close it to release its threads and connections
@@ -140,9 +140,10 @@ public final class NoKV {
   }
 
   /**
-   * Options for opening an embedded store. {@link #set} takes every option of a plugin, and the selection of plugins,
-   * such as {@code plugins.oracle}; see {@code docs/reference/configuration.md}. Only {@link NoKV#fromConfig} reads a
-   * cluster's topology, system properties and environment variables. Not thread-safe. Each method returns this object.
+   * Options for opening an embedded store or, with {@link #members}, a client of a cluster. {@link #set} takes every
+   * option of a plugin, and the selection of plugins, such as {@code plugins.oracle}; see
+   * {@code docs/reference/configuration.md}. Only {@link NoKV#fromConfig} reads system properties and environment
+   * variables. Not thread-safe. Each method returns this object.
    */
   public static final class OpenOptions {
     private final Map<String, Object> settings = new LinkedHashMap<>();
@@ -165,6 +166,39 @@ public final class NoKV {
     public OpenOptions directory(Path directory) {
       config = config.withDirectory(StoreAssembler.toVfsPath(directory));
       return this;
+    }
+
+    /**
+     * Makes {@link #open} return a client of a cluster instead of an embedded store. The client keeps no data in a
+     * directory. It connects when it is first used, so it opens even while the cluster is down. Needs the artifacts
+     * {@code nokv.raftstore} and {@code nokv.tso}. Preview: this method may change in any release.
+     * <pre>{@code
+     * KvStore store = NoKV.options().members("10.0.0.1,10.0.0.2,10.0.0.3").tls(ca, certificate, key).open();
+     * }</pre>
+     *
+     * @param addresses the stores' own {@code --members}, in the same order: each a host or {@code host:port}, with the
+     *     port 20170 by default. One argument may have several, separated by commas
+     * @return this
+     * @throws ConfigException if an address is invalid or repeated, or there are fewer than three
+     */
+    public OpenOptions members(String... addresses) {
+      config = StoreAssembler.withMembers(config, String.join(",", List.of(addresses)));
+      return this;
+    }
+
+    /**
+     * Connects to the {@link #members} with mutual TLS. Short for setting {@code security.tls_ca},
+     * {@code security.tls_cert} and {@code security.tls_key}; set only the first if the stores require no certificate.
+     * Preview: this method may change in any release.
+     *
+     * @param ca PEM file with the authorities of the stores' certificates
+     * @param certificate PEM file with this client's certificate, followed by the intermediate certificates
+     * @param key PEM file with the private key of the certificate, not encrypted
+     * @return this
+     */
+    public OpenOptions tls(Path ca, Path certificate, Path key) {
+      return set("security.tls_ca", ca.toString()).set("security.tls_cert", certificate.toString())
+          .set("security.tls_key", key.toString());
     }
 
     /**
@@ -263,9 +297,9 @@ public final class NoKV {
     }
 
     /**
-     * Opens or creates the store.
+     * Opens or creates the store, or a client of the {@link #members}.
      *
-     * @return the store; close it to release the directory
+     * @return the store; close it to release the directory or the connections
      * @throws ConfigException if an option is unknown or has an invalid value
      * @throws LockedException if the directory is open already, in this or another process
      * @throws CorruptException if the store's files are damaged; nothing was changed

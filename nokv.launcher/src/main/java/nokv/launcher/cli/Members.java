@@ -11,9 +11,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
 import nokv.metrics.MetricsOptions;
@@ -26,81 +25,53 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.Security;
 import nokv.spi.Topology;
+import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The value of {@code --members}: a cluster of equal processes without a config file. The ID of a store is its position
- * in the list, from 1; a store that joins later brings its own ID and address. Without {@code --bind}, a store listens
- * only on its own host of the list: an operator who trusts that network has said nothing about the others.
+ * What a {@link MemberList} means for a store that starts. A store that joins later brings its own ID and address.
+ * Without {@code --bind}, a store listens only on its own host of the list: an operator who trusts that network has said
+ * nothing about the others.
  */
 public final class Members {
-  private static final int DEFAULT_PORT = 20170;
-  private static final int FEWEST = 3;
   private static final int MAX_ON_ONE_MACHINE = 1000;
-  private static final int HIGHEST_PORT = 65_535;
   private static final String LISTEN = "listen_addr";
   private static final String ADVERTISE = "advertise_addr";
-  private static final Pattern MEMBER = Pattern
-      .compile("(?<host>\\[[0-9a-fA-F:.]+]|\\w[\\w.-]*)(:(?<port>[1-9]\\d{0,4}))?");
   private static final Pattern LOOPBACK = Pattern.compile("localhost|127(\\.\\d+){3}|\\[::1]");
-  private static final Pattern WILDCARD = Pattern.compile("0\\.0\\.0\\.0|\\[::]");
 
   /** By store ID, as {@code host:port}. */
   private final SortedMap<Long, String> addresses = new TreeMap<>();
   /** The store that is not in the list; 0 = none. */
   private long joiningId;
 
-  /** @throws ConfigException if the list is invalid */
-  Members(String list) {
-    for (String member : list.split(",", -1)) {
-      String address = parse("--members", member);
-      if (addresses.containsValue(address)) {
-        throw new ConfigException("--members has " + address + " twice; give stores on one host different ports");
-      }
-      addresses.put(addresses.size() + 1L, address);
-    }
-    if (addresses.size() < FEWEST) {
-      throw new ConfigException("--members has " + addresses.size() + " of at least " + FEWEST + " stores; list all, "
-          + "separated by commas, or remove it for a single server");
-    }
-  }
+  /** The flag or the key that has the list, for messages. */
+  private final String source;
 
-  private static String parse(String option, String member) {
-    Matcher parts = MEMBER.matcher(member.strip());
-    int port = parts.matches() && parts.group("port") != null ? Integer.parseInt(parts.group("port")) : DEFAULT_PORT;
-    if (!parts.matches() || port > HIGHEST_PORT || WILDCARD.matcher(parts.group("host")).matches()) {
-      throw new ConfigException(option + " has \"" + member + "\", expected the host or host:port at which the "
-          + "others reach a store, such as 10.0.0.1 or [fd00::1]:" + DEFAULT_PORT);
-    }
-    return parts.group("host") + ":" + port;
+  Members(String source, MemberList list) {
+    this.source = source;
+    for (Topology.Store store : list.stores()) addresses.put(store.storeId(), store.addr());
   }
 
   /**
-   * Adds the store of {@code --join-as}.
+   * Adds the store of {@code --join-as}, and returns the topology with it.
    *
    * @throws ConfigException if a store of the list has its ID or its address, but not both
    */
-  void join(long id, String member) {
-    String address = parse("--join-as", member);
-    if (address.equals(addresses.get(id))) return;
+  Topology join(Topology topology, long id, String member) {
+    String address = MemberList.address("--join-as", member);
+    if (address.equals(addresses.get(id))) return topology;
     if (id <= addresses.size()) {
       throw new ConfigException("--store-id is " + id + ", but a store that joins needs an ID that the cluster has "
-          + "never had, above the " + addresses.size() + " of --members; `store list` shows those in use");
+          + "never had, above the " + addresses.size() + " of " + source + "; `store list` shows those in use");
     }
     if (addresses.containsValue(address)) {
-      throw new ConfigException("--join-as is " + address + ", which is a store of --members; expected the address of "
-          + "the new store, with another port if a store of that list, even a removed one, is on the same host");
+      throw new ConfigException("--join-as is " + address + ", which is a store of " + source + "; expected the "
+          + "address of the new store, with another port if a store of that list, even a removed one, is on the same host");
     }
     addresses.put(id, address);
     joiningId = id;
-  }
-
-  /** Returns what the list stands for, as {@code -D} options. */
-  Map<String, String> overrides() {
-    String stores = addresses.entrySet().stream()
-        .map(each -> "{ store_id = " + each.getKey() + ", listen_addr = \"" + each.getValue() + "\" }")
-        .collect(Collectors.joining(", ", "[", "]"));
-    return Map.of("stores", stores, "resp.in_stores", "true", "raft.leaders", "together");
+    var stores = Stream.concat(topology.stores().stream(), Stream.of(MemberList.store(id, address))).toList();
+    return new Topology(topology.maxRetries(), topology.tso(), stores, topology.regions());
   }
 
   /**
@@ -143,8 +114,7 @@ public final class Members {
   /** Accepts an IPv6 address without brackets too, which is how an orchestrator passes it. */
   private static String parseBind(String bind) {
     String host = bind.matches("[^\\[]*:.*:.*") ? "[" + bind + "]" : bind;
-    Matcher parts = MEMBER.matcher(host);
-    if (parts.matches() && parts.group("port") == null) return host;
+    if (host.matches(MemberList.HOST)) return host;
     throw new ConfigException("--bind is \"" + bind + "\", expected a host without a port, such as 0.0.0.0");
   }
 
@@ -181,7 +151,7 @@ public final class Members {
     boolean local = isLoopback(own);
     if (local && addresses.values().stream().flatMap(each -> resolve(each).stream())
         .anyMatch(ip -> !ip.isLoopbackAddress())) {
-      String option = !addresses.containsValue(own) ? "--bind" : id == joiningId ? "--join-as" : "--members";
+      String option = !addresses.containsValue(own) ? "--bind" : id == joiningId ? "--join-as" : source;
       throw new ConfigException(option + " has " + host(own)
           + " for this store, which is a loopback address here, so "
           + "other machines cannot reach it; use IP addresses of their network, or correct /etc/hosts");

@@ -6,12 +6,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import nokv.api.ConfigException;
 import nokv.config.HoconTopologyReader;
 import nokv.spi.Node;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
+import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -49,6 +51,8 @@ public final class NodeOptions {
   @Option(names = "--addr-scope", paramLabel = "local|docker", defaultValue = "local",
       description = "Addresses of the stores to use: listen_addr and addr, or docker_listen_addr and docker_addr.")
   public AddrScope addrScope = AddrScope.local;
+
+  private @Nullable Members listed;
 
   /** Names as on the command line. */
   public enum AddrScope { local, docker }
@@ -104,39 +108,57 @@ public final class NodeOptions {
    */
   public NodeConfig read(PluginRegistry plugins, @Nullable String bind) {
     var reader = new HoconTopologyReader();
-    if (members != null && config != null && !reader.read(config, ownOverrides(), plugins).topology().embedded()) {
-      throw new ConfigException(config + ": lists stores, and so does --members; remove one of the two");
+    var read = reader.readWithMembers(config, overrides(), plugins);
+    if (members != null && config != null) {
+      var withoutFlag = reader.readWithMembers(config, ownOverrides(), plugins);
+      if (!withoutFlag.config().topology().embedded() && !Objects.equals(withoutFlag.members(), read.members())) {
+        throw new ConfigException(config + ": lists stores, and so does --members; remove one of the two");
+      }
     }
-    var given = overrides();
-    NodeConfig node = config == null ? reader.defaults(given, plugins) : reader.read(config, given, plugins);
+    NodeConfig node = read.config();
+    String source = members == null ? node.source() : "--members";
+    Members all = read.members() instanceof MemberList list
+        ? new Members(members == null ? "members" : source, list)
+        : null;
+    listed = all;
+    if (joinAs != null) {
+      if (all == null || storeId == null) {
+        throw new ConfigException("--join-as needs --members with the first stores of the cluster, or members in the "
+            + "config file, and a new --store-id");
+      }
+      node = node.withTopology(all.join(node.topology(), storeId, joinAs));
+    }
     if (addrScope == AddrScope.docker) node = node.withTopology(withDockerAddresses(node.topology()));
     if (storeId == null) return node;
     var ids = node.topology().stores().stream().map(store -> store.storeId()).toList();
     if (!ids.contains(storeId)) {
-      throw new ConfigException("--store-id " + storeId + " is not a store of "
-          + (members == null ? node.source() : "--members") + ", expected one of " + ids
-          + (members == null ? "" : "; to add a store to the cluster, give its address with --join-as"));
+      throw new ConfigException("--store-id " + storeId + " is not a store of " + source + ", expected one of " + ids
+          + (all == null ? "" : "; to add a store to the cluster, give its address with --join-as"));
     }
     node = node.withStoreId(storeId);
-    return members == null ? node : members().withDefaults(node, storeId, workdir != null, bind, plugins);
+    return all == null ? node : all.withDefaults(node, storeId, workdir != null, bind, plugins);
   }
 
-  /** Returns the stores of {@code --members}, which must be given, and that of {@code --join-as}. */
-  public Members members() {
-    var all = new Members(Objects.requireNonNull(members));
-    if (joinAs != null && storeId != null) all.join(storeId, joinAs);
-    return all;
+  /**
+   * Returns the stores that {@link #read} has found in {@code --members} or {@code members}, with that of
+   * {@code --join-as}; null if there is no such list.
+   */
+  public @Nullable Members members() {
+    return listed;
   }
 
   /** Returns the overrides, including --members and --workdir, which {@code ${workdir}} in the file stands for. */
   public Map<String, String> overrides() {
     Map<String, String> own = ownOverrides();
-    if (joinAs != null && (members == null || storeId == null)) {
-      throw new ConfigException("--join-as needs --members with the first stores of the cluster, and a new --store-id");
-    }
     if (members == null) return own;
-    if (own.containsKey("stores")) throw new ConfigException("-Dstores and --members both list stores; remove one");
-    var given = new LinkedHashMap<>(members().overrides());
+    for (String key : List.of("stores", "members")) {
+      if (own.containsKey(key)) throw new ConfigException("-D" + key + " and --members both list stores; remove one");
+    }
+    var given = new LinkedHashMap<>(MemberList.IMPLIED);
+    given.put("members", MemberList.parse("--members", members).addresses().stream()
+        .collect(Collectors.joining("\", \"", "[\"", "\"]")));
+    // The flag takes precedence over stores in a variable.
+    given.put("stores", "[]");
     given.putAll(own);
     return given;
   }

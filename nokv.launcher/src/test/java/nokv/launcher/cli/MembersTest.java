@@ -15,6 +15,7 @@ import nokv.launcher.InProcessLauncher;
 import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Topology;
+import nokv.spi.internal.assembly.MemberList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +34,10 @@ final class MembersTest {
         .read(PLUGINS);
   }
 
+  private static Members members(String list) {
+    return new Members("--members", MemberList.parse("--members", list));
+  }
+
   private static String value(NodeConfig config, String block, String name) {
     return String.valueOf(config.blocks().get(block).get(name));
   }
@@ -40,7 +45,7 @@ final class MembersTest {
   /** Returns why store 1 does not start; empty = it does. */
   private static String refusal(String members, String more, boolean trusted) {
     try {
-      new Members(members).checkPorts(read(members, "--store-id 1" + more), 1, trusted, PLUGINS);
+      members(members).checkPorts(read(members, "--store-id 1" + more), 1, trusted, PLUGINS);
       return "";
     } catch (ConfigException e) {
       return String.valueOf(e.getMessage());
@@ -127,7 +132,8 @@ final class MembersTest {
   void mistakesInTheListAreNamed() {
     for (String list : List.of("a,b", "a,b,", "a,b,a:20170", "a,b,c:0", "a,b,c:65536", "a,b,::1", "a,b,0.0.0.0",
         "a,b,c\"")) {
-      assertTrue(assertThrows(ConfigException.class, () -> new Members(list)).getMessage().startsWith("--members has"));
+      assertTrue(assertThrows(ConfigException.class, () -> read(list, "--workdir d")).getMessage()
+          .startsWith("--members has"));
     }
     assertTrue(InProcessLauncher.fail(2, "serve", "--members", LOCAL).contains("select one with --store-id"));
     assertTrue(InProcessLauncher.fail(2, "serve", "--members", LOCAL, "--store-id", "4").contains("of --members"));
@@ -141,6 +147,59 @@ final class MembersTest {
     assertEquals("/data", config.directory());
     assertEquals("0.0.0.0:7", value(config, "resp", "listen_addr"));
     assertThrows(ConfigException.class, () -> read(MACHINES, "--config ../raft_config.example.json"));
+  }
+
+  private static NodeConfig readFile(Path file, String text, String arguments) throws IOException {
+    Files.writeString(file, text);
+    return Objects.requireNonNull(NodeOptions.parsePlain(List.of(("--config " + file + " " + arguments).split(" "))))
+        .read(PLUGINS);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"--store-id 2", "--store-id 6 --join-as 192.0.2.6", "--workdir d"})
+  void membersInAFileMeanWhatTheFlagMeans(String arguments, @TempDir Path directory) throws IOException {
+    String list = "[fd00::1]:7,192.0.2.2,c";
+    NodeConfig byFlag = read(list, arguments);
+    Path file = directory.resolve("conf");
+    for (NodeConfig config : List.of(readFile(file, "members = \"" + list + "\"", arguments),
+        readFile(file, "members = [\"[fd00::1]:7\", 192.0.2.2, c]", arguments),
+        readFile(file, "members = \"" + list + "\"", arguments + " --members " + list),
+        readFile(file, "members = [x, y, z]", arguments + " -Dmembers=" + list))) {
+      assertEquals(byFlag.topology().stores(), config.topology().stores());
+      assertEquals(byFlag.topology().regions(), config.topology().regions());
+      assertEquals(byFlag.plugins(), config.plugins());
+      assertEquals(byFlag.blocks(), config.blocks());
+      assertEquals(byFlag.directory(), config.directory());
+    }
+  }
+
+  @Test
+  void aFileMaySetWhatItsMembersImply(@TempDir Path directory) throws IOException {
+    NodeConfig config = readFile(directory.resolve("conf"), "members = [a, b, c], raft.leaders = spread", "");
+    assertEquals("spread", value(config, "raft", "leaders"));
+    assertEquals("true", value(config, "resp", "in_stores"));
+  }
+
+  @ParameterizedTest
+  @CsvSource(delimiter = '|', textBlock = """
+      members = [a, b]                                   |                 | conf: members has 2 of at least 3
+      members { a = 1 }                                  |                 | conf: members has "{a=1}"
+      members = [a, b, c], stores = [{ store_id = 1 }]   |                 | members and stores both list stores
+      members = [a, b, c]                                | --members a,c,b | and so does --members
+      members = [a, b, c]                                | --store-id 4    | with --join-as""")
+  void mistakesWithMembersInAFileAreNamed(String text, String arguments, String expected, @TempDir Path directory) {
+    String message = assertThrows(ConfigException.class,
+        () -> readFile(directory.resolve("conf"), text, Objects.toString(arguments, ""))).getMessage();
+    assertTrue(message.contains(expected), message);
+  }
+
+  @Test
+  void aStoreWithMembersInItsFileOpensNoUnprotectedPort(@TempDir Path directory) throws IOException {
+    Path file = Files.writeString(directory.resolve("conf"), "members = \"" + MACHINES + "\"");
+    var options = Objects.requireNonNull(NodeOptions.parsePlain(List.of("--config=" + file, "--store-id=1")));
+    NodeConfig config = options.read(PLUGINS);
+    Members members = Objects.requireNonNull(options.members());
+    assertThrows(ConfigException.class, () -> members.checkPorts(config, 1, false, PLUGINS));
   }
 
   private static NodeConfig bound(String members, String bind) {
@@ -162,10 +221,10 @@ final class MembersTest {
   @Test
   void theBindAddressDecidesWhichPortsAreOpen() {
     assertTrue(assertThrows(ConfigException.class,
-        () -> new Members(LOCAL).checkPorts(bound(LOCAL, "0.0.0.0"), 2, false, PLUGINS)).getMessage()
+        () -> members(LOCAL).checkPorts(bound(LOCAL, "0.0.0.0"), 2, false, PLUGINS)).getMessage()
         .contains("0.0.0.0:7002"));
     assertTrue(assertThrows(ConfigException.class,
-        () -> new Members(MACHINES).checkPorts(bound(MACHINES, "127.0.0.1"), 2, true, PLUGINS)).getMessage()
+        () -> members(MACHINES).checkPorts(bound(MACHINES, "127.0.0.1"), 2, true, PLUGINS)).getMessage()
         .startsWith("--bind has 127.0.0.1"));
   }
 

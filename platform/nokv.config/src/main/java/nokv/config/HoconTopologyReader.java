@@ -5,6 +5,7 @@ import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigList;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigValue;
+import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import nokv.api.ConfigException;
 import nokv.spi.Nearest;
 import nokv.spi.NodeConfig;
@@ -34,6 +36,7 @@ import nokv.spi.Topology;
 import nokv.spi.TopologyReader;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
+import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -80,14 +83,31 @@ public final class HoconTopologyReader implements TopologyReader {
 
   @Override
   public NodeConfig read(Path file, Map<String, String> overrides, PluginRegistry plugins) {
-    var problems = new ConfigErrors(file.toString());
-    return throwFirstError(new FileParser(problems, plugins).parseNode(file, overrides), problems);
+    return readWithMembers(file, overrides, plugins).config();
   }
 
   @Override
   public NodeConfig defaults(Map<String, String> overrides, PluginRegistry plugins) {
-    var problems = new ConfigErrors("options");
-    return throwFirstError(new FileParser(problems, plugins).parseNode(null, overrides), problems);
+    return readWithMembers(null, overrides, plugins).config();
+  }
+
+  /**
+   * A configuration, and the list from which its stores come.
+   *
+   * @param members null = the key {@code members} is not set
+   */
+  public record WithMembers(NodeConfig config, @Nullable MemberList members) {}
+
+  /**
+   * Reads like {@link #read}.
+   *
+   * @param file the topology file; null = none
+   */
+  public WithMembers readWithMembers(@Nullable Path file, Map<String, String> overrides, PluginRegistry plugins) {
+    var problems = new ConfigErrors(file == null ? "options" : file.toString());
+    var parser = new FileParser(problems, plugins);
+    NodeConfig config = throwFirstError(parser.parseNode(file, overrides), problems);
+    return new WithMembers(config, parser.members);
   }
 
   @Override
@@ -145,6 +165,7 @@ public final class HoconTopologyReader implements TopologyReader {
     private boolean takesLongList;
     /** The regions, if the values of the file have a placeholder for them. */
     private @Nullable LongRegionList longList;
+    private @Nullable MemberList members;
 
     FileParser(ConfigErrors problems, PluginRegistry plugins) {
       this.errors = problems;
@@ -155,7 +176,7 @@ public final class HoconTopologyReader implements TopologyReader {
         keys.put(key, Option.of(key, Option.Type.TEXT, "", ""));
       }
       for (String key : PLUGIN_KEYS) keys.put("plugins." + key, Option.of(key, Option.Type.TEXT, "", ""));
-      for (String key : List.of("stores", "regions", "plugins.frontends", "plugins.services")) {
+      for (String key : List.of("members", "stores", "regions", "plugins.frontends", "plugins.services")) {
         keys.put(key, Option.of(key, Option.Type.LIST, "", ""));
       }
       blocks.forEach((block, options) -> options.forEach(option -> keys.put(block + "." + option.name(), option)));
@@ -203,9 +224,36 @@ public final class HoconTopologyReader implements TopologyReader {
      */
     ConfigObject merged(@Nullable Path file, Map<String, String> overrides) {
       ConfigObject merged = DeepStack.call(() -> merge(file, overrides));
-      if (merged != null && isShallow(merged, MAX_DEPTH)) return merged;
+      if (merged != null && isShallow(merged, MAX_DEPTH)) return expandMembers(merged);
       errors.add(errors.source() + ": has blocks, lists or substitutions that are nested too deeply");
       return ConfigFactory.empty().root();
+    }
+
+    /** Adds the stores that {@code members} stands for, and the options that it implies unless they are set. */
+    private ConfigObject expandMembers(ConfigObject root) {
+      ConfigValue value = root.get("members");
+      if (value == null || isUnset(value)) return root;
+      if (root.get("stores") instanceof ConfigValue stores && !isUnset(stores)) {
+        errors.add(value, "members", "and stores both list stores; remove one of the two");
+        return root;
+      }
+      List<?> listed = value.unwrapped() instanceof List<?> list ? list : List.of(value.unwrapped());
+      try {
+        members = MemberList.parse(errors.position(value, "members"),
+            listed.stream().map(String::valueOf).collect(Collectors.joining(",")));
+      } catch (ConfigException e) {
+        errors.add(String.valueOf(e.getMessage()));
+        return root;
+      }
+      String origin = value.origin().description();
+      var stores = members.stores().stream()
+          .map(store -> Map.of("store_id", store.storeId(), "listen_addr", store.listenAddr())).toList();
+      return root.withValue("stores", ConfigValueFactory.fromIterable(stores, origin))
+          .withFallback(ConfigFactory.parseMap(MemberList.IMPLIED, origin));
+    }
+
+    private static boolean isUnset(ConfigValue list) {
+      return list.valueType() == ConfigValueType.NULL || list.unwrapped().equals(List.of());
     }
 
     private ConfigObject merge(@Nullable Path file, Map<String, String> overrides) {

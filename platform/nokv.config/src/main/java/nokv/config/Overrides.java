@@ -101,7 +101,8 @@ final class Overrides {
   private static ConfigValue parse(@Nullable Option option, String text) {
     boolean isList = option != null && option.type() == Option.Type.LIST;
     if (option == null || isList) {
-      if (text.startsWith("[") || text.startsWith("{")) return hocon(text);
+      boolean beginsWithIpv6 = isList && text.matches("(?s)\\[[0-9a-fA-F.]*:[0-9a-fA-F:.]*]\\s*[:,].*");
+      if ((text.startsWith("[") && !beginsWithIpv6) || text.startsWith("{")) return hocon(text);
       if (isList && text.startsWith("\"")) return hocon("[" + text + "]");
     }
     if (option == null || !isList) return ConfigValueFactory.fromAnyRef(text);

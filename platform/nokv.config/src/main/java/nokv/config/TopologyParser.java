@@ -12,6 +12,7 @@ import java.util.Set;
 import nokv.api.KeyRange;
 import nokv.spi.Keys;
 import nokv.spi.Topology;
+import nokv.spi.internal.assembly.MemberList;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,12 +20,7 @@ import org.jspecify.annotations.Nullable;
  * {@link Topology}, and checks their consistency.
  */
 final class TopologyParser {
-  static final Set<String> NAMES = new LinkedHashSet<>(List.of("max_retries", "tso", "stores", "regions"));
-  /**
-   * The stores of the first region in a file without regions. They do not depend on the list of stores, which changes:
-   * stores that are added later must never take themselves for the first voters.
-   */
-  private static final List<Long> FIRST_STORES = List.of(1L, 2L, 3L);
+  static final Set<String> NAMES = new LinkedHashSet<>(List.of("max_retries", "tso", "members", "stores", "regions"));
   static final Set<String> TSO = new LinkedHashSet<>(List.of("listen_addr", "advertise_url"));
   private static final Set<String> STORE = new LinkedHashSet<>(
       List.of("store_id", "listen_addr", "addr", "docker_listen_addr", "docker_addr", "zone"));
@@ -105,17 +101,13 @@ final class TopologyParser {
     if (stores.isEmpty() && !regions.isEmpty()) {
       root.addError("regions", "are listed without stores, expected a list of stores to place them on");
     } else if (!stores.isEmpty() && root.value("regions") == null) {
-      if (storeIds.containsAll(FIRST_STORES)) return List.of(firstRegion());
+      Topology.Region first = MemberList.FIRST_REGION;
+      if (first.peers().stream().allMatch(peer -> storeIds.contains(peer.storeId()))) return List.of(first);
       root.addError("regions", "is missing, expected regions that cover all keys, or stores 1, 2 and 3 to begin with");
     } else if (regions.size() == listed.size()) {
       checkCover(root, regions);
     }
     return List.copyOf(regions.values());
-  }
-
-  private static Topology.Region firstRegion() {
-    var peers = FIRST_STORES.stream().map(store -> new Topology.Peer(store, 100 + store)).toList();
-    return new Topology.Region(1, KeyRange.ALL, 1, 1, peers, FIRST_STORES.getFirst());
   }
 
   private static List<Topology.Peer> peers(ConfigSection region, Set<Long> storeIds,

@@ -26,6 +26,7 @@ import nokv.spi.PluginRegistry;
 import nokv.spi.ProtocolFrontend;
 import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.Topology;
 import nokv.spi.TopologyReader;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -58,7 +59,31 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
         .or(() -> ServiceLoader.load(TopologyReader.class, TopologyReader.class.getClassLoader()).findFirst())
         .orElseThrow(() -> new ConfigException("no config reader found for " + file
             + ": add the artifact nokv:nokv.config to the module path or class path"));
-    return open(reader.read(file, Map.of(), plugins), plugins, metrics, memory);
+    return open(warnIfForServers(reader.read(file, Map.of(), plugins)), plugins, metrics, memory);
+  }
+
+  /**
+   * The file of stores that get their list from {@code --members} looks like that of a single server. It is not
+   * refused, because an application may open the directory of a stopped server with that server's file.
+   */
+  private static NodeConfig warnIfForServers(NodeConfig config) {
+    if (config.topology().embedded() && !config.blocks().getOrDefault("resp", Map.of()).isEmpty()) {
+      LoggerFactory.getLogger("nokv.config").warn("{} has options of a server, but neither members nor stores, so this "
+          + "application opens an embedded store of its own in {}; to connect to a cluster, add members = [...] with "
+          + "the addresses of --members", config.source(), config.directory());
+    }
+    return config;
+  }
+
+  /**
+   * Returns the configuration for a client of a cluster.
+   *
+   * @param members the addresses of the stores, as {@link MemberList#parse} takes them
+   */
+  public static NodeConfig withMembers(NodeConfig config, String members) {
+    var topology = new Topology(config.topology().maxRetries(), null, MemberList.parse("members", members).stores(),
+        List.of(MemberList.FIRST_REGION));
+    return select(select(config.withTopology(topology), "replicator", "raft"), "oracle", "tso");
   }
 
   /**
@@ -108,6 +133,9 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
   }
 
   private NodeConfig buildConfig(PluginRegistry plugins) {
+    if (config.readOnly() && !config.topology().embedded()) {
+      throw new ConfigException("readOnly() applies only to an embedded store, not to members; remove one of the two");
+    }
     NodeConfig built = config;
     for (var setting : settings.entrySet()) {
       String key = setting.getKey();
