@@ -217,12 +217,15 @@ final class ExtremeArgumentsTest {
     return samples;
   }
 
-  /** The first argument without a type is the key of a map, and the second its value. */
+  /** The first argument without a type is the key of a map, and the others are values. */
   private static Object[] arguments(Method method, Map<Class<?>, Object> samples, byte[] key) {
-    var untyped = Stream.<Object>of(key, 1L).iterator();
-    return Arrays.stream(method.getParameterTypes())
+    var untyped = Stream.<Object>of(key, 1L, 1L).iterator();
+    Object[] arguments = Arrays.stream(method.getParameterTypes())
         .map(type -> type == Object.class ? untyped.next() : EXTREMES.containsKey(type) ? 1 : sample(samples, type))
         .toArray();
+    // The key is new, so the expected value, before the new one and its lifetime, is none.
+    if (method.getName().equals("compareAndSet")) arguments[arguments.length - 3] = null;
+    return arguments;
   }
 
   private static Object sample(Map<Class<?>, Object> samples, Class<?> type) {

@@ -194,6 +194,26 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
+   * Writes an entry with a limited lifetime, unless the key exists. Throws like {@link #transact}. Preview: this method
+   * may change in any release.
+   *
+   * @param family the column family
+   * @param key the key
+   * @param value the value
+   * @param ttl the lifetime, above 0, from the store's current time
+   * @return the existing value, which keeps its expiry time; null if the entry was written
+   * @throws InvalidArgumentException if the lifetime is not above 0 or too long, even if the key exists
+   */
+  default byte @Nullable [] putIfAbsent(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
+    requirePositive(ttl);
+    return compute(transaction -> {
+      byte[] existing = transaction.get(family, key);
+      if (existing == null) transaction.put(family, key, value, ttl);
+      return existing;
+    });
+  }
+
+  /**
    * Replaces the value of a key if it has the expected one. The new entry never expires. Throws like {@link #transact}.
    *
    * @param family the column family
@@ -209,6 +229,33 @@ public interface KvStore extends Reader, AutoCloseable {
       else transaction.put(family, key, value);
       return true;
     });
+  }
+
+  /**
+   * Replaces the value of a key if it has the expected one, by an entry with a limited lifetime. With the same value,
+   * this renews a lease. Throws like {@link #transact}. Preview: this method may change in any release.
+   *
+   * @param family the column family
+   * @param key the key
+   * @param expected the expected value; null = the key must not exist
+   * @param value the new value
+   * @param ttl the lifetime, above 0, from the store's current time
+   * @return true if the value was as expected and was replaced
+   * @throws InvalidArgumentException if the lifetime is not above 0 or too long, whatever the key's value is
+   */
+  default boolean compareAndSet(ColumnFamily family, byte[] key, byte @Nullable [] expected, byte[] value,
+      Duration ttl) {
+    requirePositive(ttl);
+    return compute(transaction -> {
+      if (!Arrays.equals(transaction.get(family, key), expected)) return false;
+      transaction.put(family, key, value, ttl);
+      return true;
+    });
+  }
+
+  /** Refuses a lifetime also if the condition of its write does not hold. */
+  private static void requirePositive(Duration ttl) {
+    if (!ttl.isPositive()) throw new InvalidArgumentException("a time to live of " + ttl + "; it must be above 0");
   }
 
   /**

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -73,6 +74,60 @@ public interface NamedMap<K, V> {
   }
 
   /**
+   * Returns the value of a key with its version and expiry time.
+   *
+   * @param key the key
+   * @return the entry; null if the key is absent, deleted or expired
+   */
+  default @Nullable MapEntry<K, V> getEntry(K key) {
+    throw lacks("getEntry");
+  }
+
+  /**
+   * Returns the value of a key without blocking. The codecs may run on a thread of the store, so they must not block.
+   * If the key is missing, a second read makes sure that the map was not dropped. Both hold for all non-blocking reads.
+   *
+   * @param key the key
+   * @return completes with the value or null, or fails like {@link #get}
+   */
+  default CompletionStage<@Nullable V> getAsync(K key) {
+    throw lacks("getAsync");
+  }
+
+  /**
+   * Returns the value of a key with its version and expiry time, without blocking; see {@link #getAsync}.
+   *
+   * @param key the key
+   * @return completes with the entry or null, or fails like {@link #getEntry}
+   */
+  default CompletionStage<@Nullable MapEntry<K, V>> getEntryAsync(K key) {
+    throw lacks("getEntryAsync");
+  }
+
+  /**
+   * Returns the values of several keys without blocking; see {@link #getAsync}.
+   *
+   * @param keys the keys, which may repeat
+   * @return completes with the values in the order of {@code keys}, null for each missing key
+   */
+  default CompletionStage<List<@Nullable V>> multiGetAsync(List<? extends K> keys) {
+    throw lacks("multiGetAsync");
+  }
+
+  /**
+   * Returns the first entries of a range without blocking; see {@link #getAsync}. For the following entries, call it
+   * again with {@link KeyRange#after} or {@link KeyRange#before} the last key, as the codec of the keys encodes it.
+   *
+   * @param range the keys
+   * @param direction ascending or descending
+   * @param limit maximum number of entries
+   * @return completes with the entries in scan order
+   */
+  default CompletionStage<List<MapEntry<K, V>>> scanAsync(KeyRange range, Direction direction, int limit) {
+    throw lacks("scanAsync");
+  }
+
+  /**
    * Returns true if a key exists. Does not read its value.
    *
    * @param key the key
@@ -103,6 +158,68 @@ public interface NamedMap<K, V> {
    * @param key the key
    */
   void delete(K key);
+
+  /**
+   * Deletes every key of a range, see {@link KvStore#deleteRange}. A transaction deletes the keys that it sees one by
+   * one, and they count towards its size.
+   *
+   * @param range the keys: {@link KeyRange#ALL}, {@link #range}, or {@link Tuple#range} for keys that are tuples
+   */
+  default void deleteRange(KeyRange range) {
+    throw lacks("deleteRange");
+  }
+
+  /**
+   * Writes an entry that never expires, unless the key exists.
+   *
+   * @param key the key
+   * @param value the value
+   * @return the existing value; null if the entry was written
+   */
+  default @Nullable V putIfAbsent(K key, V value) {
+    throw lacks("putIfAbsent");
+  }
+
+  /**
+   * Writes an entry with a limited lifetime, unless the key exists.
+   *
+   * @param key the key
+   * @param value the value
+   * @param ttl the lifetime, above 0; in a transaction, from its start
+   * @return the existing value, which keeps its expiry time; null if the entry was written
+   * @throws InvalidArgumentException if the lifetime is not above 0 or too long, even if the key exists
+   */
+  default @Nullable V putIfAbsent(K key, V value, Duration ttl) {
+    throw lacks("putIfAbsent");
+  }
+
+  /**
+   * Replaces the value of a key if it has the expected one. The new entry never expires. Two values match if they are
+   * equal, or if the codec gives them the same bytes.
+   *
+   * @param key the key
+   * @param expected the expected value; null = the key must not exist
+   * @param value the new value; null = delete the key
+   * @return true if the value was as expected and was replaced
+   */
+  default boolean compareAndSet(K key, @Nullable V expected, @Nullable V value) {
+    throw lacks("compareAndSet");
+  }
+
+  /**
+   * Replaces the value of a key if it has the expected one, by an entry with a limited lifetime. With the same value,
+   * this renews a lease.
+   *
+   * @param key the key
+   * @param expected the expected value; null = the key must not exist
+   * @param value the new value
+   * @param ttl the lifetime, above 0; in a transaction, from its start
+   * @return true if the value was as expected and was replaced
+   * @throws InvalidArgumentException if the lifetime is not above 0 or too long, whatever the key's value is
+   */
+  default boolean compareAndSet(K key, @Nullable V expected, V value, Duration ttl) {
+    throw lacks("compareAndSet");
+  }
 
   /**
    * Adds to a counter, see {@link KvStore#increment}.
@@ -157,8 +274,34 @@ public interface NamedMap<K, V> {
   Stream<Map.Entry<K, V>> stream(KeyRange range, Direction direction);
 
   /**
+   * Returns the changes of a range after a version, see {@link KvStore#changes}; {@link #decode} gives their keys and
+   * values. The stream follows the store, also if this map is in a transaction or snapshot. After the map was dropped,
+   * it throws {@link ClosedException}.
+   *
+   * @param range the keys
+   * @param after {@link ChangeBatch#resolved} of an earlier stream, or the timestamp of a snapshot; 0 = begin with the
+   *     stored entries
+   * @param options what the stream returns
+   * @return the changes; close the stream
+   */
+  default ChangeStream changes(KeyRange range, long after, ChangeOption... options) {
+    throw lacks("changes");
+  }
+
+  /**
+   * Decodes a change. Costs no request.
+   *
+   * @param change a change from {@link #changes} or {@link #feed} of this map
+   * @return the change with its key and values decoded
+   * @throws InvalidArgumentException if the codecs cannot read it
+   */
+  default MapChange<K, V> decode(Change change) {
+    throw lacks("decode");
+  }
+
+  /**
    * Opens or creates a feed of this map, see {@link KvStore#feed}. Its changes have the keys and values as the codecs
-   * wrote them. It is dropped with the map, and then throws {@link ClosedException}.
+   * wrote them, see {@link #decode}. It is dropped with the map, and then throws {@link ClosedException}.
    *
    * @param name the feed's name, which is unique in the store
    * @param options what the feed returns
@@ -179,4 +322,9 @@ public interface NamedMap<K, V> {
    * @return the view
    */
   ConcurrentNavigableMap<K, V> asMap();
+
+  /** NoKV's own maps have all methods. An implementation that was written for 0.5.0 lacks the newer ones. */
+  private UnsupportedOperationException lacks(String method) {
+    return new UnsupportedOperationException(getClass().getName() + " does not implement NamedMap." + method);
+  }
 }

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -72,6 +73,11 @@ public final class MapCatalog {
   static @Nullable MapInfo findNewest(KvStore store, String name) {
     Entry entry = store.getAt(CATALOG, nameKey(name), Timestamp.MAX);
     return entry == null ? null : decodeStored(name, entry.value());
+  }
+
+  static CompletionStage<@Nullable MapInfo> findAsync(KvStore store, String name, long version) {
+    return store.getAtAsync(CATALOG, nameKey(name), version)
+        .<@Nullable MapInfo>thenApply(entry -> entry == null ? null : decodeStored(name, entry.value()));
   }
 
   /** Lists the maps whose names begin with a prefix, by name. Reads like {@link Reader#entries}. */

@@ -12,7 +12,6 @@ import java.util.Iterator;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.NoSuchElementException;
-import java.util.Objects;
 import java.util.Set;
 import java.util.Spliterator;
 import java.util.Spliterators;
@@ -87,12 +86,6 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     return key;
   }
 
-  /** Arrays, and records with arrays, are not equal to their decoded copies. */
-  private boolean isSame(V stored, Object other) {
-    return Objects.deepEquals(stored, other) || (stored.getClass() == other.getClass()
-        && Arrays.equals(map.values.encode(stored), map.values.encode(cast(other))));
-  }
-
   // Reads
 
   @Override
@@ -108,7 +101,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
   @Override
   public boolean containsValue(Object value) {
     requireNonNull(value);
-    return values().stream().anyMatch(each -> isSame(each, value));
+    return values().stream().anyMatch(each -> map.isSame(each, value));
   }
 
   @Override
@@ -146,7 +139,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     }
 
     boolean has(Object value) {
-      return before != null && isSame(before, value);
+      return before != null && map.isSame(before, value);
     }
 
     /** Writes a value, or deletes the key if it is null. Returns the value. */
@@ -546,7 +539,7 @@ final class MapView<K, V> extends AbstractMap<K, V> implements ConcurrentNavigab
     public boolean contains(Object other) {
       if (!(other instanceof Map.Entry<?, ?> entry) || entry.getValue() == null) return false;
       V stored = get(entry.getKey());
-      return stored != null && isSame(stored, entry.getValue());
+      return stored != null && map.isSame(stored, entry.getValue());
     }
 
     @Override

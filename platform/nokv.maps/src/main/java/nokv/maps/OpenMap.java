@@ -2,6 +2,9 @@ package nokv.maps;
 
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import nokv.api.ClosedException;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
@@ -11,10 +14,13 @@ import nokv.api.KvStore;
 import nokv.api.MapInfo;
 import nokv.api.NamedMap;
 import nokv.api.Reader;
+import nokv.api.Timestamp;
 import org.jspecify.annotations.Nullable;
 
 /** What a {@link NamedMap} shares with its views: the place and form of its entries, and whether it still exists. */
 final class OpenMap<K, V> {
+  private static final CompletionStage<Object> EXISTS = CompletableFuture.completedFuture(true);
+
   final KvStore store;
   final MapInfo info;
   /** {@link ColumnFamily#MAPS} under the name of this map, for messages. */
@@ -97,6 +103,13 @@ final class OpenMap<K, V> {
     }
   }
 
+  /** Arrays, and records with arrays, are not equal to their decoded copies. */
+  @SuppressWarnings("unchecked") // the classes are the same
+  boolean isSame(V stored, Object other) {
+    return Objects.deepEquals(stored, other)
+        || (stored.getClass() == other.getClass() && Arrays.equals(values.encode(stored), values.encode((V) other)));
+  }
+
   /** Refuses a transaction or snapshot of another store, where the prefix belongs to no map or to another one. */
   @SuppressWarnings("ReferenceEquality")
   void checkStoreOf(Reader reader) {
@@ -121,6 +134,27 @@ final class OpenMap<K, V> {
    */
   void checkRead(Reader reader, boolean found) {
     if (!exists(found ? drops.known() : drops.recent(store))) checkExists(MapCatalog.find(reader, info.name()));
+  }
+
+  /**
+   * Does {@link #checkRead} without blocking. The store's clock may block, so each read that found nothing looks the map
+   * up. It does so through the store, because a transaction is not thread-safe.
+   *
+   * @param version the timestamp of the read; {@link Timestamp#MAX} = the newest state
+   */
+  CompletionStage<?> checkReadAsync(long version, boolean found) {
+    long dropCount = drops.known();
+    if (found && dropCount == existedAfter) return EXISTS;
+    return MapCatalog.findAsync(store, info.name(), Timestamp.MAX).thenCompose(newest -> {
+      if (isThis(newest)) {
+        existedAfter = dropCount;
+        return EXISTS;
+      }
+      return MapCatalog.findAsync(store, info.name(), version).thenCompose(stored -> {
+        checkExists(stored);
+        return EXISTS;
+      });
+    });
   }
 
   private boolean exists(long dropCount) {

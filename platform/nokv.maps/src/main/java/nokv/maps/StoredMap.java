@@ -8,11 +8,17 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Spliterator;
 import java.util.Spliterators;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.function.Function;
+import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
+import nokv.api.Change;
 import nokv.api.ChangeOption;
+import nokv.api.ChangeStream;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
@@ -22,12 +28,18 @@ import nokv.api.Entry;
 import nokv.api.Feed;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.MapChange;
+import nokv.api.MapEntry;
 import nokv.api.NamedMap;
+import nokv.api.NoKVException;
 import nokv.api.ReadOnlyException;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
+import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TypedMap;
+import nokv.spi.txn.Stages;
+import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
 /** A {@link NamedMap} in its store, a transaction or a snapshot. */
@@ -80,12 +92,74 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   public List<@Nullable V> multiGet(List<? extends K> keys) {
     List<byte[]> storedKeys = keys.stream().map(map::storedKey).toList();
     List<byte @Nullable []> found = reader.multiGet(map.family, storedKeys);
-    map.checkRead(reader, !found.isEmpty() && found.stream().allMatch(Objects::nonNull));
+    map.checkRead(reader, hasAll(found));
+    return values(storedKeys, found);
+  }
+
+  private static boolean hasAll(List<byte @Nullable []> found) {
+    return !found.isEmpty() && found.stream().allMatch(Objects::nonNull);
+  }
+
+  private List<@Nullable V> values(List<byte[]> storedKeys, List<byte @Nullable []> found) {
     var values = new ArrayList<@Nullable V>(found.size());
     for (int i = 0; i < found.size(); i++) {
       values.add(found.get(i) instanceof byte[] value ? map.value(storedKeys.get(i), value) : null);
     }
     return values;
+  }
+
+  @Override
+  public @Nullable MapEntry<K, V> getEntry(K key) {
+    Entry stored = reader.getEntry(map.family, map.storedKey(key));
+    map.checkRead(reader, stored != null);
+    return stored == null ? null : entry(stored);
+  }
+
+  private MapEntry<K, V> entry(Entry stored) {
+    return new MapEntry<>(map.key(stored.key()), map.value(stored.key(), stored.value()), stored.version(),
+        stored.expiryMillis());
+  }
+
+  @Override
+  public CompletionStage<@Nullable V> getAsync(K key) {
+    return this.<@Nullable V>readAsync(version -> {
+      byte[] storedKey = map.storedKey(key);
+      return reader.getAsync(map.family, storedKey).thenCompose(value -> map.checkReadAsync(version, value != null)
+          .<@Nullable V>thenApply(_ -> value == null ? null : map.value(storedKey, value)));
+    });
+  }
+
+  @Override
+  public CompletionStage<@Nullable MapEntry<K, V>> getEntryAsync(K key) {
+    return this.<@Nullable MapEntry<K, V>>readAsync(version -> reader.getEntryAsync(map.family, map.storedKey(key))
+        .thenCompose(stored -> map.checkReadAsync(version, stored != null)
+            .<@Nullable MapEntry<K, V>>thenApply(_ -> stored == null ? null : entry(stored))));
+  }
+
+  @Override
+  public CompletionStage<List<@Nullable V>> multiGetAsync(List<? extends K> keys) {
+    return readAsync(version -> {
+      List<byte[]> storedKeys = keys.stream().map(map::storedKey).toList();
+      return reader.multiGetAsync(map.family, storedKeys)
+          .thenCompose(found -> map.checkReadAsync(version, hasAll(found)).thenApply(_ -> values(storedKeys, found)));
+    });
+  }
+
+  @Override
+  public CompletionStage<List<MapEntry<K, V>>> scanAsync(KeyRange range, Direction direction, int limit) {
+    return readAsync(version -> reader.scanAsync(map.family, map.storedRange(range), direction, limit)
+        .thenCompose(found -> map.checkReadAsync(version, !found.isEmpty())
+            .thenApply(_ -> found.stream().map(this::entry).toList())));
+  }
+
+  /** Starts a read with the timestamp of the reader. As in a store, a refused key fails the stage. */
+  private <T extends @Nullable Object> CompletionStage<T> readAsync(LongFunction<CompletionStage<T>> read) {
+    try {
+      if (transaction != null) return Stages.plain(read.apply(transaction.startTimestamp()));
+      return Stages.plain(read.apply(reader instanceof Snapshot snapshot ? snapshot.timestamp() : Timestamp.MAX));
+    } catch (NoKVException e) {
+      return CompletableFuture.failedFuture(e);
+    }
   }
 
   @Override
@@ -114,6 +188,61 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
     checkWrite();
     if (transaction == null) map.store.delete(map.family, map.storedKey(key));
     else transaction.delete(map.family, map.storedKey(key));
+  }
+
+  @Override
+  public void deleteRange(KeyRange range) {
+    clear(map.storedRange(range));
+  }
+
+  @Override
+  public @Nullable V putIfAbsent(K key, V value) {
+    return putIf(key, Objects::isNull, map.encodeValue(value), null);
+  }
+
+  @Override
+  public @Nullable V putIfAbsent(K key, V value, Duration ttl) {
+    return putIf(key, Objects::isNull, map.encodeValue(value), Objects.requireNonNull(ttl));
+  }
+
+  @Override
+  public boolean compareAndSet(K key, @Nullable V expected, @Nullable V value) {
+    byte[] encoded = value == null ? null : map.encodeValue(value);
+    return matches(putIf(key, stored -> matches(stored, expected), encoded, null), expected);
+  }
+
+  @Override
+  public boolean compareAndSet(K key, @Nullable V expected, V value, Duration ttl) {
+    byte[] encoded = map.encodeValue(value);
+    return matches(putIf(key, stored -> matches(stored, expected), encoded, Objects.requireNonNull(ttl)), expected);
+  }
+
+  private boolean matches(@Nullable V stored, @Nullable V expected) {
+    if (stored == null) return expected == null;
+    return expected != null && map.isSame(stored, expected);
+  }
+
+  /**
+   * Writes a key if its value meets a condition, and returns that earlier value.
+   *
+   * @param value null = delete the key
+   * @param ttl null = the entry never expires
+   */
+  private @Nullable V putIf(K key, Predicate<@Nullable V> condition, byte @Nullable [] value, @Nullable Duration ttl) {
+    byte[] storedKey = map.storedKey(key);
+    return this.<@Nullable V>write(writer -> {
+      long expiryMillis = ttl == null ? 0 : Limits.expiry(startOfLifetime(), ttl);
+      V before = writer.get(map.family, storedKey) instanceof byte[] stored ? map.value(storedKey, stored) : null;
+      if (!condition.test(before)) return before;
+      if (value == null) writer.delete(map.family, storedKey);
+      else writer.put(map.family, storedKey, value, expiryMillis);
+      return before;
+    });
+  }
+
+  /** As for {@code put}. Timestamps can lag behind the store's time, which would shorten a lease. */
+  private long startOfLifetime() {
+    return transaction == null ? map.store.now() : Timestamp.physicalMillis(transaction.startTimestamp());
   }
 
   @Override
@@ -163,6 +292,21 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   public Stream<Map.Entry<K, V>> stream(KeyRange range, Direction direction) {
     Iterator<Map.Entry<K, V>> entries = iterate(map.storedRange(range), direction, this::decode);
     return StreamSupport.stream(Spliterators.spliteratorUnknownSize(entries, Spliterator.ORDERED), false);
+  }
+
+  @Override
+  public ChangeStream changes(KeyRange range, long after, ChangeOption... options) {
+    map.checkExists();
+    return new MapChanges(map, map.store.changes(ColumnFamily.MAPS, map.storedRange(range), after, options));
+  }
+
+  @Override
+  public MapChange<K, V> decode(Change change) {
+    K key = map.keys.decode(change.key());
+    byte[] storedKey = MapCatalog.concat(map.info.range().start(), change.key());
+    return new MapChange<>(key, change.value() instanceof byte[] value ? map.value(storedKey, value) : null,
+        change.expiryMillis(), change.previous() instanceof byte[] previous ? map.value(storedKey, previous) : null,
+        change.version(), change.transaction());
   }
 
   @Override
