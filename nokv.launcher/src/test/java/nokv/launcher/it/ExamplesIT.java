@@ -16,6 +16,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import nokv.launcher.InProcessLauncher;
+import nokv.launcher.ThreeMembers;
 import nokv.spi.internal.version.BuildVersion;
 import nokv.testkit.Await;
 import nokv.testkit.LongRun;
@@ -104,6 +105,15 @@ final class ExamplesIT {
         output.lines().filter(line -> line.matches("(apples|pears|plums|session|after) .*"))
             .collect(Collectors.joining("\n")),
         output);
+  }
+
+  @Tag("long")
+  @Test
+  void theLockAndTheWatchPassTheirTestsEmbeddedAndOnACluster(@TempDir Path work) throws Exception {
+    maven(Files.createDirectory(work.resolve("embedded")), "leader-election", "test");
+    try (var cluster = new ThreeMembers(work, "")) {
+      maven(work, "leader-election", "test", "-Dmembers=" + cluster.members);
+    }
   }
 
   /** The program is killed while it writes and indexes. */
