@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What a {@link MemberList} means for a store that starts. A store that joins later brings its own ID and address.
- * Without {@code --bind}, a store listens only on its own host of the list: an operator who trusts that network has said
- * nothing about the others.
+ * Without {@code --bind}, a store listens only on its own host of the list: an operator who trusts that network has
+ * said nothing about the others.
  */
 public final class Members {
   private static final int MAX_ON_ONE_MACHINE = 1000;
@@ -66,7 +66,8 @@ public final class Members {
     }
     if (addresses.containsValue(address)) {
       throw new ConfigException("--join-as is " + address + ", which is a store of " + source + "; expected the "
-          + "address of the new store, with another port if a store of that list, even a removed one, is on the same host");
+          + "address of the new store, with another port if a store of that list, even a removed one, is on the "
+          + "same host");
     }
     addresses.put(id, address);
     joiningId = id;

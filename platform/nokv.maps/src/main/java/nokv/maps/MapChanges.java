@@ -9,8 +9,8 @@ import nokv.api.ChangeStream;
 import nokv.api.Timestamp;
 
 /**
- * The changes of a named map. Removes the prefix from the keys, and ends if the map is gone. Its stages are derived from
- * those of the stream, which thus learns when a caller gives one up.
+ * The changes of a named map. Removes the prefix from the keys, and ends if the map is gone. Its stages are derived
+ * from those of the stream, which thus learns when a caller gives one up.
  */
 sealed class MapChanges implements ChangeStream permits MapFeed {
   private final OpenMap<?, ?> map;

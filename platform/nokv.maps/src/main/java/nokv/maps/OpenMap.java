@@ -137,8 +137,8 @@ final class OpenMap<K, V> {
   }
 
   /**
-   * Does {@link #checkRead} without blocking. The store's clock may block, so each read that found nothing looks the map
-   * up. It does so through the store, because a transaction is not thread-safe.
+   * Does {@link #checkRead} without blocking. The store's clock may block, so each read that found nothing looks the
+   * map up. It does so through the store, because a transaction is not thread-safe.
    *
    * @param version the timestamp of the read; {@link Timestamp#MAX} = the newest state
    */
