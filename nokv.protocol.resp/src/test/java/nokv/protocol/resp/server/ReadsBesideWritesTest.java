@@ -132,7 +132,10 @@ final class ReadsBesideWritesTest {
         interceptor = (target, method, family, key) -> {
           if (!ColumnFamily.REDIS.equals(family) || !Set.of("get", "getEntry").contains(method)) return;
           try {
-            lastReply(writer, "MULTI;INCR a;INCR b;EXEC");
+            // On a slow machine, the garbage collector reads too.
+            synchronized (writer) {
+              lastReply(writer, "MULTI;INCR a;INCR b;EXEC");
+            }
           } catch (IOException e) {
             throw new AssertionError(e);
           }
