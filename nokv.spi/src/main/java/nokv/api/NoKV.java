@@ -160,7 +160,7 @@ public final class NoKV {
     /**
      * Sets the store's directory.
      *
-     * @param directory the directory; {@link #open} creates it if it is missing
+     * @param directory the directory; {@link #open} creates it if it is missing. A leading {@code ~} is the user's home
      * @return this
      */
     public OpenOptions directory(Path directory) {

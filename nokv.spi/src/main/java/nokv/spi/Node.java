@@ -115,7 +115,7 @@ public final class Node implements AutoCloseable {
       }
       var checked = new PluginGuard(new NodeDirectory(config, environment, plugins, files));
       checked.requireForOpening(forReplicator);
-      gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> files.freeBytes(config.directory())));
+      gauges.whenRead(() -> gauges.gauge("disk.free_bytes", () -> freeBytes(files)));
       var valueStore = closeWithNode(valueProvider,
           valueProvider.open(environment, valueOptions, files, config.directory(), config.readOnly()));
       values = valueStore;
@@ -126,6 +126,15 @@ public final class Node implements AutoCloseable {
       guard = checked;
     }
     return engine;
+  }
+
+  /** Returns null for a directory that is gone. A gauge that throws would stop the report of all other metrics. */
+  private @Nullable Long freeBytes(Vfs files) {
+    try {
+      return files.freeBytes(config.directory());
+    } catch (VfsException e) {
+      return null;
+    }
   }
 
   /** The supplier of the engine that a node passes to its replicator. Preview: it may change in any release. */

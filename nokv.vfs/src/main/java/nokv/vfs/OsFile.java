@@ -117,7 +117,7 @@ final class OsFile implements VfsFile {
     return system.equals("Linux");
   }
 
-  static OsFile open(String path, Vfs.Mode mode, Executor syncs, boolean probes) {
+  static OsFile open(String path, LockedDirectories directories, Vfs.Mode mode, Executor syncs, boolean probes) {
     Set<OpenOption> existing = mode == Vfs.Mode.READ
         ? Set.of(StandardOpenOption.READ)
         : Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
@@ -125,14 +125,15 @@ final class OsFile implements VfsFile {
         ? Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW)
         : existing;
     try {
-      FileChannel channel = FileChannel.open(Path.of(path), first);
+      Path file = directories.entry(path);
+      FileChannel channel = FileChannel.open(file, first);
       try {
-        return new OsFile(path, channel, AsynchronousFileChannel.open(Path.of(path), existing, SAME_THREAD_EXECUTOR),
+        return new OsFile(path, channel, AsynchronousFileChannel.open(file, existing, SAME_THREAD_EXECUTOR),
             mode != Vfs.Mode.READ, syncs, probes);
       } catch (IOException e) {
         channel.close();
         // Allow a retry, which must not find the new file.
-        if (mode == Vfs.Mode.CREATE) Files.deleteIfExists(Path.of(path));
+        if (mode == Vfs.Mode.CREATE) Files.deleteIfExists(file);
         throw e;
       }
     } catch (IOException e) {

@@ -26,11 +26,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * File system of the operating system. An interrupt neither fails an operation nor closes a file; the thread stays
- * interrupted. Thread-safe.
+ * interrupted. While a lock is held, the path of its directory cannot come to mean another directory. Thread-safe.
  */
 public final class OsVfs implements Vfs {
   private final Executor syncExecutor;
   private final boolean probesPageCache;
+  private final LockedDirectories directories = new LockedDirectories();
 
   /** Creates a file system that runs syncs on the calling thread. */
   public OsVfs() {
@@ -53,7 +54,7 @@ public final class OsVfs implements Vfs {
 
   @Override
   public VfsFile open(String path, Mode mode) {
-    return OsFile.open(path, mode, syncExecutor, probesPageCache);
+    return OsFile.open(path, directories, mode, syncExecutor, probesPageCache);
   }
 
   /**
@@ -83,13 +84,19 @@ public final class OsVfs implements Vfs {
 
   @Override
   public boolean exists(String path) {
-    return Files.exists(Path.of(path));
+    try {
+      return Files.exists(directories.directory(Path.of(path)));
+    } catch (NoSuchFileException e) {
+      return false;
+    } catch (IOException e) {
+      throw exception("find", path, e);
+    }
   }
 
   @Override
   public List<String> list(String directory) {
     var names = new ArrayList<String>();
-    try (var entries = Files.newDirectoryStream(toPath(directory))) {
+    try (var entries = Files.newDirectoryStream(resolve(directory))) {
       for (Path entry : entries) names.add(entry.getFileName().toString());
     } catch (IOException | java.nio.file.DirectoryIteratorException e) {
       throw exception("list", directory, e);
@@ -105,7 +112,7 @@ public final class OsVfs implements Vfs {
       throw new InvalidArgumentException("the name of the directory is empty; for the current one, give .");
     }
     try {
-      Files.createDirectories(toPath(directory));
+      Files.createDirectories(resolve(directory));
     } catch (IOException e) {
       throw exception("create directory", directory, e);
     }
@@ -114,7 +121,7 @@ public final class OsVfs implements Vfs {
   @Override
   public void delete(String path) {
     try {
-      Files.delete(Path.of(path));
+      Files.delete(directories.entry(path));
     } catch (IOException e) {
       throw exception("delete", path, e);
     }
@@ -123,7 +130,7 @@ public final class OsVfs implements Vfs {
   @Override
   public void rename(String from, String to) {
     try {
-      Files.move(Path.of(from), Path.of(to), StandardCopyOption.ATOMIC_MOVE);
+      Files.move(directories.entry(from), directories.entry(to), StandardCopyOption.ATOMIC_MOVE);
     } catch (IOException e) {
       throw exception("rename to " + to, from, e);
     }
@@ -132,7 +139,7 @@ public final class OsVfs implements Vfs {
   @Override
   public void link(String existing, String link) {
     try {
-      Files.createLink(Path.of(link), Path.of(existing));
+      Files.createLink(directories.entry(link), directories.entry(existing));
     } catch (IOException e) {
       throw exception("link as " + link, existing, e);
     }
@@ -142,7 +149,7 @@ public final class OsVfs implements Vfs {
   public void syncDirectory(String directory) {
     try (
         var channel = AsynchronousFileChannel.open(
-            toPath(directory), Set.of(StandardOpenOption.READ), OsFile.SAME_THREAD_EXECUTOR)) {
+            resolve(directory), Set.of(StandardOpenOption.READ), OsFile.SAME_THREAD_EXECUTOR)) {
       sync(channel, true, syncExecutor);
     } catch (IOException e) {
       throw exception("sync directory", directory, e);
@@ -166,10 +173,22 @@ public final class OsVfs implements Vfs {
   private AutoCloseable lock(String path, boolean shared) {
     boolean interrupted = Thread.interrupted();
     try {
-      Path absolute = Path.of(path).toAbsolutePath();
+      Path absolute = directories.entry(path).toAbsolutePath();
       Path parent = absolute.getParent();
-      return OsLock.acquire(parent == null ? absolute : parent.toRealPath().resolve(absolute.getFileName()), shared,
-          path);
+      if (parent == null) return OsLock.acquire(absolute, shared, path);
+      Path real = parent.toRealPath();
+      Runnable leave = directories.add(Path.of(path), real);
+      try {
+        OsLock lock = OsLock.acquire(real.resolve(absolute.getFileName()), shared, path);
+        return () -> {
+          try (lock) {
+            leave.run();
+          }
+        };
+      } catch (IOException | RuntimeException e) {
+        leave.run();
+        throw e;
+      }
     } catch (IOException e) {
       throw exception("lock", path, e);
     } finally {
@@ -179,11 +198,11 @@ public final class OsVfs implements Vfs {
 
   @Override
   public long freeBytes(String path) {
-    // Finding a file store reads the table of mounts. It is needed only to tell a full disk from a failure.
-    long free = toPath(path).toFile().getUsableSpace();
-    if (free > 0) return free;
     try {
-      return Files.getFileStore(toPath(path)).getUsableSpace();
+      Path directory = resolve(path);
+      // Finding a file store reads the table of mounts. It is needed only to tell a full disk from a failure.
+      long free = directory.toFile().getUsableSpace();
+      return free > 0 ? free : Files.getFileStore(directory).getUsableSpace();
     } catch (IOException e) {
       throw exception("get the free space of", path, e);
     }
@@ -192,8 +211,8 @@ public final class OsVfs implements Vfs {
   @Override
   public void close() {}
 
-  private static Path toPath(String path) {
-    return Path.of(path.isEmpty() ? "." : path);
+  private Path resolve(String directory) throws IOException {
+    return directories.directory(Path.of(directory.isEmpty() ? "." : directory));
   }
 
   /** Returns the exception for a failed operation. Java provides the kernel's errno only as text. */

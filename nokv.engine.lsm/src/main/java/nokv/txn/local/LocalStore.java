@@ -47,6 +47,7 @@ import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.PromptSnapshots;
 import nokv.spi.internal.fetch.RerunException;
+import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.internal.version.FormatUpgrade;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.LastWrites;
@@ -523,7 +524,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   }
 
   private static String toPath(Path directory) {
-    return directory.toString().replace('\\', '/');
+    return HomeDirectory.expand(directory.toString().replace('\\', '/'));
   }
 
   // Maintenance

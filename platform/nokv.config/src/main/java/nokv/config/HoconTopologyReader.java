@@ -37,6 +37,7 @@ import nokv.spi.TopologyReader;
 import nokv.spi.ValueStoreProvider;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.assembly.MemberList;
+import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -215,7 +216,7 @@ public final class HoconTopologyReader implements TopologyReader {
       if (directory.isBlank())
         root.addError("workdir", "is empty, expected a directory, such as . for the current one");
       if (directory.indexOf(0) >= 0) root.addError("workdir", "has the character NUL, which no directory has");
-      return directory;
+      return HomeDirectory.expand(directory);
     }
 
     /**

@@ -47,6 +47,7 @@ import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.BatchWriter;
 import nokv.spi.internal.fetch.MemoryOnly;
+import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.KeyGroups;
@@ -464,7 +465,8 @@ public final class RaftStore extends AbstractAsyncReader
   public long backup(Path directory, long fromVersion, LongConsumer progress) {
     check();
     try (BackupTarget target = backupTarget.get()) {
-      return Stages.await(backupAsync(target, directory.toString().replace('\\', '/'), fromVersion, progress)).to();
+      String path = HomeDirectory.expand(directory.toString().replace('\\', '/'));
+      return Stages.await(backupAsync(target, path, fromVersion, progress)).to();
     }
   }
 

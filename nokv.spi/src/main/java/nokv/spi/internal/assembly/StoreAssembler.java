@@ -28,6 +28,7 @@ import nokv.spi.ProtocolFrontendProvider;
 import nokv.spi.StorageEngineProvider;
 import nokv.spi.Topology;
 import nokv.spi.TopologyReader;
+import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -198,7 +199,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
   /** Returns a path as a file system plugin takes it. */
   public static String toVfsPath(Path path) {
     // The empty path is the working directory; with a file's name appended, it would be the root.
-    return path.toString().isEmpty() ? "." : path.toString().replace('\\', '/');
+    return path.toString().isEmpty() ? "." : HomeDirectory.expand(path.toString().replace('\\', '/'));
   }
 
   /** Returns the engine's option {@code background_threads}, or 2 for an engine without it. */
