@@ -288,7 +288,8 @@ public final class NoKV {
      * KvStore orders = NoKV.options().directory(Path.of("orders")).memory(memory).open();
      * }</pre>
      *
-     * @param budget the budget, which replaces {@code engine.memory_budget}. By default each store has one of its own
+     * @param budget the budget, which replaces {@code engine.memory_budget}. By default, all stores that do not set
+     *     the size of their memory share one budget
      * @return this
      */
     public OpenOptions memory(MemoryBudget budget) {

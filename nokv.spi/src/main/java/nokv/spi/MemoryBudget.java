@@ -2,6 +2,7 @@ package nokv.spi;
 
 import java.util.IdentityHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -23,20 +24,28 @@ import org.slf4j.LoggerFactory;
  * <p>A part claims its memory when it opens and releases it when it closes. Thread-safe.
  */
 public final class MemoryBudget {
+  private static final MemoryBudget OF_PROCESS = new MemoryBudget(new Ledger(
+      Math.min(ProcessMemory.CURRENT.defaultBudget(false), ProcessMemory.CURRENT.maxBudget(false)), true));
+
   private final Ledger ledger;
+  /** The least that the claims made through this object take. Guarded by the ledger. */
+  private long ownBytes;
   private volatile @Nullable LongConsumer readLimiter;
 
   /** The part of a budget that several stores have in common. Changes hold its lock. */
   private static final class Ledger {
     final long limitBytes;
+    /** True if the stores have not asked to share it, so that the claims of one must not keep another from opening. */
+    final boolean implicit;
     final Map<String, Long> claims = new ConcurrentHashMap<>();
     final Set<String> heapOwners = ConcurrentHashMap.newKeySet();
     final Map<Claim, FlexibleClaim> flexible = new IdentityHashMap<>();
     final Map<Class<?>, Object> sharedParts = new ConcurrentHashMap<>();
     final Map<String, BufferPool> buffers = new ConcurrentHashMap<>();
 
-    Ledger(long limitBytes) {
+    Ledger(long limitBytes, boolean implicit) {
       this.limitBytes = limitBytes;
+      this.implicit = implicit;
     }
 
     long claimedBytes() {
@@ -96,7 +105,7 @@ public final class MemoryBudget {
    * @param limitBytes limit for the sum of all claims
    */
   public MemoryBudget(long limitBytes) {
-    this(new Ledger(limitBytes));
+    this(new Ledger(limitBytes, false));
   }
 
   private MemoryBudget(Ledger ledger) {
@@ -111,6 +120,23 @@ public final class MemoryBudget {
    */
   public MemoryBudget forStore() {
     return new MemoryBudget(ledger);
+  }
+
+  /**
+   * Returns the default budget, which all stores of this process share unless they set the size of their memory. Its
+   * limit is the default of {@link #bytes(Options)}. It refuses a claim only if the claims of that store alone exceed
+   * the limit. Preview: this method may change in any release.
+   *
+   * @param engine the engine's options
+   * @return the budget; empty if the options set {@code memory_budget}, {@code memtable_size} or
+   *     {@code block_cache_size}
+   */
+  public static Optional<MemoryBudget> ofProcess(Options engine) {
+    return engine.hasIfDeclared("memory_budget") || isSized(engine) ? Optional.empty() : Optional.of(OF_PROCESS);
+  }
+
+  private static boolean isSized(Options engine) {
+    return engine.hasIfDeclared("memtable_size") || engine.hasIfDeclared("block_cache_size");
   }
 
   /**
@@ -156,7 +182,7 @@ public final class MemoryBudget {
   }
 
   static long bytes(Options engine, ProcessMemory process) {
-    boolean sized = engine.hasIfDeclared("memtable_size") || engine.hasIfDeclared("block_cache_size");
+    boolean sized = isSized(engine);
     long fitting = process.maxBudget(sized);
     if (!engine.hasIfDeclared("memory_budget")) return Math.min(process.defaultBudget(sized), fitting);
     long wanted = engine.size("memory_budget");
@@ -187,20 +213,21 @@ public final class MemoryBudget {
    */
   public Claim claim(String owner, long bytes) {
     synchronized (ledger) {
-      requireRoom(owner, bytes);
+      reserve(owner, bytes);
       ledger.add(owner, bytes);
       ledger.divide();
     }
     return new Claim(this, owner, bytes);
   }
 
-  private void requireRoom(String owner, long bytes) {
-    if (bytes > ledger.freeBytes()) {
+  private void reserve(String owner, long bytes) {
+    if (bytes > (ledger.implicit ? ledger.limitBytes - ownBytes : ledger.freeBytes())) {
       throw new ConfigException("memory budget of " + ledger.limitBytes + " bytes cannot hold " + owner + " (" + bytes
           + " bytes) in addition to " + claims()
           + "; raise engine.memory_budget, or the limit of the MemoryBudget that "
           + "several stores share, or lower one of them");
     }
+    ownBytes += bytes;
   }
 
   /**
@@ -233,7 +260,7 @@ public final class MemoryBudget {
   public Claim claimFlexible(String owner, boolean heap, long minBytes, long maxBytes, LongConsumer onResize) {
     var claim = new Claim(this, owner, maxBytes);
     synchronized (ledger) {
-      requireRoom(owner, minBytes);
+      reserve(owner, minBytes);
       if (heap) ledger.heapOwners.add(owner);
       var size = new FlexibleClaim(minBytes, onResize);
       ledger.flexible.put(claim, size);
@@ -251,7 +278,8 @@ public final class MemoryBudget {
    * @return the pool; each caller closes it once
    */
   public BufferPool buffers(String owner, int bytes) {
-    return ledger.buffers.computeIfAbsent(owner, name -> new BufferPool(this, name, bytes)).join();
+    // The pool outlives this store, and must not keep its read limiter.
+    return ledger.buffers.computeIfAbsent(owner, name -> new BufferPool(forStore(), name, bytes)).join();
   }
 
   /**
@@ -342,6 +370,7 @@ public final class MemoryBudget {
       Ledger ledger = budget.ledger;
       synchronized (ledger) {
         FlexibleClaim flexible = ledger.flexible.remove(this);
+        budget.ownBytes -= flexible == null ? bytes : flexible.minBytes;
         if (flexible == null) ledger.add(owner, -bytes);
         else ledger.resize(owner, flexible, 0);
         ledger.divide();

@@ -56,7 +56,7 @@ record StoreSettings(StoreHost host, MemoryBudget memory, Options engine, Option
       StoreHost host = all.get(HOST_CONFIG) instanceof StoreHost given ? given : StoreHost.ofProcess();
       MemoryBudget memory = all.get(NoKVStores.MEMORY_CONFIG) instanceof MemoryBudget given
           ? given
-          : host.budget(MemoryBudget.bytes(engineOptions));
+          : MemoryBudget.ofProcess(engineOptions).orElseGet(() -> host.budget(MemoryBudget.bytes(engineOptions)));
       return new StoreSettings(host, memory, engineOptions,
           Options.parse(PREFIX + "vlog", StoreHost.VALUES.options(), values),
           guarantee(all),

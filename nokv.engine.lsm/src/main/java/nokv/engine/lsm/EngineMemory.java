@@ -58,7 +58,8 @@ final class EngineMemory {
    * @throws nokv.api.ConfigException if the budget is too small
    */
   static Share join(MemoryBudget budget, EngineOptions options, MemtablePool memtables) {
-    return budget.shared(EngineMemory.class, () -> new EngineMemory(budget)).join(options, memtables);
+    // It outlives the first store, and must not keep that store's read limiter.
+    return budget.shared(EngineMemory.class, () -> new EngineMemory(budget.forStore())).join(options, memtables);
   }
 
   private synchronized Share join(EngineOptions options, MemtablePool memtables) {

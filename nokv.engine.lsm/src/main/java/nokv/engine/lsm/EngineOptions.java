@@ -52,7 +52,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
           + "heap is by default a quarter of the memory of the machine or container. A server takes the heap less "
           + "2GiB (in a cluster: 6GiB) if that is more. A budget that does not fit the process "
           + "is lowered, with a warning. A quarter of the budget or more is the block cache: raise the budget if "
-          + "frequently read data does not fit. Several embedded stores can share one budget (`OpenOptions.memory`). "
+          + "frequently read data does not fit. Embedded stores that set neither this option, memtable_size nor "
+          + "block_cache_size share one default budget; others can share one with `OpenOptions.memory`. "
           + "Commands on a stopped node take 48MiB unless a size is set."),
       Option.of("background_threads", INTEGER, "2", "Threads for flushes, compactions and value collection. Raise "
           + "it with the number of cores if compaction lags.").within("1", "1000000"),

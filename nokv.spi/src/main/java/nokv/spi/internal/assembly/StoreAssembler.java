@@ -215,7 +215,8 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
       NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory) {
     Options engine = config.options(plugins.get(StorageEngineProvider.class, config.plugins().engine()));
     return Environment.system(backgroundThreads(config, plugins),
-        memory == null ? new MemoryBudget(MemoryBudget.bytes(engine)) : memory.forStore(),
+        memory == null ? MemoryBudget.ofProcess(engine).map(MemoryBudget::forStore)
+            .orElseGet(() -> new MemoryBudget(MemoryBudget.bytes(engine))) : memory.forStore(),
         metrics == null ? OwnMetrics.newRegistry() : metrics);
   }
 
