@@ -267,7 +267,9 @@ public final class NoKV {
     }
 
     /**
-     * Registers the store's metrics in the application's registry. Closing the store removes its gauges.
+     * Registers the store's metrics in the application's registry, with timers for its reads and commits. Closing the
+     * store removes its gauges. The application's own metrics stay: if it has taken a name, the store's metric gets the
+     * prefix {@code nokv.}. A second open store in the same registry has the prefix {@code nokv-2.}, and so on.
      *
      * @param registry the application's registry
      * @return this

@@ -28,7 +28,8 @@ public final class MetricsOptions {
               + "Redis user with every permission if Redis clients need a login: see "
               + "[security.md](../guide/security.md).")
           .asSecret(),
-      Option.of("jmx", Type.BOOLEAN, "false", "Publishes every metric as a JMX bean in the domain nokv."),
+      Option.of("jmx", Type.BOOLEAN, "false", "Publishes every metric as a JMX bean in the domain nokv; a second "
+          + "store of the process takes nokv-2, and so on."),
       Option.of("csv_dir", Type.TEXT, "",
           "Directory for CSV files, one per metric; unset = none. It is created if missing."),
       Option.of("csv_interval", Type.DURATION, "10s",

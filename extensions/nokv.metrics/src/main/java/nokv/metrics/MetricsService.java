@@ -17,6 +17,9 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import javax.management.MBeanServer;
+import javax.management.MalformedObjectNameException;
+import javax.management.ObjectName;
 import nokv.api.ConfigException;
 import nokv.service.Service;
 import nokv.service.ServiceContext;
@@ -95,10 +98,28 @@ final class MetricsService implements Service {
     reporter.start(Math.max(1, interval.toMillis()), TimeUnit.MILLISECONDS);
   }
 
+  /** Takes the first domain that no other store has. The server is the lock, because class loaders share it. */
   private void startJmx() {
-    var reporter = JmxReporter.forRegistry(registry).inDomain("nokv").build();
-    reporters.push(reporter::close);
-    reporter.start();
+    MBeanServer server = ManagementFactory.getPlatformMBeanServer();
+    synchronized (server) {
+      String domain = "nokv";
+      for (int number = 2; hasStore(server, domain); number++) domain = "nokv-" + number;
+      var reporter = JmxReporter.forRegistry(registry).registerWith(server).inDomain(domain).build();
+      reporters.push(() -> {
+        synchronized (server) {
+          reporter.close();
+        }
+      });
+      reporter.start();
+    }
+  }
+
+  private static boolean hasStore(MBeanServer server, String domain) {
+    try {
+      return !server.queryNames(new ObjectName(domain + ":name=build.info,*"), null).isEmpty();
+    } catch (MalformedObjectNameException e) {
+      throw new AssertionError(e);
+    }
   }
 
   private void startCsv(String source, Options options) {

@@ -30,6 +30,7 @@ final class MetricsReference {
     Set<String> names = names(ROW, Files.readString(PAGE));
     names.removeAll(ofClusters());
     names.removeAll(ofStandbys());
+    names.removeAll(ofSection("In an application"));
     return names;
   }
 

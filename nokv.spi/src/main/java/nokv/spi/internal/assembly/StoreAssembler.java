@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * @param config the configuration without the settings
  * @param settings options by block and name, such as {@code engine.sync}, which are not validated yet
  * @param metrics the registry for the store's metrics, which may outlive the store; null = a registry of its own
- * @param memory a budget that the store shares with others; null = a budget of its own
+ * @param memory a budget that the store shares with others; null = the default
  */
 public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @Nullable MetricRegistry metrics,
     @Nullable MemoryBudget memory) {
@@ -50,7 +50,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
    *
    * @param file the topology file
    * @param metrics the registry for the store's metrics; null = a registry of its own
-   * @param memory a budget that the store shares with others; null = a budget of its own
+   * @param memory a budget that the store shares with others; null = the default
    * @return the store; closing it closes the node and its threads
    * @throws ConfigException if no {@link TopologyReader} is installed, or the file is invalid
    */
@@ -214,10 +214,18 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
   private static Environment.Owned startThreads(
       NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory) {
     Options engine = config.options(plugins.get(StorageEngineProvider.class, config.plugins().engine()));
-    return Environment.system(backgroundThreads(config, plugins),
-        memory == null ? MemoryBudget.ofProcess(engine).map(MemoryBudget::forStore)
-            .orElseGet(() -> new MemoryBudget(MemoryBudget.bytes(engine))) : memory.forStore(),
-        metrics == null ? OwnMetrics.newRegistry() : metrics);
+    int background = backgroundThreads(config, plugins);
+    MemoryBudget budget = memory != null
+        ? memory
+        : MemoryBudget.ofProcess(engine).orElseGet(() -> new MemoryBudget(MemoryBudget.bytes(engine)));
+    if (metrics == null) return Environment.system(background, budget.forStore(), OwnMetrics.newRegistry());
+    GuestRegistry registry = GuestRegistry.in(metrics);
+    var threads = Environment.system(background, budget.forStore(), registry);
+    return new Environment.Owned(threads.environment(), () -> {
+      try (registry) {
+        threads.close();
+      }
+    });
   }
 
   private static KvStore open(NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics,
@@ -238,10 +246,13 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
         }
         var listening = new ArrayList<ProtocolFrontend>();
         for (String name : frontends) listening.add(node.frontend(name));
-        return opened.apply(new NodeOwningStore(node.store(), node, node::close, threads), List.copyOf(listening));
+        KvStore store = metrics == null ? node.store() : new TimedStore(node.store(), node.environment());
+        return opened.apply(new NodeOwningStore(store, node, node::close, threads), List.copyOf(listening));
       }
       ServiceStarter.Started started = starter(config, plugins).start(node, frontends);
-      return opened.apply(new NodeOwningStore(started.store(), node, started.stop(), threads),
+      // A service may report the metrics.
+      KvStore store = new TimedStore(started.store(), node.environment());
+      return opened.apply(new NodeOwningStore(store, node, started.stop(), threads),
           List.copyOf(started.frontends().values()));
     } catch (Throwable e) {
       try (threads; node) {
