@@ -86,6 +86,8 @@
     <!-- The newest generator that Maven Central serves for all our platforms; what it writes runs on any later gRPC. -->
     <grpc.generator.version>1.80.0</grpc.generator.version>
     <protobuf.version>4.36.2</protobuf.version>
+    <!-- Generated code refuses an older protobuf. This is the oldest that a supported Spring Boot brings: that of 4.1.0. -->
+    <protobuf.generator.version>4.34.2</protobuf.generator.version>
     <slf4j.version>2.0.20</slf4j.version>
     <!-- Set by a build that wants a longer or narrower test run; see docs/internals/testing.md. -->
     <test.excludedGroups>extended,slow,long</test.excludedGroups>
@@ -248,7 +250,7 @@
         <plugin>
           <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>5.1.12</version>
           <configuration>
-            <protoc>${protobuf.version}</protoc>
+            <protoc>${protobuf.generator.version}</protoc>
             <plugins>
               <plugin kind="binary-maven"><groupId>io.grpc</groupId><artifactId>protoc-gen-grpc-java</artifactId><version>${grpc.generator.version}</version><options>@generated=omit</options></plugin>
             </plugins>

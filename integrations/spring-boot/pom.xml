@@ -106,7 +106,7 @@
             <configuration>
               <skip>${test.skip_older}</skip>
               <reportNameSuffix>boot-3</reportNameSuffix>
-              <excludes><exclude>**/ClusterTest.java</exclude><exclude>**/PendingWritesTest.java</exclude><exclude>**/*$*</exclude></excludes>
+              <excludes><exclude>**/PendingWritesTest.java</exclude><exclude>**/*$*</exclude></excludes>
               <classpathDependencyExcludes>
                 <exclude>org.springframework:*</exclude><exclude>org.springframework.boot:*</exclude><exclude>io.micrometer:*</exclude>
                 <exclude>commons-logging:*</exclude><exclude>tools.jackson.core:*</exclude>
@@ -120,6 +120,87 @@
                 <additionalClasspathDependency><groupId>com.fasterxml.jackson.datatype</groupId><artifactId>jackson-datatype-jdk8</artifactId><version>2.21.4</version></additionalClasspathDependency>
               </additionalClasspathDependencies>
               <systemPropertyVariables><expected.boot>${spring-boot-3.version}</expected.boot></systemPropertyVariables>
+            </configuration>
+          </execution>
+          <!-- Boot replaces our Netty, and from 4.1 on our gRPC and protobuf, with the versions in its spring-boot-dependencies.
+               A cluster client must run on those. Boot 3.5 brings Netty 4.1, which its applications have to override. -->
+          <execution>
+            <id>cluster-boot-4.0</id><goals><goal>test</goal></goals>
+            <configuration>
+              <skip>${test.skip_older}</skip>
+              <reportNameSuffix>cluster-boot-4.0</reportNameSuffix>
+              <includes><include>**/ClusterTest.java</include></includes>
+              <classpathDependencyExcludes>
+                <exclude>org.springframework:*</exclude><exclude>org.springframework.boot:*</exclude><exclude>io.micrometer:*</exclude>
+                <exclude>io.netty:*</exclude>
+              </classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>4.0.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>4.0.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-micrometer-metrics</artifactId><version>4.0.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-cache</artifactId><version>4.0.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-jdbc</artifactId><version>4.0.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>4.0.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-codec-http2</artifactId><version>4.2.7.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-handler-proxy</artifactId><version>4.2.7.Final</version></additionalClasspathDependency>
+              </additionalClasspathDependencies>
+              <systemPropertyVariables>
+                <expected.boot>4.0.0</expected.boot><expected.netty>4.2.7.Final</expected.netty>
+              </systemPropertyVariables>
+            </configuration>
+          </execution>
+          <execution>
+            <id>cluster-boot-4.1</id><goals><goal>test</goal></goals>
+            <configuration>
+              <skip>${test.skip_older}</skip>
+              <reportNameSuffix>cluster-boot-4.1</reportNameSuffix>
+              <includes><include>**/ClusterTest.java</include></includes>
+              <classpathDependencyExcludes>
+                <exclude>org.springframework:*</exclude><exclude>org.springframework.boot:*</exclude><exclude>io.micrometer:*</exclude>
+                <exclude>io.netty:*</exclude><exclude>io.grpc:*</exclude><exclude>com.google.protobuf:*</exclude>
+              </classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>4.1.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>4.1.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-micrometer-metrics</artifactId><version>4.1.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-cache</artifactId><version>4.1.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-jdbc</artifactId><version>4.1.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-test-autoconfigure</artifactId><version>4.1.0</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-codec-http2</artifactId><version>4.2.15.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-handler-proxy</artifactId><version>4.2.15.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>4.34.2</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-netty</artifactId><version>1.80.0</version><exclusions><exclusion><groupId>io.netty</groupId><artifactId>*</artifactId></exclusion></exclusions></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId><version>1.80.0</version><exclusions><exclusion><groupId>com.google.protobuf</groupId><artifactId>*</artifactId></exclusion></exclusions></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-stub</artifactId><version>1.80.0</version></additionalClasspathDependency>
+              </additionalClasspathDependencies>
+              <systemPropertyVariables>
+                <expected.boot>4.1.0</expected.boot><expected.netty>4.2.15.Final</expected.netty>
+                <expected.grpc>1.80.0</expected.grpc><expected.protobuf>4.34.2</expected.protobuf>
+              </systemPropertyVariables>
+            </configuration>
+          </execution>
+          <execution>
+            <id>cluster-boot-4.2</id><goals><goal>test</goal></goals>
+            <configuration>
+              <skip>${test.skip_older}</skip>
+              <reportNameSuffix>cluster-boot-4.2</reportNameSuffix>
+              <includes><include>**/ClusterTest.java</include></includes>
+              <classpathDependencyExcludes>
+                <exclude>org.springframework.boot:spring-boot-actuator</exclude>
+                <exclude>io.netty:*</exclude><exclude>io.grpc:*</exclude><exclude>com.google.protobuf:*</exclude>
+              </classpathDependencyExcludes>
+              <additionalClasspathDependencies>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-codec-http2</artifactId><version>4.2.20.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.netty</groupId><artifactId>netty-handler-proxy</artifactId><version>4.2.20.Final</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>4.36.2</version></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-netty</artifactId><version>1.84.1</version><exclusions><exclusion><groupId>io.netty</groupId><artifactId>*</artifactId></exclusion></exclusions></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId><version>1.84.1</version><exclusions><exclusion><groupId>com.google.protobuf</groupId><artifactId>*</artifactId></exclusion></exclusions></additionalClasspathDependency>
+                <additionalClasspathDependency><groupId>io.grpc</groupId><artifactId>grpc-stub</artifactId><version>1.84.1</version></additionalClasspathDependency>
+              </additionalClasspathDependencies>
+              <systemPropertyVariables>
+                <expected.boot>${spring-boot.version}</expected.boot><expected.netty>4.2.20.Final</expected.netty>
+                <expected.grpc>1.84.1</expected.grpc><expected.protobuf>4.36.2</expected.protobuf>
+              </systemPropertyVariables>
             </configuration>
           </execution>
         </executions>

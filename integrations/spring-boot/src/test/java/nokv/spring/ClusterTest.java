@@ -6,6 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
+import com.google.protobuf.Message;
+import io.grpc.ManagedChannel;
+import io.netty.channel.EventLoop;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -29,6 +32,7 @@ import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.cache.Cache;
@@ -89,7 +93,29 @@ final class ClusterTest {
       shareCaches(first, second);
       limitSize(first);
       commitOverRegions(first, second);
+      timeCalls(first);
     }));
+  }
+
+  /** The build runs this class with the libraries of each Boot. That would prove nothing if ours were loaded. */
+  @Test
+  void theLibrariesAreThoseOfTheBootUnderTest() {
+    Map.of("boot", SpringBootVersion.class, "netty", EventLoop.class, "grpc", ManagedChannel.class, "protobuf",
+        Message.class).forEach((library, type) -> {
+          String jar = type.getProtectionDomain().getCodeSource().getLocation().getPath();
+          assertTrue(jar.endsWith(System.getProperty("expected." + library, "") + ".jar"), jar);
+        });
+  }
+
+  private static void timeCalls(ApplicationContext application) {
+    KvStore store = application.getBean(KvStore.class);
+    MetricRegistry metrics = application.getBean(StoreOwner.class).metrics();
+    long reads = metrics.timer("api.read_latency").getCount();
+    long commits = metrics.timer("api.commit_latency").getCount();
+    store.put(new byte[1], new byte[1]);
+    store.get(new byte[1]);
+    assertTrue(metrics.timer("api.read_latency").getCount() > reads);
+    assertTrue(metrics.timer("api.commit_latency").getCount() > commits);
   }
 
   private static void shareCaches(ApplicationContext first, ApplicationContext second) throws Exception {
