@@ -9,6 +9,7 @@ import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.Snapshot;
 import nokv.api.Transaction;
+import nokv.spi.internal.fetch.CallerTrace;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.RerunException;
 import org.jspecify.annotations.Nullable;
@@ -62,7 +63,7 @@ public final class Stages {
       return result.join();
     } catch (CompletionException e) {
       switch (cause(e)) {
-        case RuntimeException known -> throw known;
+        case RuntimeException known -> throw CallerTrace.addTo(known);
         case Error error -> throw error;
         case Throwable other -> throw e;
       }
