@@ -4,6 +4,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
+import nokv.spi.internal.fetch.ExpectedEntries;
 
 /**
  * The entries of a range, read in pages. No cursor stays open between pages, so a loop that is left early leaks
@@ -43,8 +44,8 @@ final class PagedEntries implements Iterator<Entry> {
   }
 
   private void readPage() {
-    try (Cursor cursor = reader.scan(family, rest, direction)) {
-      long bytes = 0;
+    long bytes = 0;
+    try (Cursor cursor = ExpectedEntries.open(pageEntries, () -> reader.scan(family, rest, direction))) {
       while (page.size() < pageEntries && bytes < MAX_BYTES) {
         if (!cursor.next()) {
           exhausted = true;
@@ -57,6 +58,8 @@ final class PagedEntries implements Iterator<Entry> {
     }
     byte[] last = page.getLast().key();
     rest = direction == Direction.FORWARD ? rest.after(last) : rest.before(last);
-    pageEntries = Math.min(MAX_ENTRIES, 2 * pageEntries);
+    // Entries of this size should stay well below the limit, because a cluster would send the surplus in vain.
+    long fitting = page.size() * (MAX_BYTES * 3L / 4) / Math.max(1, bytes);
+    pageEntries = Math.clamp(fitting, 1, Math.min(MAX_ENTRIES, 2 * pageEntries));
   }
 }

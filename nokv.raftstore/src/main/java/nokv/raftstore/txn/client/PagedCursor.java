@@ -9,6 +9,7 @@ import nokv.api.Cursor;
 import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.KeyRange;
+import nokv.spi.internal.fetch.ExpectedEntries;
 import nokv.spi.internal.fetch.FetchWaits;
 import nokv.spi.txn.KeyGroups;
 import nokv.spi.txn.Limits;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Cursor that reads a range in pages and fetches the next page while the current one is read. A separated value costs
  * the store a disk read, so pages come without values once the caller has passed many entries without asking for one.
+ * With {@link ExpectedEntries}, it asks for just these, and fetches nothing in advance.
  */
 final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private static final int FIRST_PAGE_ENTRIES = 32;
@@ -28,7 +30,11 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private final KeyRange range;
   private final Direction direction;
   private final Runnable onClose;
+  /** 0 = unknown. */
+  private final int expected = ExpectedEntries.current();
   private int pageEntries = FIRST_PAGE_ENTRIES;
+  /** The rest of the range, if its next page is not requested yet. */
+  private @Nullable KeyRange unrequested;
   private @Nullable CompletionStage<ClusterReader.Page<Entry>> nextPage;
   private List<Entry> page = List.of();
   private int position = -1;
@@ -36,6 +42,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   private boolean sought;
   private boolean closed;
   private long moves;
+  private long received;
   private boolean needsValues;
   private boolean pageLacksValues;
   private boolean nextPageLacksValues;
@@ -51,6 +58,8 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
   }
 
   private CompletionStage<ClusterReader.Page<Entry>> fetchPage(KeyRange rest) {
+    unrequested = null;
+    if (expected != 0) return scan.page(rest, received < expected ? expected - (int) received : expected, false);
     nextPageLacksValues = !needsValues && moves >= FIRST_PAGE_ENTRIES;
     var requested = scan.page(rest, pageEntries, nextPageLacksValues);
     pageEntries = Math.min(LARGEST_PAGE_ENTRIES, pageEntries * 2);
@@ -64,6 +73,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
     position++;
     moves++;
     while (position >= page.size()) {
+      if (unrequested instanceof KeyRange unread) nextPage = fetchPage(unread);
       var awaited = nextPage;
       if (awaited == null) {
         position = page.size();
@@ -71,10 +81,12 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
       }
       ClusterReader.Page<Entry> taken = FetchWaits.await(awaited);
       page = taken.entries();
+      received += page.size();
       pageLacksValues = nextPageLacksValues;
       position = 0;
       KeyRange rest = taken.rest();
-      nextPage = rest == null ? null : fetchPage(rest);
+      unrequested = expected == 0 ? null : rest;
+      nextPage = rest == null || expected != 0 ? null : fetchPage(rest);
     }
     return true;
   }
@@ -90,6 +102,7 @@ final class PagedCursor implements Cursor, KeyGroups.Narrowable {
     page = List.of();
     position = -1;
     pageEntries = FIRST_PAGE_ENTRIES;
+    unrequested = null;
     KeyRange rest = rangeFrom(key);
     nextPage = rest == null ? null : fetchPage(rest);
   }
