@@ -64,7 +64,7 @@ public interface Transaction extends Reader, AutoCloseable {
    * @param family the column family
    * @param key the key
    * @param value the value
-   * @param ttl the lifetime, from the start of this transaction
+   * @param ttl the lifetime, above 0, from the start of this transaction
    */
   default void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
     long start = Timestamp.physicalMillis(startTimestamp());
@@ -130,7 +130,8 @@ public interface Transaction extends Reader, AutoCloseable {
    * Commits a managed transaction at the caller's version, without blocking. See
    * {@link TransactionOptions#managed(long)}.
    *
-   * @param commitVersion the commit version, above the start version
+   * @param commitVersion the commit version, above the start version. A cluster waits until this version is the
+   *     present, and refuses one that is more than 10 s ahead
    * @return completes with the commit version, or fails like {@link #commit}
    */
   CompletionStage<Long> commitAt(long commitVersion);

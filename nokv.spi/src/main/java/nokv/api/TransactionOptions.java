@@ -20,7 +20,7 @@ public record TransactionOptions(boolean readOnly, boolean serializable, long st
    * Returns options for a managed transaction, whose caller chooses both versions. It reads at {@code startVersion} and
    * ends with {@link Transaction#commitAt}.
    *
-   * @param startVersion the read timestamp, above 0
+   * @param startVersion the read timestamp, above 0; one in the future reads the state at the transaction's beginning
    * @return the options
    * @throws IllegalArgumentException if {@code startVersion} is not above 0
    */

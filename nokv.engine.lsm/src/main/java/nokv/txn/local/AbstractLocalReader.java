@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 abstract class AbstractLocalReader implements Reader {
   /** Keys of {@link #multiGet} that load together. The blocks of more might leave a small cache unread. */
-  private static final int PREFETCHED_KEYS = 128;
+  static final int PREFETCHED_KEYS = 128;
 
   final StorageEngine engine;
   final Executor io;
@@ -41,6 +41,7 @@ abstract class AbstractLocalReader implements Reader {
 
   @Override
   public List<byte @Nullable []> multiGet(ColumnFamily family, List<byte[]> keys) {
+    check();
     var values = new ArrayList<byte @Nullable []>(keys.size());
     for (int from = 0; from < keys.size(); from += PREFETCHED_KEYS) {
       List<byte[]> part = keys.subList(from, Math.min(keys.size(), from + PREFETCHED_KEYS));

@@ -44,6 +44,7 @@ import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.WriteThrottle;
+import nokv.spi.internal.fetch.CallerTrace;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.fetch.PromptSnapshots;
 import nokv.spi.internal.fetch.RerunException;
@@ -171,6 +172,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   public @Nullable Entry getAt(ColumnFamily family, byte[] key, long version) {
     check();
     Limits.checkKey(key);
+    if (version <= 0) return null;
+    // A read in the future would take entries for expired that are not.
+    if (version > presentTimestamp()) return getEntry(family, key);
     snapshots.checkRetained(version);
     Entry entry = engine.getEntry(family.id(), key, version);
     snapshots.checkRetained(version);
@@ -207,6 +211,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
 
   @Override
   public long now() {
+    if (closed) throw new ClosedException("the store was closed");
     long known = oracle.tryNow();
     return known != 0 ? known : Stages.await(oracle.now());
   }
@@ -300,7 +305,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
       } catch (RerunException e) {
         return commit(sequencer.checkAside(commit));
       } catch (RuntimeException e) {
-        throw failure(commit, e);
+        // The leader of the group may have found it.
+        throw CallerTrace.addTo(failure(commit, e));
       }
     }
     throw noTimestamps();
@@ -372,18 +378,23 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   @Override
   public Transaction begin(TransactionOptions options) {
     check();
-    SnapshotList.ReadPoint point = options.managed() ? snapshots.openAt(options.startVersion()) : openReadPoint();
+    SnapshotList.ReadPoint point = readsPast(options) ? snapshots.openAt(options.startVersion()) : openReadPoint();
     metrics.begun.inc();
     return new LocalTransaction(this, point, options);
   }
 
   @Override
   public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
-    if (options.managed()) return completed(() -> begin(options));
+    if (closed || readsPast(options)) return completed(() -> begin(options));
     return openReadPointAsync(point -> {
       metrics.begun.inc();
       return new LocalTransaction(this, point, options);
     });
+  }
+
+  /** A start version in the future reads the present, because the state at that version is not known yet. */
+  private boolean readsPast(TransactionOptions options) {
+    return options.managed() && options.startVersion() <= presentTimestamp();
   }
 
   private static <T> CompletionStage<T> completed(Supplier<T> work) {

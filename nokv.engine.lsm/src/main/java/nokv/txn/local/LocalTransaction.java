@@ -1,9 +1,12 @@
 package nokv.txn.local;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
@@ -46,7 +49,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
     this.options = options;
     readWriteSet = new Footprint(options, store.maxTransactionBytes);
     writes = readWriteSet.writes();
-    begunMillis = options.managed() ? Timestamp.physicalMillis(point.timestamp) : store.now();
+    begunMillis = options.managed() ? Timestamp.physicalMillis(options.startVersion()) : store.now();
   }
 
   @Override
@@ -58,7 +61,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
 
   @Override
   public long startTimestamp() {
-    return point.timestamp;
+    return options.managed() ? options.startVersion() : point.timestamp;
   }
 
   // Reads
@@ -84,6 +87,63 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
     Entry entry = engine.getEntry(family.id(), key, point.timestamp);
     check();
     return entry;
+  }
+
+  @Override
+  public CompletionStage<byte @Nullable []> getAsync(ColumnFamily family, byte[] key) {
+    return readAsync(family, List.of(key), entries -> valueOf(entries.getFirst()));
+  }
+
+  @Override
+  public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
+    return readAsync(family, List.of(key), List::getFirst);
+  }
+
+  @Override
+  public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
+    return readAsync(family, keys, entries -> {
+      var values = new ArrayList<byte @Nullable []>(entries.size());
+      for (Entry entry : entries) values.add(valueOf(entry));
+      return values;
+    });
+  }
+
+  private static byte @Nullable [] valueOf(@Nullable Entry entry) {
+    return entry == null ? null : entry.value();
+  }
+
+  /** Only the caller's thread uses the read and write set, which it may go on changing while the engine reads. */
+  private <T extends @Nullable Object> CompletionStage<T> readAsync(ColumnFamily family, List<byte[]> keys,
+      Function<List<@Nullable Entry>, T> result) {
+    var entries = new ArrayList<@Nullable Entry>(keys.size());
+    var stored = new ArrayList<byte[]>();
+    var places = new ArrayList<Integer>();
+    try {
+      check();
+      for (byte[] key : keys) {
+        readWriteSet.read(family.id(), key);
+        WriteSet.Write own = writes.get(family.id(), key);
+        if (own == null) {
+          places.add(entries.size());
+          stored.add(key.clone());
+        }
+        entries.add(own == null ? null : own.read(key, point.timestamp));
+      }
+    } catch (RuntimeException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    return Stages.on(io, () -> {
+      for (int i = 0; i < stored.size(); i++) {
+        if (i % PREFETCHED_KEYS == 0 && stored.size() > 1) {
+          prefetch(family, stored.subList(i, Math.min(stored.size(), i + PREFETCHED_KEYS)));
+        }
+        entries.set(places.get(i), engine.getEntry(family.id(), stored.get(i), point.timestamp));
+      }
+      // The transaction may have ended since the call. Its state is whole as long as its versions are kept.
+      store.check();
+      store.snapshots.checkRetained(point.timestamp);
+      return result.apply(entries);
+    });
   }
 
   private void beforeRead(ColumnFamily family, byte[] key) {
@@ -165,9 +225,9 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
         throw new InvalidArgumentException("commitAt ends a transaction whose start version the caller gave; this one "
             + "ends with commit");
       }
-      if (commitVersion <= point.timestamp || commitVersion > MAX_GIVEN_VERSION) {
+      if (commitVersion <= startTimestamp() || commitVersion > MAX_GIVEN_VERSION) {
         throw new InvalidArgumentException("commit version " + commitVersion + "; it must be above the start version "
-            + point.timestamp + " and at most " + MAX_GIVEN_VERSION);
+            + startTimestamp() + " and at most " + MAX_GIVEN_VERSION);
       }
       return writes.isEmpty()
           ? CompletableFuture.completedFuture(endWithoutWrites())
@@ -205,7 +265,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
   private long endWithoutWrites() {
     end();
     store.metrics.committed.inc();
-    return point.timestamp;
+    return startTimestamp();
   }
 
   private CommitBatch toCommit(long givenVersion) {

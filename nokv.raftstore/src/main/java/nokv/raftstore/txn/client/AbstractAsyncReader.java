@@ -104,7 +104,8 @@ public abstract class AbstractAsyncReader implements Reader {
   public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
     return checked(() -> {
       keys.forEach(Limits::checkKey);
-      return atVersion(version -> clusterReader.multiGet(family.id(), keys, version)).thenApply(entries -> {
+      List<byte[]> copies = keys.stream().map(byte[]::clone).toList();
+      return atVersion(version -> clusterReader.multiGet(family.id(), copies, version)).thenApply(entries -> {
         var values = new ArrayList<byte @Nullable []>(entries.size());
         for (Entry entry : entries) values.add(entry == null ? null : entry.value());
         return values;

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -120,14 +121,14 @@ final class ClusterReader {
     });
   }
 
-  /** Returns the entries in the order of the keys; null for a missing key. */
+  /** Returns the entries in the order of the keys; null for a missing key. The keys must not change meanwhile. */
   CompletionStage<List<@Nullable Entry>> multiGet(int family, List<byte[]> given, long version) {
     if (given.size() > MAX_KEYS_HERE || !prefetchHere(family, given)) {
       return multiGet(family, given, version, parts.begin());
     }
     var entries = new ArrayList<@Nullable Entry>(given.size());
     for (byte[] key : given) {
-      Entry here = getHere(family, key.clone(), version);
+      Entry here = getHere(family, key, version);
       if (!isKnown(here)) return multiGet(family, given, version, parts.begin());
       entries.add(here);
     }
@@ -139,13 +140,17 @@ final class ClusterReader {
     return multiGet(family, given, version, parts.begin().beforeEnding());
   }
 
-  private CompletionStage<List<@Nullable Entry>> multiGet(int family, List<byte[]> given, long version,
+  private CompletionStage<List<@Nullable Entry>> multiGet(int family, List<byte[]> keys, long version,
       Operation operation) {
-    List<byte[]> keys = given.stream().map(byte[]::clone).toList();
     var found = new HashMap<ByteBuffer, Entry>();
     return multiGet(family, keys, version, operation, found).thenApply(ignored -> {
       var entries = new ArrayList<@Nullable Entry>(keys.size());
-      for (byte[] key : keys) entries.add(found.get(ByteBuffer.wrap(key)));
+      var returned = new HashSet<ByteBuffer>();
+      for (byte[] key : keys) {
+        var name = ByteBuffer.wrap(key);
+        // The caller owns each array, also those of a key that it has named twice.
+        entries.add(returned.add(name) ? found.get(name) : PrefetchedReads.copy(found.get(name)));
+      }
       return entries;
     });
   }

@@ -230,6 +230,8 @@ public final class RaftStore extends AbstractAsyncReader
   public CompletionStage<@Nullable Entry> getAtAsync(ColumnFamily family, byte[] key, long version) {
     return checked(() -> {
       Limits.checkKey(key);
+      // No entry is that old, and the stores would take 0 for NEWEST.
+      if (version <= 0) return CompletableFuture.<@Nullable Entry>completedFuture(null);
       byte[] keyCopy = key.clone();
       return timestamp().thenCompose(
           RequestDeadline.inherit(now -> clusterReader.get(family.id(), keyCopy, Math.min(version, now))));
@@ -398,8 +400,20 @@ public final class RaftStore extends AbstractAsyncReader
         return open(!options.readOnly(), (start, pin, reads) -> new RaftTransaction(this, start, options, pin, reads));
       }
       long given = options.startVersion();
-      return CompletableFuture.completedFuture(
-          new RaftTransaction(this, given, options, activeTimestamps.acquireAt(given), clusterReader));
+      // A read in the future would make the leaders commit above it, where no other transaction sees their writes.
+      var earliest = activeTimestamps.acquireAt(given);
+      return atVersion(present -> CompletableFuture.<Transaction>completedFuture(new RaftTransaction(this, present,
+          options, activeTimestamps.acquireAt(Math.min(given, present)), clusterReader)))
+          .whenComplete((transaction, error) -> earliest.release());
+    });
+  }
+
+  /** Completes when the oracle has passed a version, so that every later snapshot contains it. */
+  CompletionStage<Long> awaitPresent(long version) {
+    return timestamp().thenCompose(present -> {
+      if (present >= version) return CompletableFuture.completedFuture(present);
+      long millis = Timestamp.physicalMillis(version) - Timestamp.physicalMillis(present) + 1;
+      return environment.timer().completeAfter(Duration.ofMillis(millis)).thenCompose(_ -> awaitPresent(version));
     });
   }
 

@@ -36,10 +36,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   private static final long KEPT_READ_BYTES = 1 << 20;
+  /** A commit at a caller's version waits until that is the present, but not longer than this. */
+  private static final long MAX_AHEAD_MILLIS = 10_000;
 
   private final RaftStore store;
   private final long start;
   private final long begunNanos;
+  private final long begunMillis;
   private final TransactionOptions options;
   private final Footprint footprint;
   private final WriteSet writes;
@@ -47,11 +50,13 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   private final PrefetchedReads prefetchedReads;
   private final AtomicBoolean finished = new AtomicBoolean();
 
-  RaftTransaction(RaftStore store, long start, TransactionOptions options, ActiveReadTimestamps.Pin pin,
+  /** @param present a new timestamp; a managed transaction reads at its own version if that is earlier */
+  RaftTransaction(RaftStore store, long present, TransactionOptions options, ActiveReadTimestamps.Pin pin,
       ClusterReader reads) {
     super(reads);
     this.store = store;
-    this.start = start;
+    start = options.managed() ? Math.min(options.startVersion(), present) : present;
+    begunMillis = Timestamp.physicalMillis(present);
     begunNanos = store.environment.clock().nanos();
     this.options = options;
     this.pin = pin;
@@ -69,7 +74,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
 
   @Override
   public long startTimestamp() {
-    return start;
+    return options.managed() ? options.startVersion() : start;
   }
 
   @Override
@@ -128,7 +133,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
         values.add(entry == null ? null : entry.value());
         if (own != null) continue;
         places.add(values.size() - 1);
-        foreign.add(key);
+        foreign.add(key.clone());
       }
       return clusterReader.multiGet(family.id(), foreign, start).thenApply(entries -> {
         for (int i = 0; i < entries.size(); i++) {
@@ -175,12 +180,12 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   /** The start timestamp may lag behind the store's time, and the entry would then expire early. */
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    long begun = Timestamp.physicalMillis(start);
+    long begun = Timestamp.physicalMillis(startTimestamp());
     if (!options.managed()) {
       long now = store.now();
       begun = Math.max(begun, now - Math.ceilDiv(store.environment.clock().nanos() - begunNanos, 1_000_000));
     }
-    put(family, key, value, ttl.isPositive() ? Limits.expiry(begun, ttl) : begun);
+    put(family, key, value, Limits.expiry(begun, ttl));
   }
 
   @Override
@@ -211,10 +216,18 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
       if (!options.managed())
         throw new InvalidArgumentException(
             "commitAt ends a transaction whose start version the caller gave; this one ends with commit");
-      if (commitVersion <= start)
+      if (commitVersion <= startTimestamp())
         throw new InvalidArgumentException(
-            "commit version " + commitVersion + "; it must be above the start version " + start);
-      return finish(commitVersion);
+            "commit version " + commitVersion + "; it must be above the start version " + startTimestamp());
+      if (writes.isEmpty()) return finish(commitVersion);
+      long now = begunMillis + (store.environment.clock().nanos() - begunNanos) / 1_000_000;
+      if (Timestamp.physicalMillis(commitVersion) - now > MAX_AHEAD_MILLIS) {
+        throw new InvalidArgumentException("commit version " + commitVersion + " is more than " + MAX_AHEAD_MILLIS
+            + " ms ahead of the cluster's time, and no snapshot would contain the commit until then; choose a version "
+            + "near Timestamp.endOf(store.now())");
+      }
+      // The commit has succeeded, even if the oracle fails afterwards.
+      return finish(commitVersion).thenCompose(version -> store.awaitPresent(version).handle((_, _) -> version));
     });
   }
 
@@ -224,7 +237,7 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
   }
 
   private CompletionStage<Long> commitWrites(long givenVersion) {
-    if (writes.isEmpty()) return CompletableFuture.completedFuture(start);
+    if (writes.isEmpty()) return CompletableFuture.completedFuture(startTimestamp());
     var mutations = new ArrayList<Mutation>(writes.size());
     writes.forEach((key, write) -> mutations.add(mutation(key, write)));
     ReadValidation reads = ReadValidation.of(footprint.reads(), writes, start);
