@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Actions that depend on a stage may run on a thread that the store needs, such as the event loop of a connection.
  * Call only non-blocking methods there.
  *
- * <p>After {@link #close}, all methods but {@code close} throw {@link ClosedException}.
+ * <p>After {@link #close}, all methods that use the store throw {@link ClosedException}, or their stages fail with it.
  */
 public interface KvStore extends Reader, AutoCloseable {
   /** Maximum length of a key in bytes. */
@@ -355,7 +355,7 @@ public interface KvStore extends Reader, AutoCloseable {
    *
    * @param family the column family
    * @param key the key
-   * @param version the read timestamp
+   * @param version the read timestamp; one in the future reads the present
    * @return the entry; null if the key was absent, deleted or expired at that version
    * @throws SnapshotTooOldException if versions that old may have been dropped
    */
@@ -419,7 +419,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @param family the column family
    * @param range the keys
    * @param after {@link ChangeBatch#resolved} of an earlier stream, or the timestamp of a snapshot; 0 = begin with the
-   *     stored entries
+   *     stored entries. A closed stream keeps nothing, so option {@code keep_versions} must cover the time since then
    * @param options what the stream returns
    * @return the changes; close the stream
    * @throws SnapshotTooOldException if later changes may have been dropped; a cluster finds out with

@@ -54,7 +54,7 @@ public interface Reader {
   /**
    * Announces keys that the caller will read one by one soon. An embedded store starts the disk reads of up to 1024
    * keys in parallel; a snapshot or transaction of a cluster fetches all keys in one request. Only a hint: it changes
-   * no result and does not block.
+   * no result, does not block, and does nothing after this reader was closed.
    *
    * @param family the column family
    * @param keys the keys

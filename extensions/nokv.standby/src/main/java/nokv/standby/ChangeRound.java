@@ -66,7 +66,8 @@ final class ChangeRound implements AutoCloseable {
   }
 
   private static List<ColumnFamily> written(List<ColumnFamily> families, long after, Snapshot present) {
-    if (!(present instanceof WrittenFamilies cluster) || after >= present.timestamp()) return families;
+    WrittenFamilies cluster = present.unwrap(WrittenFamilies.class).orElse(null);
+    if (cluster == null || after >= present.timestamp()) return families;
     BitSet written = Stages.await(cluster.familiesWrittenAfter(after));
     return families.stream().filter(family -> written.get(family.id())).toList();
   }

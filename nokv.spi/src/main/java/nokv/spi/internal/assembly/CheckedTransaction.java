@@ -8,16 +8,19 @@ import java.util.function.Function;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.NoKVException;
+import nokv.api.Reader;
 import nokv.api.Transaction;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
-/** The transaction of an application: its writes pass the {@link WriteChecks}. */
+/** The transaction of an application: reads pass a {@link CheckedReader}, and writes the {@link WriteChecks}. */
 final class CheckedTransaction extends ForwardingTransaction {
   private static final int NAMED_MAPS = 10;
 
   private final WriteChecks checks;
+  private final Reader reads;
   /** The first maps that it writes to, for the message of a conflict: the store knows only their prefixes. */
   private final List<String> maps = new ArrayList<>();
   private boolean inWork;
@@ -27,6 +30,12 @@ final class CheckedTransaction extends ForwardingTransaction {
   CheckedTransaction(Transaction transaction, WriteChecks checks) {
     super(transaction);
     this.checks = checks;
+    reads = new CheckedReader<>(transaction);
+  }
+
+  @Override
+  protected Reader reader(ColumnFamily family) {
+    return reads;
   }
 
   /** Runs one attempt of {@code transact}, which calls {@link #commit} afterwards. */
@@ -49,12 +58,14 @@ final class CheckedTransaction extends ForwardingTransaction {
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
+    WriteChecks.checkValue(family, value);
     beforeWrite(family, key, expiryMillis);
     inner.put(family, key, value, expiryMillis);
   }
 
   @Override
   public void put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
+    Limits.checkFamily(family.id());
     beforeWrite(family, key, 0);
     inner.put(family, key, value, ttl);
   }

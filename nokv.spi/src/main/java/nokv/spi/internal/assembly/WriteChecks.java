@@ -13,6 +13,7 @@ import nokv.api.Transaction;
 import nokv.api.WriteBatch;
 import nokv.spi.Clock;
 import nokv.spi.Oracle;
+import nokv.spi.feed.FeedRecord;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
@@ -144,6 +145,16 @@ final class WriteChecks {
     warnIfShared(family);
     warnIfExpired(family, expiryMillis);
     for (Work work = running.get(); work != null; work = work.enclosing) work.record(writer, copy(family, key));
+  }
+
+  /** Checks a value that a transaction writes. Anything but a feed's record in the family of feeds stops the node. */
+  static void checkValue(ColumnFamily family, byte[] value) {
+    if (family.id() != ColumnFamily.FEED.id()) return;
+    try {
+      var _ = FeedRecord.decode(value);
+    } catch (RuntimeException e) {
+      Limits.checkFamily(family.id());
+    }
   }
 
   /** Checks the writes of a transaction that is about to commit, perhaps within the work of another one. */
