@@ -12,7 +12,8 @@ import java.util.concurrent.TimeUnit;
  * one writes (or has read, if serializable). Run the transaction again from the beginning. Writes stay in memory until
  * commit; beyond the store's size limit they throw {@link TransactionTooLargeException}.
  *
- * <p>Not thread-safe: only one thread at a time may use it. Closing it without a commit rolls it back.
+ * <p>Not thread-safe: only one thread at a time may use it. Closing it without a commit rolls it back. Wait for
+ * the stage of {@link #scanAsync} before the next write or the commit, because the scan reads the own writes meanwhile.
  */
 public interface Transaction extends Reader, AutoCloseable {
   /**
