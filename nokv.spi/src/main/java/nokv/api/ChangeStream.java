@@ -12,6 +12,11 @@ import java.util.concurrent.CompletionStage;
  * changes are complete.
  *
  * <p>One call at a time. {@link #close} may come from any thread.
+ *
+ * <p>A caller may give up a call: with {@code cancel}, {@code orTimeout} or {@code completeOnTimeout}, or with a
+ * {@code get} that ends without the batch, on the returned future or on a stage derived from it. The next call then
+ * returns the changes of that call, so an action that had already run for them sees them twice. The stream cannot see a
+ * time limit on another future, such as that of {@code anyOf}: cancel the returned future too, or keep it.
  */
 public interface ChangeStream extends AutoCloseable {
   /**

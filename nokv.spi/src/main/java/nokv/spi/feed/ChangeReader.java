@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  * Then it waits for a write after the target, and opens the next one. Under load, writes come all the time, so the next
  * target is opened only some milliseconds after the last: the changes in between share its cost. The interval grows
  * with the number of changes in the last one, sooner where a target costs requests. A write after a pause never waits.
+ *
+ * A read moves the position, so it outlives a call that its caller gives up (see Delivery). The next call takes over
+ * the read in progress, or returns the batch that it has left.
  */
 
 /** Reads the changes of a range. */
@@ -56,8 +59,17 @@ class ChangeReader implements ChangeStream {
   private long targetNanos;
   /** Changes that were read since the target was opened. */
   private long targetChanges;
-  /** The call in progress. */
-  private @Nullable CompletableFuture<ChangeBatch> pending;
+  /** The last call; null = none since the last seek. */
+  private @Nullable Delivery call;
+  /** True while a read is in progress, which then owns the position, the follower and {@link #undelivered}. */
+  private boolean reading;
+  /** The changes just before the position, until the next call finds that they have arrived. */
+  private @Nullable ChangeBatch undelivered;
+  /** Where to continue when the read in progress has ended; null = where that ends. */
+  private volatile @Nullable Position movedTo;
+  private volatile long waitEndNanos;
+  /** Ends the wait for a write, because the call has changed. */
+  private volatile CompletableFuture<Boolean> wake = new CompletableFuture<>();
   private volatile boolean closed;
 
   /** @param held keeps what follows the position; null = it is kept elsewhere */
@@ -89,45 +101,91 @@ class ChangeReader implements ChangeStream {
 
   @Override
   public CompletionStage<ChangeBatch> nextAsync(Duration wait) {
-    var result = new CompletableFuture<ChangeBatch>();
+    long waitNanos = Math.clamp(TimeUnit.NANOSECONDS.convert(wait), 0, LONGEST_WAIT_NANOS);
+    var next = new Delivery();
+    Delivery last;
+    boolean takesOver;
     synchronized (this) {
       if (closed) return CompletableFuture.failedFuture(closedException());
-      if (pending != null) {
-        return CompletableFuture.failedFuture(new InvalidArgumentException(
-            "the stream is being read already; make one call at a time"));
+      last = call;
+      takesOver = reading;
+      if (last != null && !last.isAbandoned()) {
+        if (reading) {
+          return CompletableFuture.failedFuture(new InvalidArgumentException(
+              "the stream is being read already; make one call at a time, or cancel the earlier one"));
+        }
+        undelivered = null;
       }
-      pending = result;
+      call = next;
+      reading = true;
+      waitEndNanos = clock.nanos() + waitNanos;
     }
-    var read = new CompletableFuture<ChangeBatch>();
+    if (takesOver) replace(last);
+    else beginRead();
+    return next.future();
+  }
+
+  /** Ends an abandoned call whose read is in progress. */
+  private void replace(@Nullable Delivery abandoned) {
+    if (abandoned != null) abandoned.future().cancel(false);
+    wake.complete(true);
+  }
+
+  private void beginRead() {
+    CompletionStage<ChangeBatch> read;
     try {
-      long waitEndNanos = clock.nanos() + Math.clamp(TimeUnit.NANOSECONDS.convert(wait), 0, LONGEST_WAIT_NANOS);
-      readAfter(checked
-          ? CompletableFuture.completedFuture(true)
-          : checkHistory(Objects.requireNonNull(position))
-              .thenRun(() -> checked = true),
-          waitEndNanos, false, read);
+      read = (undelivered == null ? readBatch() : CompletableFuture.completedFuture(undelivered)).thenCompose(batch -> {
+        undelivered = batch.changes().isEmpty() ? null : batch;
+        return confirm(batch);
+      });
     } catch (RuntimeException | Error e) {
-      read.completeExceptionally(e);
+      read = CompletableFuture.failedFuture(e);
     }
-    var _ = read.whenComplete(FailStop.failing(result::completeExceptionally, (batch, error) -> {
-      synchronized (this) {
-        pending = null;
-        if (closed) follower.release();
-      }
-      if (error == null) result.complete(batch);
-      else result.completeExceptionally(Stages.cause(error));
-    }));
-    return result;
+    var _ = read.whenComplete(FailStop.failing(error -> endRead(null, error), this::endRead));
+  }
+
+  private void endRead(@Nullable ChangeBatch batch, @Nullable Throwable error) {
+    Delivery waiting;
+    boolean again;
+    synchronized (this) {
+      waiting = call;
+      again = movedTo != null && waiting != null && !closed;
+      reading = again;
+      if (movedTo instanceof Position next) continueAt(next);
+      if (closed) follower.release();
+    }
+    if (waiting == null) return;
+    if (again) beginRead();
+    else if (error == null) waiting.complete(Objects.requireNonNull(batch));
+    else waiting.future().completeExceptionally(Stages.cause(error));
+  }
+
+  /** Reads the batch after the position, and moves the position behind it. */
+  CompletionStage<ChangeBatch> readBatch() {
+    var read = new CompletableFuture<ChangeBatch>();
+    readAfter(checked
+        ? CompletableFuture.completedFuture(true)
+        : checkHistory(Objects.requireNonNull(position)).thenRun(() -> checked = true), false, read);
+    return read;
+  }
+
+  /** Completes with a batch if it may be returned. After a failure, the next call asks again with the same changes. */
+  CompletionStage<ChangeBatch> confirm(ChangeBatch batch) {
+    return CompletableFuture.completedFuture(batch);
+  }
+
+  /** Notes that the caller has a batch, whatever it did with the future. */
+  final synchronized void onReceived(ChangeBatch batch) {
+    if (call != null) call.onSeen(batch);
   }
 
   /** Each wait for a write begins a new chain of stages. A single chain would grow for as long as the caller waits. */
-  private void readAfter(CompletionStage<?> before, long waitEndNanos, boolean isPresent,
-      CompletableFuture<ChangeBatch> result) {
-    before.thenCompose(_ -> read(waitEndNanos, isPresent))
+  private void readAfter(CompletionStage<?> before, boolean isPresent, CompletableFuture<ChangeBatch> result) {
+    before.thenCompose(_ -> read(isPresent))
         .whenComplete(FailStop.failing(result::completeExceptionally, (batch, error) -> {
           if (error != null) result.completeExceptionally(error);
           else if (batch.isPresent()) result.complete(batch.get());
-          else readAfter(awaitWrite(), waitEndNanos, true, result);
+          else readAfter(awaitWrite(), true, result);
         }));
   }
 
@@ -141,10 +199,13 @@ class ChangeReader implements ChangeStream {
    *
    * @param isPresent true if the target was opened by this call
    */
-  private CompletionStage<Optional<ChangeBatch>> read(long waitEndNanos, boolean isPresent) {
+  private CompletionStage<Optional<ChangeBatch>> read(boolean isPresent) {
     if (closed) return CompletableFuture.failedFuture(closedException());
+    // Replaced first: a call that comes after the checks below then ends the wait.
+    wake = new CompletableFuture<>();
+    if (movedTo instanceof Position next) return CompletableFuture.completedFuture(Optional.of(batch(next, List.of())));
     Snapshot until = follower.target();
-    if (until == null) return openTarget(Duration.ZERO).thenCompose(opened -> read(waitEndNanos, true));
+    if (until == null) return openTarget(Duration.ZERO).thenCompose(opened -> read(true));
     Position reached = position == null ? Position.before(range, until.timestamp()) : position;
     Position.Unread unread = reached.next(until.timestamp());
     if (unread == null) {
@@ -154,7 +215,7 @@ class ChangeReader implements ChangeStream {
       }
       if (clock.nanos() - waitEndNanos < 0) return CompletableFuture.completedFuture(Optional.empty());
       if (isPresent) return CompletableFuture.completedFuture(Optional.of(batch(reached, List.of())));
-      return openTarget(Duration.ZERO).thenCompose(opened -> read(waitEndNanos, true));
+      return openTarget(Duration.ZERO).thenCompose(opened -> read(true));
     }
     Snapshot seen = unread.until() == until.timestamp() ? until : snapshotAt(unread.until());
     return feeds.source().read(family, unread.range(), unread.after(), seen, detail).thenCompose(page -> {
@@ -162,7 +223,7 @@ class ChangeReader implements ChangeStream {
       position = next;
       targetChanges += page.changes().size();
       return page.changes().isEmpty() && clock.nanos() - waitEndNanos < 0
-          ? read(waitEndNanos, isPresent)
+          ? read(isPresent)
           : CompletableFuture.completedFuture(Optional.of(batch(next, page.changes())));
     });
   }
@@ -184,7 +245,8 @@ class ChangeReader implements ChangeStream {
   private CompletionStage<Void> awaitWrite() {
     long interval = Math.max(MIN_INTERVAL.toNanos(), feeds.source().intervalPerChange().toNanos() * targetChanges);
     long earliest = targetNanos + Math.min(interval, feeds.source().maxInterval().toNanos());
-    return follower.awaitWrite().thenCompose(written -> openTarget(Duration.ofNanos(earliest - clock.nanos())));
+    return CompletableFuture.anyOf(follower.awaitWrite().toCompletableFuture(), wake)
+        .thenCompose(written -> openTarget(Duration.ofNanos(earliest - clock.nanos())));
   }
 
   private CompletionStage<Void> openTarget(Duration pause) {
@@ -200,11 +262,27 @@ class ChangeReader implements ChangeStream {
   }
 
   /** Continues at another position. */
-  final synchronized void moveTo(Position next) {
-    if (pending != null)
-      throw new InvalidArgumentException("the stream is waiting for changes; seek before or after that");
+  final void moveTo(Position next) {
+    Delivery last;
+    synchronized (this) {
+      last = call;
+      if (reading && last != null && !last.isAbandoned())
+        throw new InvalidArgumentException("the stream is waiting for changes; seek before or after that");
+      call = null;
+      if (!reading) {
+        continueAt(next);
+        return;
+      }
+      movedTo = next;
+    }
+    replace(last);
+  }
+
+  private void continueAt(Position next) {
     position = next;
     checked = false;
+    undelivered = null;
+    movedTo = null;
   }
 
   ClosedException closedException() {
@@ -213,14 +291,14 @@ class ChangeReader implements ChangeStream {
 
   @Override
   public void close() {
-    CompletableFuture<ChangeBatch> waiting;
+    Delivery waiting;
     synchronized (this) {
       if (closed) return;
       closed = true;
-      waiting = pending;
-      // The call in progress uses the snapshots until its current step ends.
-      if (waiting == null) follower.release();
+      waiting = reading ? call : null;
+      // The read in progress uses the snapshots until its current step ends.
+      if (!reading) follower.release();
     }
-    if (waiting != null) waiting.completeExceptionally(closedException());
+    if (waiting != null) waiting.future().completeExceptionally(closedException());
   }
 }

@@ -60,17 +60,22 @@ final class FeedReader extends ChangeReader implements Feed {
   }
 
   @Override
-  public CompletionStage<ChangeBatch> nextAsync(Duration wait) {
-    return next(wait, true);
+  CompletionStage<ChangeBatch> readBatch() {
+    return readBatch(true);
   }
 
-  private CompletionStage<ChangeBatch> next(Duration wait, boolean retry) {
-    return Stages.plain(super.nextAsync(wait).thenCompose(this::checkReader).thenApply(batch -> {
+  private CompletionStage<ChangeBatch> readBatch(boolean retry) {
+    return super.readBatch().exceptionallyCompose(error -> Stages.cause(error) instanceof SnapshotTooOldException
+        ? explain(Stages.cause(error), retry)
+        : CompletableFuture.failedFuture(Stages.cause(error)));
+  }
+
+  @Override
+  CompletionStage<ChangeBatch> confirm(ChangeBatch read) {
+    return checkReader(read).thenApply(batch -> {
       if (!batch.changes().isEmpty()) unacknowledged.set(Position.decode(batch.position(), range));
       return batch;
-    }).exceptionallyCompose(error -> Stages.cause(error) instanceof SnapshotTooOldException
-        ? explain(Stages.cause(error), wait, retry)
-        : CompletableFuture.failedFuture(Stages.cause(error))));
+    });
   }
 
   @Override
@@ -101,15 +106,15 @@ final class FeedReader extends ChangeReader implements Feed {
   /** Fails, within a second, if another reader has opened the feed. */
   private CompletionStage<ChangeBatch> checkReader(ChangeBatch batch) {
     if (clock.nanos() - checkedNanos < CHECK_INTERVAL.toNanos()) return CompletableFuture.completedFuture(batch);
-    checkedNanos = clock.nanos();
     return feeds.store().getAsync(ColumnFamily.FEED, key).thenApply(stored -> {
       requireOwn(stored == null ? null : FeedRecord.decode(stored));
+      checkedNanos = clock.nanos();
       return batch;
     });
   }
 
   /** A snapshot has ended: because of the feed's limits, or because its reader needed a day for the last batch. */
-  private CompletionStage<ChangeBatch> explain(Throwable error, Duration wait, boolean retry) {
+  private CompletionStage<ChangeBatch> explain(Throwable error, boolean retry) {
     return feeds.store().getAsync(ColumnFamily.FEED, key).thenCompose(stored -> {
       FeedRecord record = stored == null ? null : FeedRecord.decode(stored);
       if (record != null && record.oldest() != 0) {
@@ -117,12 +122,13 @@ final class FeedReader extends ChangeReader implements Feed {
       }
       if (record == null || !retry) return CompletableFuture.failedFuture(error);
       forgetSnapshots();
-      return next(wait, false);
+      return readBatch(false);
     });
   }
 
   @Override
   public void acknowledge(ChangeBatch batch) {
+    onReceived(batch);
     Position last = unacknowledged.get();
     if (last == null && !copying && clock.nanos() - storedNanos < IDLE_INTERVAL.toNanos()) return;
     Position position = Position.decode(batch.position(), range);
@@ -139,6 +145,7 @@ final class FeedReader extends ChangeReader implements Feed {
 
   @Override
   public void acknowledge(ChangeBatch batch, Transaction transaction) {
+    onReceived(batch);
     Position position = Position.decode(batch.position(), range);
     FeedRecord stored = stored(transaction);
     if (stored.position().includes(position)) {
