@@ -6,7 +6,8 @@ import java.util.List;
 
 /**
  * A list of writes that take effect atomically and in order. Arrays are not copied, so do not change them until the
- * write has completed. Not thread-safe. A batch can be written again after its write has completed.
+ * write has completed. Not thread-safe. A batch can be written again after its write has completed. For range deletes
+ * in a cluster, see {@link KvStore#write}.
  */
 public final class WriteBatch {
   /** One write of a batch. */

@@ -1,6 +1,7 @@
 package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -32,6 +33,7 @@ class RangeDeleteTest {
   private static final byte[] A = {'a'};
   private static final byte[] Z = {'z'};
   private static final byte[] ONE = {1};
+  private static final byte[] TWO = {2};
 
   private static ScriptedCluster withBothKeys() {
     var script = new ScriptedCluster(1, 3);
@@ -99,6 +101,39 @@ class RangeDeleteTest {
     script.get(deleted);
     assertNull(get(script, A));
     assertArrayEquals(ONE, get(script, Z));
+    script.settle();
+  }
+
+  private static CompletionStage<Long> replaceAll(ScriptedCluster script) {
+    return script.client.writeAsync(new WriteBatch().deleteRange(FAMILY, KeyRange.ALL).put(FAMILY, A, TWO));
+  }
+
+  @Test
+  void aRepeatedBatchAfterASplitTakesEffectOnce() {
+    var script = withBothKeys();
+    var lost = new ArrayList<Response>();
+    script.cluster.network.filter = (from, to, said) -> said instanceof Response response && response.hasPrewrite()
+        && lost.add(response);
+    var replaced = replaceAll(script);
+    script.runUntil("the batch", () -> !lost.isEmpty());
+    script.cluster.network.filter = (from, to, said) -> isRangeDelete(said);
+    split(script);
+    assertArrayEquals(TWO, get(script, A));
+    assertNull(get(script, Z));
+    script.get(script.client.writeAsync(new WriteBatch().put(FAMILY, A, ONE).put(FAMILY, Z, ONE)));
+    script.cluster.network.filter = null;
+    assertEquals(lost.getFirst().getPrewrite().getCommitVersion(), script.get(replaced));
+    for (byte[] key : List.of(A, Z)) assertArrayEquals(ONE, get(script, key));
+    script.settle();
+  }
+
+  @Test
+  void aBatchOverASplitThatTheClientHasMissedIsWrittenWhole() {
+    var script = withBothKeys();
+    split(script);
+    script.get(replaceAll(script));
+    assertArrayEquals(TWO, get(script, A));
+    assertNull(get(script, Z));
     script.settle();
   }
 

@@ -347,8 +347,18 @@ final class Client {
     Versions.Past before = versions.past();
     versions.onDeletingRange(range);
     writes = true;
-    await(() -> store.writeAsync(new WriteBatch().deleteRange(FAMILY, boundsOf(range))));
-    versions.onRangeDeleted(range, before);
+    var batch = new WriteBatch().deleteRange(FAMILY, boundsOf(range));
+    var commit = new Commit(0);
+    if (world.oneIn(2)) {
+      await(() -> store.writeAsync(batch));
+    } else {
+      Key key = world.oneIn(2) ? range.get(world.random.nextInt(range.size())) : someKeys().getFirst();
+      byte[] value = value();
+      commit.writes.put(key, value);
+      versions.onSending(commit);
+      finish(commit, () -> await(() -> store.writeAsync(batch.put(FAMILY, key.bytes, value))));
+    }
+    versions.onRangeDeleted(range.stream().filter(key -> !commit.writes.containsKey(key)).toList(), before);
   }
 
   /** Writes and then reads some keys as a Redis front does, which combines the commands of its clients. */

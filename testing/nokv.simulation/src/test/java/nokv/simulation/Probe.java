@@ -68,7 +68,7 @@ public enum Probe {
   PRIMARY_COMMITS("raftstore.txn.client.Committer#commitPrimary"),
   LOCKS_COMMIT("raftstore.txn.client.Committer#commitLocks"),
   OUTCOME_RESOLVED("raftstore.txn.client.Committer#resolveOutcome"),
-  RANGE_DELETE_CANCELLED("raftstore.txn.client.RangeDeleter#deleteAgain"),
+  RANGE_DELETE_CANCELLED("raftstore.txn.client.RangeDeleter#afterCancel"),
   REFUSED_FOR_SPACE("raftstore.txn.client.Committer#removeLocks"),
   REMOVAL_PACED("raftstore.store.DiskReserve#pace"),
   LOCK_MET("raftstore.txn.client.LockResolver#resolve"),

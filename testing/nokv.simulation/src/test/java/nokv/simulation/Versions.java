@@ -16,6 +16,7 @@ import nokv.api.KeyRange;
 import nokv.raftstore.store.region.RegionState;
 import nokv.simulation.world.World;
 import nokv.spi.EngineBatch;
+import nokv.spi.Kind;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -267,7 +268,7 @@ final class Versions {
         case PUT -> onApplied(entry, new Version(number, entry.value(), byValue.get(id(entry.value()))));
         case DELETE -> onApplied(entry, new Version(number, null, byStart.get(entry.startTimestamp())));
         case DELETE_RANGE ->
-          onRangeApplied(new KeyRange(entry.key(), entry.value().length == 0 ? null : entry.value()), number);
+          onRangeApplied(new KeyRange(entry.key(), entry.value().length == 0 ? null : entry.value()), number, batch);
         case LOCK_ONLY, ROLLBACK -> {}
       }
     }
@@ -283,13 +284,19 @@ final class Versions {
     });
   }
 
-  private void onRangeApplied(KeyRange range, long number) {
+  private void onRangeApplied(KeyRange range, long number, EngineBatch batch) {
     for (Key key : keys) {
       var deletion = new Version(number, null, null);
-      if (!range.contains(key.bytes) || isKnown(key, deletion)) continue;
+      if (!range.contains(key.bytes) || puts(batch, key, number) || isKnown(key, deletion)) continue;
       if (!key.inDeletedRange) world.fail(key + " is deleted with a range that no client has deleted");
       add(key, deletion);
     }
+  }
+
+  /** A put overrides the range deletes of its own commit. */
+  private static boolean puts(EngineBatch batch, Key key, long number) {
+    return batch.entries().stream().anyMatch(entry -> entry.kind() == Kind.PUT && entry.family() == FAMILY.id()
+        && batch.versionOf(entry) == number && Arrays.equals(entry.key(), key.bytes));
   }
 
   private void onApplied(EngineBatch.Entry entry, Version version) {

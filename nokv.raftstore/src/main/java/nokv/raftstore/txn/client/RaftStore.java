@@ -301,10 +301,7 @@ public final class RaftStore extends AbstractAsyncReader
     return Stages.await(writeAsync(batch));
   }
 
-  /**
-   * Applies the range deletes of a batch first, region by region, each at its own version. A batch with range deletes
-   * over several regions is therefore not atomic.
-   */
+  /** A batch with range deletes is atomic only within one region, see {@link RangeDeleter#write}. */
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     return writeAsync(operationParts.begin(), batch);
@@ -337,10 +334,7 @@ public final class RaftStore extends AbstractAsyncReader
       List<Mutation> mutations = List.copyOf(sorted.values());
       if (ranges.isEmpty())
         return mutations.isEmpty() ? oracle.next() : writeBlind(operation, mutations);
-      return new RangeDeleter(this).delete(operation, ranges).thenCompose(
-          version -> mutations.isEmpty()
-              ? CompletableFuture.completedFuture(version)
-              : writeBlind(operation, mutations));
+      return new RangeDeleter(this).write(operation, ranges, mutations);
     });
   }
 
@@ -349,7 +343,7 @@ public final class RaftStore extends AbstractAsyncReader
     return combinedWrites.write(commits);
   }
 
-  private CompletionStage<Long> writeBlind(Operation operation, List<Mutation> mutations) {
+  CompletionStage<Long> writeBlind(Operation operation, List<Mutation> mutations) {
     return largeCommits.run(operation, mutations, admitted -> writeBlind(admitted, mutations, BLIND_ATTEMPTS));
   }
 

@@ -1,5 +1,6 @@
 package nokv.raftstore.txn.client;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -12,10 +13,11 @@ import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.proto.Prewrite;
+import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.TxnStatus;
-import org.jspecify.annotations.Nullable;
+import nokv.spi.txn.Stages;
 
 /**
  * Deletes ranges of keys with a one-phase commit in each region. The part of each region is deleted once, also if
@@ -23,10 +25,34 @@ import org.jspecify.annotations.Nullable;
  */
 record RangeDeleter(RaftStore store) {
   private static final int PARALLEL_REGIONS = 32;
+  /** Stands for the version of a commit that has had no effect and will have none. It needs a newer start version. */
+  private static final long AGAIN = -1;
 
-  /** Deletes ranges one after the other. Completes with the version of the last one. */
-  CompletionStage<Long> delete(Operation operation, List<WriteBatch.DeleteRange> deletes) {
-    return deleteRanges(operation, deletes, 0);
+  /**
+   * Writes a batch with range deletes: as one commit if it lies in one region and needs no steps. A range cannot be
+   * locked, so any other batch deletes its ranges first, one after the other, and then commits its keys.
+   *
+   * @param keys the writes of single keys that no later range delete of the batch covers, in key order
+   */
+  CompletionStage<Long> write(Operation operation, List<WriteBatch.DeleteRange> deletes, List<Mutation> keys) {
+    if (deletes.size() == 1 && keys.isEmpty()) return deleteRanges(operation, deletes, 0);
+    // The ranges come first: all get one version, and the engine lets the later entry win.
+    var all = new ArrayList<Mutation>(deletes.size() + keys.size());
+    for (var delete : deletes) all.add(mutation(delete.family().id(), delete.range()));
+    all.addAll(keys);
+    if (Committer.needsSteps(all, 0)) return writeInParts(operation, deletes, keys);
+    return operation.router.region(deletes.getFirst().range().start()).thenCompose(region -> isWithin(region, all)
+        ? store.largeCommits.run(operation, all, admitted -> commit(admitted, all))
+            .thenCompose(version -> version == AGAIN
+                ? write(operation, deletes, keys)
+                : CompletableFuture.completedFuture(version))
+        : writeInParts(operation, deletes, keys));
+  }
+
+  private CompletionStage<Long> writeInParts(Operation operation, List<WriteBatch.DeleteRange> deletes,
+      List<Mutation> keys) {
+    return deleteRanges(operation, deletes, 0).thenCompose(
+        version -> keys.isEmpty() ? CompletableFuture.completedFuture(version) : store.writeBlind(operation, keys));
   }
 
   private CompletionStage<Long> deleteRanges(Operation operation, List<WriteBatch.DeleteRange> deletes, int from) {
@@ -54,51 +80,74 @@ record RangeDeleter(RaftStore store) {
   }
 
   private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range) {
-    return store.atVersion(operation, start -> deleteRange(operation, family, range, start));
+    return commit(operation, List.of(mutation(family, range))).thenCompose(
+        version -> version == AGAIN
+            ? deleteRegions(operation, family, range)
+            : CompletableFuture.completedFuture(version));
+  }
+
+  private static Mutation mutation(int family, KeyRange range) {
+    return Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(ProtoConversions.key(family, range.start()))
+        .setValue(ProtoConversions.end(range.end())).build();
+  }
+
+  private static boolean isWithin(Region region, List<Mutation> mutations) {
+    KeyRange bounds = RegionRange.of(region);
+    for (Mutation mutation : mutations) {
+      byte[] key = mutation.getKey().getKey().toByteArray();
+      if (!bounds.contains(key)) return false;
+      if (mutation.getOp() != Mutation.Op.DELETE_RANGE) continue;
+      var range = new KeyRange(key, RegionRange.end(mutation.getValue()));
+      if (!RegionRange.clip(range, region).equals(range)) return false;
+    }
+    return true;
+  }
+
+  private CompletionStage<Long> commit(Operation operation, List<Mutation> mutations) {
+    return store.atVersion(operation, start -> commit(operation, mutations, start));
   }
 
   /**
-   * Deletes a range that was within one region. Every attempt sends the same range, even after a split or merge: a
-   * store recognizes a repeated request by its first key and start version, and would answer it with the outcome of the
-   * earlier range.
+   * Commits mutations that were within one region, of which the first deletes a range. Every attempt sends the same
+   * ones, even after a split or merge: a store recognizes a repeated request by its first key and start version, and
+   * would answer it with the outcome of the earlier one. Completes with the version, or with {@link #AGAIN}.
    */
-  private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range, long start) {
-    Key first = ProtoConversions.key(family, range.start());
-    var mutation = Mutation.newBuilder().setOp(Mutation.Op.DELETE_RANGE).setKey(first)
-        .setValue(ProtoConversions.end(range.end()));
-    var delete = Request.newBuilder().setPrewrite(Prewrite.newBuilder().addMutations(mutation).setPrimary(first)
+  private CompletionStage<Long> commit(Operation operation, List<Mutation> mutations, long start) {
+    Key first = mutations.getFirst().getKey();
+    byte[] firstKey = first.getKey().toByteArray();
+    var write = Request.newBuilder().setPrewrite(Prewrite.newBuilder().addAllMutations(mutations).setPrimary(first)
         .setStartVersion(start).setOnePhase(true).setBlind(true));
     // Reports whether a copy of the request has taken effect, and prevents a delayed one from doing so.
     var cancel = Request.newBuilder().setCheckTxnStatus(
         CheckTxnStatus.newBuilder().setPrimary(first).setStartVersion(start).setRollbackIfMissing(true));
-    return operation.router.sendEach(List.of(range.start()), key -> key,
-        (region, one) -> RegionRange.clip(range, region).equals(range) ? delete : cancel).thenCompose(answers -> {
+    return operation.router.sendEach(List.of(firstKey), key -> key,
+        (region, one) -> isWithin(region, mutations) ? write : cancel).thenCompose(answers -> {
           Response response = answers.getFirst().response();
-          if (response.hasCheckTxnStatus()) return deleteAgain(operation, family, range, response);
+          if (response.hasCheckTxnStatus()) return CompletableFuture.completedFuture(afterCancel(response));
           var result = response.getPrewrite();
           if (result.getErrorsCount() == 0) return CompletableFuture.completedFuture(result.getCommitVersion());
           KeyError error = result.getErrors(0);
           // A delayed copy is too old as well.
-          if (error.hasSnapshotTooOld()) return deleteRegions(operation, family, range);
+          if (error.hasSnapshotTooOld()) return CompletableFuture.completedFuture(AGAIN);
           if (!error.hasLocked() && !error.hasConflict()) throw ProtoConversions.toException(error);
-          CompletionStage<@Nullable Void> ready = error.hasLocked()
-              ? operation.awaitLock(error, 0)
-              : CompletableFuture.completedFuture(null);
-          return ready.thenCompose(ignored -> operation.router.send(range.start(), cancel))
-              .thenCompose(cancelled -> deleteAgain(operation, family, range, cancelled));
+          // Cancelled before the wait for a lock, so that nothing can be written after that wait has failed.
+          return operation.router.send(firstKey, cancel).exceptionally(failure -> {
+            throw new OutcomeUnknownException("a range delete was refused, and its rollback was not confirmed: "
+                + Stages.cause(failure).getMessage());
+          }).thenApply(RangeDeleter::afterCancel).thenCompose(version -> version == AGAIN && error.hasLocked()
+              ? operation.awaitLock(error, 0).thenApply(_ -> AGAIN)
+              : CompletableFuture.completedFuture(version));
         });
   }
 
-  /** Repeats a cancelled range delete with a newer start version, unless it had already taken effect. */
-  private CompletionStage<Long> deleteAgain(Operation operation, int family, KeyRange range, Response cancelled) {
+  /** Returns the version of a cancelled commit that had already taken effect, otherwise {@link #AGAIN}. */
+  private static long afterCancel(Response cancelled) {
     TxnStatus status = cancelled.getCheckTxnStatus();
     if (status.hasError()) throw ProtoConversions.toException(status.getError());
     if (status.getForgotten()) {
       throw new OutcomeUnknownException("a range may be deleted only in part, because the request took too long; "
           + "delete it again");
     }
-    return status.getState() == TxnStatus.State.COMMITTED
-        ? CompletableFuture.completedFuture(status.getCommitVersion())
-        : deleteRegions(operation, family, range);
+    return status.getState() == TxnStatus.State.COMMITTED ? status.getCommitVersion() : AGAIN;
   }
 }
