@@ -21,8 +21,12 @@ import org.jspecify.annotations.Nullable;
  * <p>The {@code sync} option defines the durability of a write that has returned, or whose stage has completed: with
  * {@code always}, it survives power loss.
  *
- * <p>Actions that depend on a stage may run on a thread that the store needs, such as the event loop of a connection.
- * Call only non-blocking methods there.
+ * <p>In a store that {@link NoKV} has opened, actions that depend on a stage may block and call the store. They run on
+ * a virtual thread, or on the caller's thread if the stage is complete, and in no order with those of other stages. The
+ * store that a plugin gets runs them on threads that it needs; call only non-blocking methods there.
+ *
+ * <p>Cancelling a returned future, or a timeout that completes it, only ends the wait. A write or commit goes on and
+ * may take effect. A snapshot or transaction that arrives later is closed. For changes, see {@link ChangeStream}.
  *
  * <p>After {@link #close}, all methods that use the store throw {@link ClosedException}, or their stages fail with it.
  */
@@ -306,6 +310,12 @@ public interface KvStore extends Reader, AutoCloseable {
   /**
    * Writes a batch atomically. Throws like {@link #put(ColumnFamily, byte[], byte[], long)}.
    *
+   * <p>In a cluster, a batch with a range delete is atomic only if all its keys and ranges lie in one region, and it
+   * has at most 16,384 writes and 16 MiB beside its largest write. Otherwise its ranges are deleted first, region by
+   * region, and then its other writes commit together. Readers can see the states in between. After a failure of any
+   * kind, any part of the ranges may be deleted; the other writes are missing, or after {@link OutcomeUnknownException}
+   * may all be there. Write the batch again to complete it.
+   *
    * @param batch the writes; do not change it until the method returns
    * @return the version of all entries in the batch; for an empty batch, which writes nothing, a version that is not
    *     below that of any acknowledged write
@@ -314,8 +324,13 @@ public interface KvStore extends Reader, AutoCloseable {
   long write(WriteBatch batch);
 
   /**
-   * Writes a batch atomically, without blocking. The calling thread does at most short work; every sync runs on another
-   * thread.
+   * Writes a batch like {@link #write}, without blocking. The calling thread does at most short work; every sync runs
+   * on another thread.
+   *
+   * <p>A thread's writes of a key outside transactions take effect in the order of its calls, except for one that fails
+   * with {@link OutcomeUnknownException}. Writes wait in a bounded queue. If that is full, the stage fails with
+   * {@link BusyException}, and nothing is written. In a cluster, once more than eight commits have lined up for a key,
+   * further asynchronous writes of it share a commit and its version. Feeds then show only that commit's last value.
    *
    * @param batch the writes; do not change it until the stage completes
    * @return completes with the version, or fails like {@link #write}

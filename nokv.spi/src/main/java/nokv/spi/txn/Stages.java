@@ -87,7 +87,8 @@ public final class Stages {
   }
 
   /**
-   * Returns a stage with the same result that fails with the original exception.
+   * Returns a stage with the same result that fails with the original exception. If that stage is cancelled or times
+   * out, a snapshot or transaction that arrives later is closed.
    *
    * @param stage the stage
    * @param <T> type of the result
@@ -96,8 +97,8 @@ public final class Stages {
   public static <T extends @Nullable Object> CompletionStage<T> plain(CompletionStage<T> stage) {
     var result = new CompletableFuture<T>();
     stage.whenComplete((value, error) -> {
-      if (error == null) result.complete(value);
-      else result.completeExceptionally(cause(error));
+      if (error != null) result.completeExceptionally(cause(error));
+      else if (!result.complete(value)) release(value);
     });
     return result;
   }

@@ -1,0 +1,315 @@
+package nokv.spi.internal.assembly;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.stream.Stream;
+import nokv.api.BusyException;
+import nokv.api.InvalidArgumentException;
+import nokv.api.KvStore;
+import nokv.api.OutcomeUnknownException;
+import nokv.api.TransactionTooLargeException;
+import nokv.api.UnavailableException;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.txn.FamilyKey;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+
+/*
+ * How the writes of an application reach a cluster
+ *
+ * Requests overtake each other, and one that waits at a store until its deadline has an unknown outcome. So writes wait
+ * here, where their time limit has not begun and a refusal is certain:
+ *
+ * - A commit is sent when all earlier ones with one of its keys have ended, and the window has room.
+ * - A key thus takes one commit per round trip. Once MAX_DEPTH commits have lined up, further asynchronous writes join
+ *   the last one, in which a later value of a key replaces an earlier one. A blocking write has a commit of its own.
+ * - Asynchronous writes beyond MAX_HELD_BYTES are refused. Blocking ones are bounded by their threads.
+ * - If the cluster does not answer a commit, all that have waited since before it was sent are refused. Otherwise an
+ *   outage would cost one time limit for each window of the backlog.
+ *
+ * A commit waits only for earlier ones, so there is no cycle.
+ */
+
+/** Orders and limits the writes outside transactions of a client of a cluster. Thread-safe. */
+final class WriteQueue extends ForwardingKvStore {
+  /** Small commits in progress: enough to fill the groups of a log, and a fraction of a second of work. */
+  static final int WINDOW = 512;
+  /** A commit takes one more place in the window for each so many bytes, up to a sixteenth of the window. */
+  private static final long PLACE_BYTES = 8 << 10;
+  static final int MAX_DEPTH = 8;
+  private static final long MAX_SHARED_BYTES = 128 << 10;
+  static final long MAX_HELD_BYTES = 64 << 20;
+  /** Memory of a waiting batch, and of each of its writes, besides keys and values. */
+  private static final long BATCH_BYTES = 256;
+  private static final long WRITE_BYTES = 64;
+  /** Far above its memory: every other write is compared with each range, so few may wait. */
+  private static final long RANGE_BYTES = 16 << 10;
+
+  private record Write(WriteBatch batch, CompletableFuture<Long> outcome) {}
+
+  private record Result(List<Write> writes, @Nullable Long version, @Nullable Throwable failure) {
+    void report() {
+      for (Write write : writes) {
+        if (failure == null) write.outcome.complete(Objects.requireNonNull(version));
+        else write.outcome.completeExceptionally(failure);
+      }
+    }
+  }
+
+  /** Writes that are sent together. */
+  private static final class Commit {
+    final long number;
+    final boolean blocking;
+    final List<Write> writes = new ArrayList<>(1);
+    final List<FamilyKey> keys = new ArrayList<>(1);
+    final List<WriteBatch.DeleteRange> ranges = new ArrayList<>(0);
+    final List<Commit> successors = new ArrayList<>(0);
+    int predecessors;
+    /** The number of commits that have lined up for its keys without a break. */
+    int depth = 1;
+    long bytes;
+    /** Its places in the window; 0 = it was not sent. */
+    int places;
+    /** The number of the newest commit when this one was sent. */
+    long newestWhenSent;
+
+    Commit(long number, boolean blocking) {
+      this.number = number;
+      this.blocking = blocking;
+    }
+  }
+
+  private final Executor executor;
+  /** The last commit of each key. It waits for all earlier ones. */
+  private final Map<FamilyKey, Commit> lastCommits = new HashMap<>();
+  private final Set<Commit> withRanges = new LinkedHashSet<>();
+  /** The commits that wait only for the window. */
+  private final ArrayDeque<Commit> ready = new ArrayDeque<>();
+  private long newest;
+  private long heldBytes;
+  private int usedPlaces;
+  /** Commits up to this number fail with {@link #refusal} when their turn comes. */
+  private long refusedUpTo;
+  private @Nullable Throwable refusal;
+
+  /** @param executor sends the commits that had to wait */
+  WriteQueue(KvStore client, Executor executor) {
+    super(client);
+    this.executor = executor;
+  }
+
+  @Override
+  public long write(WriteBatch batch) {
+    return Stages.await(enqueue(batch, true));
+  }
+
+  /** @param batch must not be changed until the write has ended */
+  @Override
+  public CompletionStage<Long> writeAsync(WriteBatch batch) {
+    return enqueue(batch, false);
+  }
+
+  private CompletionStage<Long> enqueue(WriteBatch batch, boolean blocking) {
+    var write = new Write(batch, new CompletableFuture<>());
+    var keys = new ArrayList<FamilyKey>(batch.size());
+    var ranges = new ArrayList<WriteBatch.DeleteRange>(0);
+    for (WriteBatch.Write each : batch.writes()) {
+      switch (each) {
+        case WriteBatch.Put put -> keys.add(new FamilyKey(put.family().id(), put.key()));
+        case WriteBatch.Delete delete -> keys.add(new FamilyKey(delete.family().id(), delete.key()));
+        case WriteBatch.DeleteRange delete -> ranges.add(delete);
+      }
+    }
+    long bytes = BATCH_BYTES + batch.byteSize() + WRITE_BYTES * keys.size() + RANGE_BYTES * ranges.size();
+    Commit commit;
+    synchronized (this) {
+      if (!blocking && heldBytes >= MAX_HELD_BYTES) {
+        return CompletableFuture.failedFuture(new BusyException("writes of " + heldBytes + " bytes are waiting for the "
+            + "cluster; nothing was sent. Wait for earlier writes, then try again"));
+      }
+      Set<Commit> earlier = overlapping(keys, ranges);
+      Commit shared = blocking || !ranges.isEmpty() ? null : joinable(earlier, bytes);
+      commit = shared == null ? lineUp(earlier, blocking) : shared;
+      commit.writes.add(write);
+      commit.bytes += bytes;
+      if (!blocking) heldBytes += bytes;
+      for (FamilyKey key : keys) if (!commit.equals(lastCommits.put(key, commit))) commit.keys.add(key);
+      if (commit.ranges.addAll(ranges)) withRanges.add(commit);
+      if (shared != null || commit.predecessors > 0) return write.outcome;
+      if (usedPlaces >= WINDOW) {
+        ready.add(commit);
+        return write.outcome;
+      }
+      admit(commit);
+    }
+    send(commit);
+    return write.outcome;
+  }
+
+  /** Returns the commits that a write of these keys and ranges has to follow. */
+  private Set<Commit> overlapping(List<FamilyKey> keys, List<WriteBatch.DeleteRange> ranges) {
+    var found = new LinkedHashSet<Commit>();
+    for (FamilyKey key : keys) if (lastCommits.get(key) instanceof Commit last) found.add(last);
+    for (Commit other : withRanges) {
+      for (WriteBatch.DeleteRange range : other.ranges) {
+        if (keys.stream().anyMatch(key -> contains(range, key))
+            || ranges.stream().anyMatch(own -> startsIn(range, own) || startsIn(own, range))) {
+          found.add(other);
+        }
+      }
+    }
+    for (WriteBatch.DeleteRange range : ranges) {
+      lastCommits.forEach((key, last) -> {
+        if (contains(range, key)) found.add(last);
+      });
+    }
+    return found;
+  }
+
+  private static boolean contains(WriteBatch.DeleteRange delete, FamilyKey key) {
+    return delete.family().id() == key.family() && delete.range().contains(key.key());
+  }
+
+  private static boolean startsIn(WriteBatch.DeleteRange outer, WriteBatch.DeleteRange other) {
+    return contains(outer, new FamilyKey(other.family().id(), other.range().start()));
+  }
+
+  private @Nullable Commit joinable(Set<Commit> earlier, long bytes) {
+    if (earlier.size() != 1) return null;
+    Commit last = earlier.iterator().next();
+    boolean hasRoom = !last.blocking && last.ranges.isEmpty() && last.bytes + bytes <= MAX_SHARED_BYTES;
+    return hasRoom && last.depth > MAX_DEPTH && last.places == 0 && last.number > refusedUpTo ? last : null;
+  }
+
+  private Commit lineUp(Set<Commit> earlier, boolean blocking) {
+    var commit = new Commit(++newest, blocking);
+    for (Commit other : earlier) {
+      other.successors.add(commit);
+      commit.depth = Math.max(commit.depth, Math.min(MAX_DEPTH, other.depth) + 1);
+    }
+    commit.predecessors = earlier.size();
+    return commit;
+  }
+
+  private void admit(Commit commit) {
+    assert commit.predecessors == 0 && commit.places == 0 : "a commit is sent once, after those that it follows";
+    stopHolding(commit);
+    commit.places = 1 + (int) Math.min(WINDOW / 16, commit.bytes / PLACE_BYTES);
+    commit.newestWhenSent = newest;
+    usedPlaces += commit.places;
+  }
+
+  private void stopHolding(Commit commit) {
+    if (!commit.blocking) heldBytes -= commit.bytes;
+    assert heldBytes >= 0;
+  }
+
+  private void send(Commit commit) {
+    var _ = send(commit.writes).thenAccept(results -> {
+      // First, because a caller that has its outcome may change the arrays of the keys.
+      onEnded(commit, results.getLast().failure);
+      results.forEach(Result::report);
+    });
+  }
+
+  /** Writes batches as one. The stage does not fail. */
+  private CompletionStage<List<Result>> send(List<Write> writes) {
+    CompletionStage<Long> sent;
+    try {
+      sent = inner.writeAsync(writes.size() == 1 ? writes.getFirst().batch : merge(writes));
+    } catch (RuntimeException | Error e) {
+      sent = CompletableFuture.failedFuture(e);
+    }
+    return sent.handle((version, error) -> new Result(writes, version, error == null ? null : Stages.cause(error)))
+        .thenCompose(result -> {
+          boolean invalid = result.failure instanceof InvalidArgumentException
+              || result.failure instanceof TransactionTooLargeException;
+          if (!invalid || writes.size() == 1) return CompletableFuture.completedFuture(List.of(result));
+          // Only the write that is at fault may fail.
+          int half = writes.size() / 2;
+          return send(writes.subList(0, half)).thenCompose(first -> send(writes.subList(half, writes.size()))
+              .thenApply(second -> Stream.concat(first.stream(), second.stream()).toList()));
+        });
+  }
+
+  private void onEnded(Commit commit, @Nullable Throwable failure) {
+    var refused = new ArrayList<Result>(0);
+    var admitted = new ArrayList<Commit>(1);
+    synchronized (this) {
+      if (failure instanceof UnavailableException || failure instanceof OutcomeUnknownException) {
+        refuseUpTo(commit.newestWhenSent, new UnavailableException("nothing was sent, because the cluster did not "
+            + "answer an earlier write: " + failure.getMessage()));
+      }
+      leave(commit);
+      advance(admitted, refused);
+    }
+    try {
+      // Not on this thread, which may be an event loop, or deep in the failures of earlier commits.
+      if (!admitted.isEmpty()) executor.execute(() -> admitted.forEach(this::send));
+    } catch (RejectedExecutionException e) {
+      Throwable closed = Stages.cause(e);
+      synchronized (this) {
+        refuseUpTo(newest, closed);
+        for (Commit unsent : admitted) {
+          leave(unsent);
+          refused.add(new Result(unsent.writes, null, closed));
+        }
+        advance(admitted, refused);
+      }
+    }
+    refused.forEach(Result::report);
+  }
+
+  private void refuseUpTo(long number, Throwable reason) {
+    if (number < refusedUpTo) return;
+    refusedUpTo = number;
+    refusal = reason;
+  }
+
+  /** Admits or refuses the commits whose turn has come. */
+  private void advance(List<Commit> admitted, List<Result> refused) {
+    while (ready.peek() instanceof Commit next && (next.number <= refusedUpTo || usedPlaces < WINDOW)) {
+      ready.remove();
+      if (next.number > refusedUpTo) {
+        admit(next);
+        admitted.add(next);
+      } else {
+        stopHolding(next);
+        leave(next);
+        refused.add(new Result(next.writes, null, Objects.requireNonNull(refusal)));
+      }
+    }
+  }
+
+  private void leave(Commit commit) {
+    usedPlaces -= commit.places;
+    for (FamilyKey key : commit.keys) lastCommits.remove(key, commit);
+    withRanges.remove(commit);
+    for (Commit next : commit.successors) if (--next.predecessors == 0) ready.add(next);
+  }
+
+  private static WriteBatch merge(List<Write> writes) {
+    var merged = new WriteBatch();
+    for (Write each : writes) {
+      for (WriteBatch.Write write : each.batch.writes()) {
+        switch (write) {
+          case WriteBatch.Put put -> merged.put(put.family(), put.key(), put.value(), put.expiryMillis());
+          case WriteBatch.Delete delete -> merged.delete(delete.family(), delete.key());
+          case WriteBatch.DeleteRange delete -> merged.deleteRange(delete.family(), delete.range());
+        }
+      }
+    }
+    return merged;
+  }
+}
