@@ -140,6 +140,8 @@ public final class RewritingLoader extends ClassLoader {
   /** Returns what replaces a call or a method reference. */
   private @Nullable DirectMethodHandleDesc replacement(CodeElement element) {
     return switch (element) {
+      // A replacement calls the method of the receiver's class, and would come back to this call of its superclass.
+      case InvokeInstruction call when call.opcode() == Opcode.INVOKESPECIAL -> null;
       case InvokeInstruction call when call.owner().asInternalName().startsWith("java/") ->
         replacements.get(key(call.owner().asSymbol(), call.name().stringValue(), call.typeSymbol()));
       case InvokeDynamicInstruction lambda when lambda.bootstrapArgs().size() == 3
