@@ -46,6 +46,7 @@ import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -237,6 +238,25 @@ final class AsyncCallsTest {
     assertEquals(versions.stream().sorted().toList(), versions);
     assertTrue(last > versions.getLast());
     assertArrayEquals(bytes("last"), store.get(key));
+  }
+
+  /** After a pause of more than three seconds, the oracle of an embedded store has to store a new ceiling first. */
+  @Test
+  void theFirstWritesAfterAPauseKeepTheirOrder(@TempDir Path directory) throws InterruptedException {
+    try (KvStore store = NoKV.open(directory)) {
+      store.put(bytes("k"), bytes("v"));
+      Thread.sleep(3500);
+      var writes = IntStream.range(0, 20_000)
+          .mapToObj(i -> store.writeAsync(new WriteBatch().put(bytes("k"), bytes("" + i)))).toList();
+      long last = 0;
+      for (var write : writes) {
+        // A refused write has no place in the order.
+        long version = Stages.await(write.exceptionally(_ -> 0L));
+        assertTrue(version == 0 || version > last);
+        last = Math.max(last, version);
+      }
+      assertTrue(last > 0);
+    }
   }
 
   @ParameterizedTest

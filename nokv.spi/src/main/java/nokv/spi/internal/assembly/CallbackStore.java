@@ -32,10 +32,11 @@ import org.jspecify.annotations.Nullable;
 final class CallbackStore extends ForwardingKvStore {
   private final Callbacks callbacks;
 
-  /** Wraps the store of a node. An embedded store orders and limits its writes itself. */
+  /** Wraps the store of a node, together with the layer that keeps the order of its writes. */
   static KvStore of(KvStore store, Node node) {
     Executor io = node.environment().io();
-    return new CallbackStore(node.config().topology().embedded() ? store : new WriteQueue(store, io), io);
+    boolean embedded = node.config().topology().embedded();
+    return new CallbackStore(embedded ? new TimestampGate(store, node.oracle(), io) : new WriteQueue(store, io), io);
   }
 
   private CallbackStore(KvStore store, Executor executor) {

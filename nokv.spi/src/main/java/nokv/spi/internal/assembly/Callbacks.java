@@ -33,7 +33,8 @@ record Callbacks(Executor executor) {
     return result;
   }
 
-  private void execute(Runnable completion) {
+  /** Runs a task on another thread, or on this one if the store is closed. */
+  void execute(Runnable completion) {
     try {
       executor.execute(completion);
     } catch (RejectedExecutionException closed) {

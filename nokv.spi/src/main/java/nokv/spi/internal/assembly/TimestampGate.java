@@ -1,0 +1,107 @@
+package nokv.spi.internal.assembly;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import nokv.api.BusyException;
+import nokv.api.ColumnFamily;
+import nokv.api.KvStore;
+import nokv.api.WriteBatch;
+import nokv.spi.ForwardingKvStore;
+import nokv.spi.Oracle;
+import nokv.spi.txn.Stages;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds the asynchronous writes of an embedded store, in their order, while its oracle has no timestamps. That is so
+ * after each idle period, until the oracle has stored a new ceiling. In the store, each such write would leave the
+ * engine's queue to wait, and later ones would overtake it. Thread-safe.
+ */
+final class TimestampGate extends ForwardingKvStore {
+  /** Memory of a waiting write, besides its key and value. */
+  private static final long WRITE_BYTES = 128;
+
+  private record Write(WriteBatch batch, long bytes, CompletableFuture<Long> outcome) {}
+
+  private final Oracle oracle;
+  private final Callbacks callbacks;
+  private final ArrayDeque<Write> held = new ArrayDeque<>();
+  private long heldBytes;
+  /** True until the last held write has entered the store. */
+  private volatile boolean holding;
+
+  /** @param executor passes the held writes on */
+  TimestampGate(KvStore store, Oracle oracle, Executor executor) {
+    super(store);
+    this.oracle = oracle;
+    callbacks = new Callbacks(executor);
+  }
+
+  @Override
+  public long put(ColumnFamily family, byte[] key, byte[] value, long expiryMillis) {
+    return holding ? super.put(family, key, value, expiryMillis) : inner.put(family, key, value, expiryMillis);
+  }
+
+  @Override
+  public long put(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
+    return holding ? super.put(family, key, value, ttl) : inner.put(family, key, value, ttl);
+  }
+
+  @Override
+  public long write(WriteBatch batch) {
+    return holding ? Stages.await(hold(batch, true)) : inner.write(batch);
+  }
+
+  /** @param batch must not be changed until the write has ended */
+  @Override
+  public CompletionStage<Long> writeAsync(WriteBatch batch) {
+    return !holding && (batch.isEmpty() || hasTimestamps()) ? inner.writeAsync(batch) : hold(batch, false);
+  }
+
+  private boolean hasTimestamps() {
+    try {
+      return oracle.tryNext() != 0;
+    } catch (RuntimeException e) {
+      // The store reports why it takes no writes.
+      return true;
+    }
+  }
+
+  private CompletionStage<Long> hold(WriteBatch batch, boolean blocking) {
+    var write = new Write(batch, batch.byteSize() + WRITE_BYTES * (1L + batch.size()), new CompletableFuture<>());
+    synchronized (this) {
+      if (!blocking && heldBytes >= WriteQueue.MAX_HELD_BYTES) {
+        return CompletableFuture.failedFuture(new BusyException("writes of " + heldBytes + " bytes are waiting for a "
+            + "timestamp; nothing was written. Wait for earlier writes, then try again"));
+      }
+      held.add(write);
+      heldBytes += write.bytes;
+      if (holding) return write.outcome;
+      holding = true;
+    }
+    // After a failure of the oracle, the store reports the reason.
+    var _ = CompletableFuture.completedFuture(oracle).thenCompose(Oracle::next)
+        .whenComplete((_, _) -> callbacks.execute(this::passOn));
+    return write.outcome;
+  }
+
+  private void passOn() {
+    while (take() instanceof Write write) {
+      var _ = CompletableFuture.completedFuture(write.batch).thenCompose(inner::writeAsync)
+          .whenComplete((version, error) -> {
+            if (error == null) write.outcome.complete(version);
+            else write.outcome.completeExceptionally(Stages.cause(error));
+          });
+    }
+  }
+
+  private synchronized @Nullable Write take() {
+    Write next = held.poll();
+    if (next == null) holding = false;
+    else heldBytes -= next.bytes;
+    assert next != null || heldBytes == 0;
+    return next;
+  }
+}
