@@ -28,6 +28,7 @@ import nokv.api.BusyException;
 import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeStream;
+import nokv.api.ClosedException;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
@@ -270,6 +271,23 @@ final class AsyncCallsTest {
       return error == null;
     }))).count();
     assertEquals(written, store.count(FAMILY, KeyRange.prefix(bytes("burst"))));
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aCommitBehindABurstSurvivesTheCloseOfItsTransaction(Form form) {
+    KvStore store = form.store();
+    CompletionStage<Long> commit;
+    try (Transaction transaction = store.begin()) {
+      transaction.put(bytes("queued"), bytes("v"));
+      for (int i = 0; i < 2000; i++) {
+        var _ = store.writeAsync(new WriteBatch().put(bytes("ahead" + i), bytes("v")));
+      }
+      commit = transaction.commitAsync();
+      assertThrows(ClosedException.class, () -> transaction.put(bytes("queued"), bytes("too late")));
+    }
+    Stages.await(commit);
+    assertArrayEquals(bytes("v"), store.get(bytes("queued")));
   }
 
   @ParameterizedTest

@@ -327,10 +327,12 @@ public interface KvStore extends Reader, AutoCloseable {
    * Writes a batch like {@link #write}, without blocking. The calling thread does at most short work; every sync runs
    * on another thread.
    *
-   * <p>A thread's writes of a key outside transactions take effect in the order of its calls, except for one that fails
-   * with {@link OutcomeUnknownException}. Writes wait in a bounded queue. If that is full, the stage fails with
-   * {@link BusyException}, and nothing is written. In a cluster, once more than eight commits have lined up for a key,
-   * further asynchronous writes of it share a commit and its version. Feeds then show only that commit's last value.
+   * <p>A thread's writes of a key outside transactions take effect in the order of its calls. The exceptions are a
+   * write that fails with {@link OutcomeUnknownException}, and writes that are in the queue of an embedded store when
+   * its timestamps run out, as after a sync of several seconds. The queue is bounded: if it is full, the stage fails
+   * with {@link BusyException}, and nothing is written. In a cluster, once more than eight commits have lined up for a
+   * key, further asynchronous writes of it share a commit and its version. Feeds then show only that commit's last
+   * value.
    *
    * @param batch the writes; do not change it until the stage completes
    * @return completes with the version, or fails like {@link #write}

@@ -12,11 +12,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import nokv.api.BusyException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.OutcomeUnknownException;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
@@ -41,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * A commit waits only for earlier ones, so there is no cycle.
  */
 
-/** Orders and limits the writes outside transactions of a client of a cluster. Thread-safe. */
+/** Orders and limits the writes and asynchronous commits of a client of a cluster. Thread-safe. */
 final class WriteQueue extends ForwardingKvStore {
   /** Small commits in progress: enough to fill the groups of a log, and a fraction of a second of work. */
   static final int WINDOW = 512;
@@ -56,7 +59,9 @@ final class WriteQueue extends ForwardingKvStore {
   /** Far above its memory: every other write is compared with each range, so few may wait. */
   private static final long RANGE_BYTES = 16 << 10;
 
-  private record Write(WriteBatch batch, CompletableFuture<Long> outcome) {}
+  /** @param transaction starts the commit of a transaction, whose batch is empty; null = the batch is written */
+  private record Write(WriteBatch batch, @Nullable Supplier<CompletionStage<Long>> transaction,
+      CompletableFuture<Long> outcome) {}
 
   private record Result(List<Write> writes, @Nullable Long version, @Nullable Throwable failure) {
     void report() {
@@ -120,8 +125,27 @@ final class WriteQueue extends ForwardingKvStore {
     return enqueue(batch, false);
   }
 
+  @Override
+  public Transaction begin(TransactionOptions options) {
+    return new QueuedTransaction(inner.begin(options), this);
+  }
+
+  @Override
+  public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
+    return inner.beginAsync(options).thenApply(begun -> new QueuedTransaction(begun, this));
+  }
+
+  /** Starts the commit of a transaction when the window has room. Its conflicts decide its order. */
+  CompletionStage<Long> commit(Supplier<CompletionStage<Long>> transaction, long bytes) {
+    return enqueue(new Write(new WriteBatch(), transaction, new CompletableFuture<>()), bytes, false);
+  }
+
   private CompletionStage<Long> enqueue(WriteBatch batch, boolean blocking) {
-    var write = new Write(batch, new CompletableFuture<>());
+    return enqueue(new Write(batch, null, new CompletableFuture<>()), batch.byteSize(), blocking);
+  }
+
+  private CompletionStage<Long> enqueue(Write write, long dataBytes, boolean blocking) {
+    WriteBatch batch = write.batch;
     var keys = new ArrayList<FamilyKey>(batch.size());
     var ranges = new ArrayList<WriteBatch.DeleteRange>(0);
     for (WriteBatch.Write each : batch.writes()) {
@@ -131,7 +155,7 @@ final class WriteQueue extends ForwardingKvStore {
         case WriteBatch.DeleteRange delete -> ranges.add(delete);
       }
     }
-    long bytes = BATCH_BYTES + batch.byteSize() + WRITE_BYTES * keys.size() + RANGE_BYTES * ranges.size();
+    long bytes = BATCH_BYTES + dataBytes + WRITE_BYTES * keys.size() + RANGE_BYTES * ranges.size();
     Commit commit;
     synchronized (this) {
       if (!blocking && heldBytes >= MAX_HELD_BYTES) {
@@ -227,7 +251,10 @@ final class WriteQueue extends ForwardingKvStore {
   private CompletionStage<List<Result>> send(List<Write> writes) {
     CompletionStage<Long> sent;
     try {
-      sent = inner.writeAsync(writes.size() == 1 ? writes.getFirst().batch : merge(writes));
+      Write first = writes.getFirst();
+      sent = first.transaction == null
+          ? inner.writeAsync(writes.size() == 1 ? first.batch : merge(writes))
+          : first.transaction.get();
     } catch (RuntimeException | Error e) {
       sent = CompletableFuture.failedFuture(e);
     }
