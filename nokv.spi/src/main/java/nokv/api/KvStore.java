@@ -330,9 +330,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * <p>A thread's writes of a key outside transactions take effect in the order of its calls. The exceptions are a
    * write that fails with {@link OutcomeUnknownException}, and writes that are in the queue of an embedded store when
    * its timestamps run out, as after a sync of several seconds. The queue is bounded: if it is full, the stage fails
-   * with {@link BusyException}, and nothing is written. In a cluster, once more than eight commits have lined up for a
-   * key, further asynchronous writes of it share a commit and its version. Feeds then show only that commit's last
-   * value.
+   * with {@link BusyException}, and nothing is written.
    *
    * @param batch the writes; do not change it until the stage completes
    * @return completes with the version, or fails like {@link #write}

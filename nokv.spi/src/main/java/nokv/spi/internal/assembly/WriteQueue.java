@@ -13,16 +13,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import nokv.api.BusyException;
-import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
-import nokv.api.TransactionTooLargeException;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.spi.FailStop;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Stages;
@@ -35,8 +33,7 @@ import org.jspecify.annotations.Nullable;
  * here, where their time limit has not begun and a refusal is certain:
  *
  * - A commit is sent when all earlier ones with one of its keys have ended, and the window has room.
- * - A key thus takes one commit per round trip. Once MAX_DEPTH commits have lined up, further asynchronous writes join
- *   the last one, in which a later value of a key replaces an earlier one. A blocking write has a commit of its own.
+ *   A key thus takes one commit per round trip. Writes never share a commit, because feeds must show each of them.
  * - Asynchronous writes beyond MAX_HELD_BYTES are refused. Blocking ones are bounded by their threads.
  * - If the cluster does not answer a commit, all that have waited since before it was sent are refused. Otherwise an
  *   outage would cost one time limit for each window of the backlog.
@@ -50,8 +47,6 @@ final class WriteQueue extends ForwardingKvStore {
   static final int WINDOW = 512;
   /** A commit takes one more place in the window for each so many bytes, up to a sixteenth of the window. */
   private static final long PLACE_BYTES = 8 << 10;
-  static final int MAX_DEPTH = 8;
-  private static final long MAX_SHARED_BYTES = 128 << 10;
   static final long MAX_HELD_BYTES = 64 << 20;
   /** Memory of a waiting batch, and of each of its writes, besides keys and values. */
   private static final long BATCH_BYTES = 256;
@@ -59,41 +54,30 @@ final class WriteQueue extends ForwardingKvStore {
   /** Far above its memory: every other write is compared with each range, so few may wait. */
   private static final long RANGE_BYTES = 16 << 10;
 
-  /** @param transaction starts the commit of a transaction, whose batch is empty; null = the batch is written */
-  private record Write(WriteBatch batch, @Nullable Supplier<CompletionStage<Long>> transaction,
-      CompletableFuture<Long> outcome) {}
-
-  private record Result(List<Write> writes, @Nullable Long version, @Nullable Throwable failure) {
-    void report() {
-      for (Write write : writes) {
-        if (failure == null) write.outcome.complete(Objects.requireNonNull(version));
-        else write.outcome.completeExceptionally(failure);
-      }
-    }
-  }
-
-  /** Writes that are sent together. */
+  /** A write, or the commit of a transaction. */
   private static final class Commit {
-    final long number;
+    final Supplier<CompletionStage<Long>> start;
     final boolean blocking;
-    final List<Write> writes = new ArrayList<>(1);
+    final CompletableFuture<Long> outcome = new CompletableFuture<>();
     final List<FamilyKey> keys = new ArrayList<>(1);
     final List<WriteBatch.DeleteRange> ranges = new ArrayList<>(0);
     final List<Commit> successors = new ArrayList<>(0);
+    long number;
     int predecessors;
-    /** The number of commits that have lined up for its keys without a break. */
-    int depth = 1;
     long bytes;
     /** Its places in the window; 0 = it was not sent. */
     int places;
     /** The number of the newest commit when this one was sent. */
     long newestWhenSent;
 
-    Commit(long number, boolean blocking) {
-      this.number = number;
+    Commit(Supplier<CompletionStage<Long>> start, long dataBytes, boolean blocking) {
+      this.start = start;
+      this.bytes = BATCH_BYTES + dataBytes;
       this.blocking = blocking;
     }
   }
+
+  private record Refusal(Commit commit, Throwable reason) {}
 
   private final Executor executor;
   /** The last commit of each key. It waits for all earlier ones. */
@@ -137,48 +121,38 @@ final class WriteQueue extends ForwardingKvStore {
 
   /** Starts the commit of a transaction when the window has room. Its conflicts decide its order. */
   CompletionStage<Long> commit(Supplier<CompletionStage<Long>> transaction, long bytes) {
-    return enqueue(new Write(new WriteBatch(), transaction, new CompletableFuture<>()), bytes, false);
+    return enqueue(new Commit(transaction, bytes, false));
   }
 
   private CompletionStage<Long> enqueue(WriteBatch batch, boolean blocking) {
-    return enqueue(new Write(batch, null, new CompletableFuture<>()), batch.byteSize(), blocking);
-  }
-
-  private CompletionStage<Long> enqueue(Write write, long dataBytes, boolean blocking) {
-    WriteBatch batch = write.batch;
-    var keys = new ArrayList<FamilyKey>(batch.size());
-    var ranges = new ArrayList<WriteBatch.DeleteRange>(0);
+    var commit = new Commit(() -> inner.writeAsync(batch), batch.byteSize(), blocking);
     for (WriteBatch.Write each : batch.writes()) {
       switch (each) {
-        case WriteBatch.Put put -> keys.add(new FamilyKey(put.family().id(), put.key()));
-        case WriteBatch.Delete delete -> keys.add(new FamilyKey(delete.family().id(), delete.key()));
-        case WriteBatch.DeleteRange delete -> ranges.add(delete);
+        case WriteBatch.Put put -> commit.keys.add(new FamilyKey(put.family().id(), put.key()));
+        case WriteBatch.Delete delete -> commit.keys.add(new FamilyKey(delete.family().id(), delete.key()));
+        case WriteBatch.DeleteRange delete -> commit.ranges.add(delete);
       }
     }
-    long bytes = BATCH_BYTES + dataBytes + WRITE_BYTES * keys.size() + RANGE_BYTES * ranges.size();
-    Commit commit;
+    commit.bytes += WRITE_BYTES * commit.keys.size() + RANGE_BYTES * commit.ranges.size();
+    return enqueue(commit);
+  }
+
+  private CompletionStage<Long> enqueue(Commit commit) {
     synchronized (this) {
-      if (!blocking && heldBytes >= MAX_HELD_BYTES) {
+      if (!commit.blocking && heldBytes >= MAX_HELD_BYTES) {
         return CompletableFuture.failedFuture(new BusyException("writes of " + heldBytes + " bytes are waiting for the "
             + "cluster; nothing was sent. Wait for earlier writes, then try again"));
       }
-      Set<Commit> earlier = overlapping(keys, ranges);
-      Commit shared = blocking || !ranges.isEmpty() ? null : joinable(earlier, bytes);
-      commit = shared == null ? lineUp(earlier, blocking) : shared;
-      commit.writes.add(write);
-      commit.bytes += bytes;
-      if (!blocking) heldBytes += bytes;
-      for (FamilyKey key : keys) if (!commit.equals(lastCommits.put(key, commit))) commit.keys.add(key);
-      if (commit.ranges.addAll(ranges)) withRanges.add(commit);
-      if (shared != null || commit.predecessors > 0) return write.outcome;
+      lineUp(commit);
+      if (commit.predecessors > 0) return commit.outcome;
       if (usedPlaces >= WINDOW) {
         ready.add(commit);
-        return write.outcome;
+        return commit.outcome;
       }
       admit(commit);
     }
     send(commit);
-    return write.outcome;
+    return commit.outcome;
   }
 
   /** Returns the commits that a write of these keys and ranges has to follow. */
@@ -209,21 +183,15 @@ final class WriteQueue extends ForwardingKvStore {
     return contains(outer, new FamilyKey(other.family().id(), other.range().start()));
   }
 
-  private @Nullable Commit joinable(Set<Commit> earlier, long bytes) {
-    if (earlier.size() != 1) return null;
-    Commit last = earlier.iterator().next();
-    boolean hasRoom = !last.blocking && last.ranges.isEmpty() && last.bytes + bytes <= MAX_SHARED_BYTES;
-    return hasRoom && last.depth > MAX_DEPTH && last.places == 0 && last.number > refusedUpTo ? last : null;
-  }
-
-  private Commit lineUp(Set<Commit> earlier, boolean blocking) {
-    var commit = new Commit(++newest, blocking);
-    for (Commit other : earlier) {
-      other.successors.add(commit);
-      commit.depth = Math.max(commit.depth, Math.min(MAX_DEPTH, other.depth) + 1);
+  private void lineUp(Commit commit) {
+    commit.number = ++newest;
+    for (Commit earlier : overlapping(commit.keys, commit.ranges)) {
+      earlier.successors.add(commit);
+      commit.predecessors++;
     }
-    commit.predecessors = earlier.size();
-    return commit;
+    for (FamilyKey key : commit.keys) lastCommits.put(key, commit);
+    if (!commit.ranges.isEmpty()) withRanges.add(commit);
+    if (!commit.blocking) heldBytes += commit.bytes;
   }
 
   private void admit(Commit commit) {
@@ -240,38 +208,23 @@ final class WriteQueue extends ForwardingKvStore {
   }
 
   private void send(Commit commit) {
-    var _ = send(commit.writes).thenAccept(results -> {
-      // First, because a caller that has its outcome may change the arrays of the keys.
-      onEnded(commit, results.getLast().failure);
-      results.forEach(Result::report);
-    });
-  }
-
-  /** Writes batches as one. The stage does not fail. */
-  private CompletionStage<List<Result>> send(List<Write> writes) {
     CompletionStage<Long> sent;
     try {
-      Write first = writes.getFirst();
-      sent = first.transaction == null
-          ? inner.writeAsync(writes.size() == 1 ? first.batch : merge(writes))
-          : first.transaction.get();
+      sent = commit.start.get();
     } catch (RuntimeException | Error e) {
       sent = CompletableFuture.failedFuture(e);
     }
-    return sent.handle((version, error) -> new Result(writes, version, error == null ? null : Stages.cause(error)))
-        .thenCompose(result -> {
-          boolean invalid = result.failure instanceof InvalidArgumentException
-              || result.failure instanceof TransactionTooLargeException;
-          if (!invalid || writes.size() == 1) return CompletableFuture.completedFuture(List.of(result));
-          // Only the write that is at fault may fail.
-          int half = writes.size() / 2;
-          return send(writes.subList(0, half)).thenCompose(first -> send(writes.subList(half, writes.size()))
-              .thenApply(second -> Stream.concat(first.stream(), second.stream()).toList()));
-        });
+    sent.whenComplete(FailStop.failing(commit.outcome::completeExceptionally, (version, error) -> {
+      Throwable failure = error == null ? null : Stages.cause(error);
+      // First, because a caller that has its outcome may change the arrays of the keys.
+      onEnded(commit, failure);
+      if (failure == null) commit.outcome.complete(version);
+      else commit.outcome.completeExceptionally(failure);
+    }));
   }
 
   private void onEnded(Commit commit, @Nullable Throwable failure) {
-    var refused = new ArrayList<Result>(0);
+    var refused = new ArrayList<Refusal>(0);
     var admitted = new ArrayList<Commit>(1);
     synchronized (this) {
       if (failure instanceof UnavailableException || failure instanceof OutcomeUnknownException) {
@@ -290,12 +243,12 @@ final class WriteQueue extends ForwardingKvStore {
         refuseUpTo(newest, closed);
         for (Commit unsent : admitted) {
           leave(unsent);
-          refused.add(new Result(unsent.writes, null, closed));
+          refused.add(new Refusal(unsent, closed));
         }
         advance(admitted, refused);
       }
     }
-    refused.forEach(Result::report);
+    for (Refusal each : refused) each.commit.outcome.completeExceptionally(each.reason);
   }
 
   private void refuseUpTo(long number, Throwable reason) {
@@ -305,7 +258,7 @@ final class WriteQueue extends ForwardingKvStore {
   }
 
   /** Admits or refuses the commits whose turn has come. */
-  private void advance(List<Commit> admitted, List<Result> refused) {
+  private void advance(List<Commit> admitted, List<Refusal> refused) {
     while (ready.peek() instanceof Commit next && (next.number <= refusedUpTo || usedPlaces < WINDOW)) {
       ready.remove();
       if (next.number > refusedUpTo) {
@@ -314,7 +267,7 @@ final class WriteQueue extends ForwardingKvStore {
       } else {
         stopHolding(next);
         leave(next);
-        refused.add(new Result(next.writes, null, Objects.requireNonNull(refusal)));
+        refused.add(new Refusal(next, Objects.requireNonNull(refusal)));
       }
     }
   }
@@ -324,19 +277,5 @@ final class WriteQueue extends ForwardingKvStore {
     for (FamilyKey key : commit.keys) lastCommits.remove(key, commit);
     withRanges.remove(commit);
     for (Commit next : commit.successors) if (--next.predecessors == 0) ready.add(next);
-  }
-
-  private static WriteBatch merge(List<Write> writes) {
-    var merged = new WriteBatch();
-    for (Write each : writes) {
-      for (WriteBatch.Write write : each.batch.writes()) {
-        switch (write) {
-          case WriteBatch.Put put -> merged.put(put.family(), put.key(), put.value(), put.expiryMillis());
-          case WriteBatch.Delete delete -> merged.delete(delete.family(), delete.key());
-          case WriteBatch.DeleteRange delete -> merged.deleteRange(delete.family(), delete.range());
-        }
-      }
-    }
-    return merged;
   }
 }

@@ -76,7 +76,7 @@ final class WriteQueueTest {
   }
 
   @Test
-  void anInvalidWriteInASharedCommitFailsAlone() {
+  void eachWriteOfAKeyHasItsOwnCommitInOrderAndFailsAlone() {
     var writes = new ArrayList<>(putMany(50, 1));
     var invalid = put(0, new byte[2]);
     writes.addAll(putMany(50, 1));
@@ -91,7 +91,7 @@ final class WriteQueueTest {
     assertInstanceOf(InvalidArgumentException.class, invalid.exceptionNow());
     var versions = writes.stream().map(CompletableFuture::resultNow).toList();
     assertEquals(versions.stream().sorted().toList(), versions);
-    assertEquals(WriteQueue.MAX_DEPTH, versions.stream().limit(WriteQueue.MAX_DEPTH).distinct().count());
+    assertEquals(writes.size(), versions.stream().distinct().count());
   }
 
   @Test
