@@ -23,6 +23,8 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import nokv.api.ChangeBatch;
@@ -212,6 +214,9 @@ final class ExtremeArgumentsTest {
         KeyRange.class, KeyRange.ALL, Direction.class, Direction.FORWARD, String.class, "resp", Path.class, folder,
         List.class, List.of(folder.resolve("backup")), ChangeOption[].class, new ChangeOption[0]));
     samples.put(LongConsumer.class, (LongConsumer) _ -> {});
+    samples.put(TransactionOptions.class, TransactionOptions.SERIALIZABLE);
+    samples.put(Consumer.class, (Consumer<Transaction>) transaction -> transaction.put(key, key));
+    samples.put(Function.class, (Function<Transaction, Long>) transaction -> transaction.increment(FAMILY, key, 1));
     samples.put(TypedMap.class, new TypedMap<>(FAMILY, Codec.BYTES, Codec.LONG));
     samples.put(NoKV.OpenOptions.class, NoKV.options().directory(folder).vfs("mem"));
     return samples;

@@ -3,7 +3,6 @@ package nokv.api;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import nokv.spi.internal.fetch.CallerTrace;
 
 /** Writes entries in batches. One batch at a time is in progress, so they take effect in order. */
 final class BulkLoad {
@@ -61,8 +60,9 @@ final class BulkLoad {
         writing.join();
         return;
       } catch (CompletionException e) {
-        if (!(e.getCause() instanceof BusyException) || attempt == MAX_ATTEMPTS || !TransactionRetry.pause(attempt)) {
-          throw e.getCause() instanceof RuntimeException cause ? CallerTrace.addTo(cause) : e;
+        if (!(e.getCause() instanceof BusyException) || attempt == MAX_ATTEMPTS
+            || !NoKV.Internals.pause(store, attempt)) {
+          throw e.getCause() instanceof RuntimeException cause ? NoKV.Internals.withCaller(cause) : e;
         }
         writing = store.writeAsync(sent).toCompletableFuture();
       }

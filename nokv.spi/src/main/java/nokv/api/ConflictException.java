@@ -2,7 +2,8 @@ package nokv.api;
 
 /**
  * Write conflict: another transaction committed a key that this transaction wrote, or read under serializable
- * isolation. Nothing was written; run the transaction again from the beginning.
+ * isolation. Nothing was written; run the transaction again from the beginning. The message names the key,
+ * if one key is the reason.
  */
 public final class ConflictException extends NoKVException {
   private static final long serialVersionUID = 1L;

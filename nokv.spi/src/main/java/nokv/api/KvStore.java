@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -278,7 +279,8 @@ public interface KvStore extends Reader, AutoCloseable {
 
   /**
    * Runs a transaction and commits it. After a conflict or a refusal because of overload, runs it again from the
-   * beginning, with growing random pauses and up to 100 times.
+   * beginning, up to 100 times. The threads of this store that conflict on a key take turns, in the order in which they
+   * first lost. An interrupt ends the wait for a turn with the last failure, and stays set.
    *
    * @param work reads and writes through the transaction it receives. It may run several times, so it should have no
    *     other effects. An exception that it throws rolls the transaction back. It need not commit; if it does and the
@@ -287,6 +289,8 @@ public interface KvStore extends Reader, AutoCloseable {
    *     both through the transaction and through the store. The write through the store has then taken effect once or
    *     twice
    * @throws ConflictException if the last attempt failed with it; nothing was written
+   * @throws UnavailableException if a cluster did not answer within {@code raft.request_deadline}; nothing was written
+   * @throws DiskFullException if the disk is full; nothing was written
    * @throws OutcomeUnknownException if a connection or the log failed during commit; never repeated
    */
   default void transact(Consumer<? super Transaction> work) {
@@ -304,7 +308,45 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return the result of the run that was committed
    */
   default <T extends @Nullable Object> T compute(Function<? super Transaction, ? extends T> work) {
-    return TransactionRetry.run(this, work);
+    return NoKV.Internals.compute(this, TransactionOptions.READ_WRITE, null, work);
+  }
+
+  /**
+   * Runs a transaction like {@link #transact(Consumer)}, with a chosen isolation level and a time limit for all
+   * attempts. The limit replaces that of 100 attempts, and until then an {@link UnavailableException} is repeated too.
+   * When the time is over, the call throws the failure of its last attempt. Preview: this method may change in any
+   * release.
+   *
+   * <p>No attempt begins after the limit, and no wait for a turn lasts beyond it. A running attempt is not aborted. In a
+   * cluster, its requests wait for an answer only as long as the attempt had left when it began. They get at least one
+   * second, or the whole limit if that is shorter, because a commit that is cut short has an unknown outcome.
+   *
+   * @param options {@link TransactionOptions#READ_WRITE}, {@link TransactionOptions#SERIALIZABLE} or
+   *     {@link TransactionOptions#READ_ONLY}
+   * @param timeLimit the time for all attempts and the waits between them, at least 1 ms
+   * @param work reads and writes through the transaction it receives; it may run several times
+   * @throws InvalidArgumentException if the options are those of a managed transaction, or the limit is below 1 ms
+   */
+  default void transact(TransactionOptions options, Duration timeLimit, Consumer<? super Transaction> work) {
+    this.<@Nullable Object>compute(options, timeLimit, transaction -> {
+      work.accept(transaction);
+      return null;
+    });
+  }
+
+  /**
+   * Runs a transaction like {@link #transact(TransactionOptions, Duration, Consumer)} and returns its result. Preview:
+   * this method may change in any release.
+   *
+   * @param <T> the type of the result
+   * @param options the isolation level, or read-only
+   * @param timeLimit the time for all attempts and the waits between them, at least 1 ms
+   * @param work computes the result of the transaction it receives
+   * @return the result of the run that was committed
+   */
+  default <T extends @Nullable Object> T compute(TransactionOptions options, Duration timeLimit,
+      Function<? super Transaction, ? extends T> work) {
+    return NoKV.Internals.compute(this, options, Objects.requireNonNull(timeLimit, "timeLimit"), work);
   }
 
   /**

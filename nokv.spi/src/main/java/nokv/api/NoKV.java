@@ -2,12 +2,16 @@ package nokv.api;
 
 import com.codahale.metrics.MetricRegistry;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.internal.assembly.StoreAssembler;
+import nokv.spi.internal.commit.TransactionRetry;
+import nokv.spi.internal.fetch.CallerTrace;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -322,6 +326,26 @@ public final class NoKV {
      */
     public Server serve(String frontend, int port) {
       return assembler().serve(frontend, port);
+    }
+  }
+
+  /** What the default methods of the API need of the implementation. No other class of this package uses the SPI. */
+  static final class Internals {
+    private Internals() {}
+
+    /** See {@link TransactionRetry#run}. */
+    static <T extends @Nullable Object> T compute(KvStore store, TransactionOptions options,
+        @Nullable Duration timeLimit, Function<? super Transaction, ? extends T> work) {
+      return TransactionRetry.of(store).run(store, options, timeLimit, work);
+    }
+
+    /** See {@link TransactionRetry#pause(int)}. */
+    static boolean pause(KvStore store, int attempt) {
+      return TransactionRetry.of(store).pause(attempt);
+    }
+
+    static RuntimeException withCaller(RuntimeException failure) {
+      return CallerTrace.addTo(failure);
     }
   }
 }

@@ -8,7 +8,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ClosedException;
-import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -18,6 +17,7 @@ import nokv.spi.EngineCursor;
 import nokv.spi.Kind;
 import nokv.spi.Oracle;
 import nokv.spi.StorageEngine;
+import nokv.spi.internal.commit.ConflictingKey;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.KeyGroups;
@@ -331,12 +331,12 @@ final class CommitSequencer {
         if (lastUnlisted <= start && lastCommit[slot(family, key)] <= start) return;
         for (CommitBatch other : inFlight) {
           if (other.version() > start && other.touches(family, key)) {
-            throw conflict(family, key, other.version(), start);
+            throw ConflictingKey.changed(family, key, other.version(), start);
           }
         }
       }
       long newest = engine.newestVersionAfter(after, family, key);
-      if (newest != 0) throw conflict(family, key, newest, start);
+      if (newest != 0) throw ConflictingKey.changed(family, key, newest, start);
     }
 
     private void checkUnchanged(int family, KeyRange range) {
@@ -345,30 +345,17 @@ final class CommitSequencer {
         if (lastUnlisted <= start && lastWrite[family] <= start) return;
         for (CommitBatch other : inFlight) {
           if (other.version() > start && other.touches(family, range, headsOnly)) {
-            throw conflict(family, range.start(), other.version(), start);
+            throw ConflictingKey.changed(family, range.start(), other.version(), start);
           }
         }
       }
       try (EngineCursor cursor = engine.versionsAfter(after, family, range, null)) {
         while (cursor.next()) {
           if (cursor.version() <= start || headsOnly && KeyGroups.skipIfInvisible(cursor, engine, start)) continue;
-          throw conflict(family, cursor.key(), cursor.version(), start);
+          throw ConflictingKey.changed(family, cursor.key(), cursor.version(), start);
         }
       }
     }
-  }
-
-  private static ConflictException conflict(int family, byte[] key, long version, long start) {
-    return new ConflictException("key " + formatKey(key) + " of column family " + family + " was changed at " + version
-        + ", after the transaction's start at " + start + "; run it again");
-  }
-
-  private static String formatKey(byte[] key) {
-    var text = new StringBuilder("0x");
-    for (int i = 0; i < Math.min(key.length, 32); i++) {
-      text.append(Character.forDigit((key[i] >> 4) & 15, 16)).append(Character.forDigit(key[i] & 15, 16));
-    }
-    return key.length > 32 ? text.append("… (").append(key.length).append(" bytes)").toString() : text.toString();
   }
 
   private int slot(int family, byte[] key) {

@@ -43,6 +43,7 @@ import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
 import nokv.spi.feed.Feeds;
+import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.commit.WriteThrottle;
 import nokv.spi.internal.fetch.CallerTrace;
 import nokv.spi.internal.fetch.MemoryOnly;
@@ -86,6 +87,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   private final EventLog events;
   private final FailStop failStop;
   private final Clock clock;
+  private final TransactionRetry retry;
   private final long openedNanos;
   private final LocalFeedRetention feedRetention;
   private final Feeds feeds;
@@ -103,6 +105,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     events = environment.events();
     failStop = environment.failStop();
     clock = environment.clock();
+    retry = new TransactionRetry(clock, environment.random());
     openedNanos = clock.nanos();
     feedRetention = new LocalFeedRetention(engine, settings.feedHistory(), settings.feedHistoryBytes());
     sequencer = new CommitSequencer(engine, oracle, clock, settings, feedRetention);
@@ -288,6 +291,7 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
 
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
+    if (type == TransactionRetry.class) return Optional.of(type.cast(retry));
     if (type == FormatUpgrade.Origin.class) return Optional.of(type.cast(new FormatUpgrade.Origin(isNew)));
     Object found = type == WriteThrottle.class ? engine : this;
     return type.isInstance(found) ? Optional.of(type.cast(found)) : Optional.empty();

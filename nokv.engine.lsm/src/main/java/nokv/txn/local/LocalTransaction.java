@@ -20,6 +20,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.EngineBatch;
 import nokv.spi.FailStop;
+import nokv.spi.internal.commit.PendingWrites;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.ReadSet;
@@ -32,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * A transaction: a read point, the buffered writes and, if serializable, the keys and ranges read. All three travel with
  * the commit to {@link CommitSequencer}, which looks for conflicts.
  */
-final class LocalTransaction extends AbstractLocalReader implements Transaction {
+final class LocalTransaction extends AbstractLocalReader implements Transaction, PendingWrites {
   private final LocalStore store;
   private final SnapshotList.ReadPoint point;
   private final TransactionOptions options;
@@ -188,6 +189,11 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction 
   }
 
   // Commit and rollback
+
+  @Override
+  public @Nullable WriteSet pendingWrites() {
+    return ended ? null : writes;
+  }
 
   @Override
   public long commit() {

@@ -42,6 +42,7 @@ final class Participation implements TransactionSynchronization {
   private final KvStore store;
   private final Transaction transaction;
   private final long begunMillis;
+  private final boolean serializable;
   private final List<Write> log = new ArrayList<>();
   private final Map<FamilyKey, Write> latest = new HashMap<>();
   private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
@@ -64,9 +65,9 @@ final class Participation implements TransactionSynchronization {
     this.store = store;
     begunMillis = store.now();
     Integer isolation = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
+    serializable = isolation != null && isolation == TransactionDefinition.ISOLATION_SERIALIZABLE;
     // For other managers, read-only is a hint about their own resource.
-    transaction = store.begin(new TransactionOptions(StoreTransactionManager.isReadOnly(),
-        isolation != null && isolation == TransactionDefinition.ISOLATION_SERIALIZABLE, 0));
+    transaction = store.begin(new TransactionOptions(StoreTransactionManager.isReadOnly(), serializable, 0));
   }
 
   /** Returns or begins the store's part in this thread's transaction; null outside of one or after its commit. */
@@ -82,6 +83,10 @@ final class Participation implements TransactionSynchronization {
     TransactionSynchronizationManager.registerSynchronization(begun);
     begun.resume();
     return begun;
+  }
+
+  boolean isSerializable() {
+    return serializable;
   }
 
   Transaction transaction() {

@@ -1,13 +1,16 @@
 package nokv.spring.transaction;
 
+import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import nokv.api.Codec;
 import nokv.api.ColumnFamily;
+import nokv.api.InvalidArgumentException;
 import nokv.api.KvStore;
 import nokv.api.NamedMap;
 import nokv.api.Reader;
 import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
 import org.jspecify.annotations.Nullable;
@@ -96,6 +99,20 @@ public final class TransactionalStore extends ForwardingKvStore {
       joined.commit();
       return result;
     }
+  }
+
+  /** Within a transaction the work runs once, as a part of it, so the options and time limit of the whole apply. */
+  @Override
+  public <T extends @Nullable Object> T compute(TransactionOptions options, Duration timeLimit,
+      Function<? super Transaction, ? extends T> work) {
+    if (IN_CATALOG.isBound() || !(Participation.of(inner) instanceof Participation whole)) {
+      return inner.compute(options, timeLimit, work);
+    }
+    if (options.serializable() && !whole.isSerializable()) {
+      throw new InvalidArgumentException("serializable work cannot join a transaction with snapshot isolation; "
+          + "declare that transaction with Isolation.SERIALIZABLE");
+    }
+    return compute(work);
   }
 
   @Override

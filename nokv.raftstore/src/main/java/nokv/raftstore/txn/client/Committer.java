@@ -247,7 +247,7 @@ final class Committer {
             return prewriting.locks().resolve(reason.getLocked(), 0).thenCompose(gone -> {
               if (gone) return prewrite(unfinished);
               olderLock = reason;
-              throw new ConflictException("an older transaction is committing some of the same keys; run it again");
+              throw ProtoConversions.toConflict(reason.getLocked());
             });
           }
           return prewriting.awaitLock(reason, 0).thenCompose(ignored -> prewrite(unfinished));

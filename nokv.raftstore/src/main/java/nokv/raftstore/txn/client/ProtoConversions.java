@@ -13,6 +13,8 @@ import nokv.api.SnapshotTooOldException;
 import nokv.api.UnavailableException;
 import nokv.raftstore.proto.Key;
 import nokv.raftstore.proto.KeyError;
+import nokv.raftstore.proto.LockInfo;
+import nokv.spi.internal.commit.ConflictingKey;
 import nokv.spi.txn.FamilyKey;
 import org.jspecify.annotations.Nullable;
 
@@ -53,15 +55,22 @@ final class ProtoConversions {
         transaction);
   }
 
+  /** Returns the conflict of a transaction that gives way to the owner of a lock. */
+  static ConflictException toConflict(LockInfo lock) {
+    return ConflictingKey.taken(lock.getKey().getFamily(), lock.getKey().getKey().toByteArray());
+  }
+
   /**
    * Converts a command's error to the exception that the application receives. Locks reach this method only after the
    * wait for them has timed out.
    */
   static NoKVException toException(KeyError error) {
     return switch (error.getKindCase()) {
-      case CONFLICT -> new ConflictException(
-          "a key was changed at " + error.getConflict().getConflictVersion() + ", after the transaction's start at "
-              + error.getConflict().getStartVersion() + "; run it again");
+      case CONFLICT -> {
+        KeyError.WriteConflict conflict = error.getConflict();
+        yield ConflictingKey.changed(conflict.getKey().getFamily(), conflict.getKey().getKey().toByteArray(),
+            conflict.getConflictVersion(), conflict.getStartVersion());
+      }
       case TXN_NOT_FOUND, ALREADY_ROLLED_BACK ->
         new ConflictException(
             "another client rolled the transaction back because its locks had expired; run it again");

@@ -46,6 +46,7 @@ import nokv.spi.Oracle;
 import nokv.spi.feed.ChangeSource;
 import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.BatchWriter;
+import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.fetch.MemoryOnly;
 import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.txn.BatchReader;
@@ -79,6 +80,7 @@ public final class RaftStore extends AbstractAsyncReader
   private static final long NEWEST = 0;
 
   final Environment environment;
+  private final TransactionRetry retry;
   final Operation.Parts operationParts;
   final StoreChanges storeChanges;
   final LargeCommits largeCommits;
@@ -124,6 +126,7 @@ public final class RaftStore extends AbstractAsyncReader
     this.extras = extras;
     safeIndexes = unwrap(SafeIndexClient.class).orElse(null);
     this.environment = environment;
+    retry = new TransactionRetry(environment.clock(), environment.random());
     this.router = router;
     this.oracle = oracle;
     this.maxTransactionBytes = maxTransactionBytes;
@@ -147,6 +150,7 @@ public final class RaftStore extends AbstractAsyncReader
 
   @Override
   public <T> Optional<T> unwrap(Class<T> type) {
+    if (type == TransactionRetry.class) return Optional.of(type.cast(retry));
     return KvStore.super.unwrap(type).or(() -> extras.stream().filter(type::isInstance).map(type::cast).findFirst());
   }
 

@@ -21,6 +21,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.txn.server.LocalReader;
+import nokv.spi.internal.commit.PendingWrites;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * A transaction over regions: a read timestamp, the buffered writes, and, if serializable, the read set.
  * {@link Committer} commits it.
  */
-final class RaftTransaction extends AbstractAsyncReader implements Transaction {
+final class RaftTransaction extends AbstractAsyncReader implements Transaction, PendingWrites {
   private static final long KEPT_READ_BYTES = 1 << 20;
   /** A commit at a caller's version waits until that is the present, but not longer than this. */
   private static final long MAX_AHEAD_MILLIS = 10_000;
@@ -70,6 +71,11 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction {
     if (type == Footprint.class) return Optional.of(type.cast(footprint));
     if (type == WriteSet.class) return Optional.of(type.cast(writes));
     return type.isInstance(this) ? Optional.of(type.cast(this)) : store.unwrap(type);
+  }
+
+  @Override
+  public @Nullable WriteSet pendingWrites() {
+    return finished.get() ? null : writes;
   }
 
   @Override

@@ -115,7 +115,8 @@ final class ReadValidation {
   private void check(KeyResult result) {
     if (!result.hasError()) return;
     KeyError error = result.getError();
-    if (error.hasSnapshotTooOld()) throw ProtoConversions.toException(error);
+    if (error.hasSnapshotTooOld() || error.hasConflict()) throw ProtoConversions.toException(error);
+    if (error.hasLocked()) throw ProtoConversions.toConflict(error.getLocked());
     throw new ConflictException(
         "data that the transaction has read was modified after its start at " + start + "; run it again");
   }

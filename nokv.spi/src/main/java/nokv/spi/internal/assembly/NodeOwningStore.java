@@ -131,6 +131,13 @@ final class NodeOwningStore extends ForwardingKvStore {
   }
 
   @Override
+  public <T extends @Nullable Object> T compute(TransactionOptions options, Duration timeLimit,
+      Function<? super Transaction, ? extends T> work) {
+    WriteChecks.Work attempts = checks.new Work();
+    return super.compute(options, timeLimit, transaction -> ((CheckedTransaction) transaction).attempt(attempts, work));
+  }
+
+  @Override
   public Transaction begin(TransactionOptions options) {
     return new CheckedTransaction(inner.begin(checked(options)), checks);
   }

@@ -1,4 +1,4 @@
-/** Lets the independent commits of many clients share their cost. */
+/** Lets the commits of many clients share their cost, and take turns when they conflict. */
 @NullMarked
 package nokv.spi.internal.commit;
 
