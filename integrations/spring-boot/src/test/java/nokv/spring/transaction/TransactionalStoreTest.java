@@ -240,6 +240,23 @@ final class TransactionalStoreTest {
   }
 
   @Test
+  void workWithOptionsJoinsATransactionUnlessThatIsolatesLess() {
+    Duration limit = Duration.ofMinutes(1);
+    var template = new TransactionTemplate(manager(false));
+    template.executeWithoutResult(status -> {
+      store.transact(TransactionOptions.READ_WRITE, limit, joined -> MAP.put(joined, 1L, 1L));
+      assertThrows(InvalidArgumentException.class,
+          () -> store.transact(TransactionOptions.SERIALIZABLE, limit, joined -> MAP.put(joined, 1L, 2L)));
+      status.setRollbackOnly();
+    });
+    assertNull(MAP.get(store, 1L));
+    template.setIsolationLevel(TransactionDefinition.ISOLATION_SERIALIZABLE);
+    template.executeWithoutResult(
+        _ -> store.transact(TransactionOptions.SERIALIZABLE, limit, joined -> MAP.put(joined, 1L, 3L)));
+    assertEquals(3L, MAP.get(store, 1L));
+  }
+
+  @Test
   void aConflictNamesTheMaps() {
     NamedMap<Long, Long> stock = store.map("stock", Codec.LONG, Codec.LONG);
     var conflict = assertThrows(OptimisticLockingFailureException.class,
