@@ -20,7 +20,8 @@ import picocli.CommandLine.Option;
 @Command(name = "nokv-bench", mixinStandardHelpOptions = true, sortOptions = false,
     subcommands = {ClusterBench.class, RedisBench.class, FirstSecondsBench.class, ChurnBench.class, OpenBench.class,
         FeedBench.class, CommandGrowthBench.class, BeyondMemoryBench.class, SteadyBench.class, RebuildBench.class,
-        PauseBench.class, ApplicationsBench.class, ScaleOutBench.class, JmhCommand.class, PublishCommand.class},
+        PauseBench.class, ApplicationsBench.class, ScaleOutBench.class, OltpBench.class, JmhCommand.class,
+        PublishCommand.class},
     description = "Compares NoKV with other engines. A miss or a wrong value fails the run.")
 public final class Bench implements Callable<Integer> {
   @Option(

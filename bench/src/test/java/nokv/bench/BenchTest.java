@@ -55,6 +55,17 @@ final class BenchTest {
   }
 
   @Test
+  @Tag("long")
+  void oltpMeasuresBothRetryLoopsAndRocksDbAndFindsTheirDataConsistent() throws IOException {
+    Path file = directory.resolve("figures.json");
+    assertEquals(0, new CommandLine(new Bench()).execute("oltp", "--forms", "embedded", "--threads", "8", "--seconds",
+        "0.2", "--rounds", "1", "--warm-up", "0", "--directory", directory.toString(), "--json", file.toString()));
+    for (String engine : "nokv,pauses,rocksdb".split(",")) {
+      assertTrue(number(Files.readString(file), '"' + engine + "\": \\{[^}]*\"attempts\": ") >= 1, engine);
+    }
+  }
+
+  @Test
   void aBatchIsOneLatencyAndAThousandEntries() throws Exception {
     try (var engine = Engines.open("nokv", directory, false)) {
       var result = RowWorker.run(new RowOperations(Row.FILLBATCH, engine, 4500), 0, 4500, 1);
