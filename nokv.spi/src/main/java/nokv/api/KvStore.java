@@ -317,9 +317,9 @@ public interface KvStore extends Reader, AutoCloseable {
    * When the time is over, the call throws the failure of its last attempt. Preview: this method may change in any
    * release.
    *
-   * <p>No attempt begins after the limit, and no wait for a turn lasts beyond it. A running attempt is not aborted. In a
-   * cluster, its requests wait for an answer only as long as the attempt had left when it began. They get at least one
-   * second, or the whole limit if that is shorter, because a commit that is cut short has an unknown outcome.
+   * <p>No attempt begins after the limit, and no wait for a turn lasts beyond it. A running attempt is not aborted. In
+   * a cluster, its requests wait for an answer only as long as the attempt had left when it began. They get at least
+   * one second, or the whole limit if that is shorter, because a commit that is cut short has an unknown outcome.
    *
    * @param options {@link TransactionOptions#READ_WRITE}, {@link TransactionOptions#SERIALIZABLE} or
    *     {@link TransactionOptions#READ_ONLY}

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * run. To pass the turn on instead would make the last call wait for one lease after another.
  *
  * Invariants:
- * - A queue is in the map exactly while it has a holder. A call holds at most MAX_KEYS turns, so the memory is bounded by
- *   the number of threads.
+ * - A queue is in the map exactly while it has a holder. A call holds at most MAX_KEYS turns, so the memory is bounded
+ *   by the number of threads.
  * - A waiting call holds only turns of smaller keys.
  */
 /** The fair queues of one store's contended keys. Thread-safe. */
