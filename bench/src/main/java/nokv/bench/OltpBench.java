@@ -71,7 +71,8 @@ final class OltpBench implements Callable<Integer> {
 
   @Override
   public Integer call() throws Exception {
-    return options.run(List.of("nokv", PAUSES, "rocksdb"), (work, report) -> {
+    var engines = forms.contains(Form.embedded) ? List.of("nokv", PAUSES, "rocksdb") : List.of("nokv", PAUSES);
+    return options.run(engines, (work, report) -> {
       report.title(PAUSES, "NoKV, 0.5.0's loop");
       for (Form form : forms) {
         if (form == Form.embedded) measureEmbedded(work, report);
