@@ -179,6 +179,31 @@ final class TransactTest {
     assertEquals(List.of(180L, 180L), List.of(count(store, A), count(store, B)));
   }
 
+  /** A second client stands for another process, which takes no turns with the first. */
+  @Test
+  void twoClientsOfAClusterBothCommitOnOneKey() throws Exception {
+    List<KvStore> clients = List.of(open(Form.CLUSTER), own(NoKV.fromConfig(directory.resolve("cluster.conf"))));
+    inThreads(16, thread -> {
+      for (int i = 0; i < 15; i++) {
+        clients.get(thread % 2).transact(READ_WRITE, LONG, transaction -> transaction.increment(FAMILY, A, 1));
+      }
+    });
+    assertEquals(240, count(clients.getFirst(), A));
+  }
+
+  @Test
+  void anInterruptEndsTheAttemptsAndStaysSet() throws IOException {
+    KvStore store = open(Form.EMBEDDED);
+    assertThrows(ConflictException.class, () -> store.transact(READ_WRITE, LONG, transaction -> {
+      transaction.put(A, A);
+      overwrite(store, A);
+      if (attempts.incrementAndGet() == 2) Thread.currentThread().interrupt();
+    }));
+    assertTrue(Thread.interrupted());
+    assertTrue(attempts.get() < 10, attempts + " attempts");
+    assertEquals(1, store.increment(FAMILY, A, 1));
+  }
+
   /** Method: half of the threads nest the stores in one order, and half in the other. */
   @Test
   void nestedTransactionsOfTwoStoresCommit() throws Exception {
