@@ -286,7 +286,7 @@ final class TransactTest {
     KvStore store = open(Form.EMBEDDED);
     assertEquals(List.of(3, 3), attemptsWithoutAndWithLimit(store, new BusyException("busy")));
     assertEquals(List.of(1, 3), attemptsWithoutAndWithLimit(store, new UnavailableException("down")));
-    assertEquals(List.of(1, 1), attemptsWithoutAndWithLimit(store, new DiskFullException("full")));
+    assertEquals(List.of(3, 3), attemptsWithoutAndWithLimit(store, new DiskFullException("full")));
   }
 
   private List<Integer> attemptsWithoutAndWithLimit(KvStore store, NoKVException twice) {

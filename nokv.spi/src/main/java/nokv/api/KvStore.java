@@ -278,9 +278,9 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Runs a transaction and commits it. After a conflict or a refusal because of overload, runs it again from the
-   * beginning, up to 100 times. The threads of this store that conflict on a key take turns, in the order in which they
-   * first lost. An interrupt ends the wait for a turn with the last failure, and stays set.
+   * Runs a transaction and commits it. After a conflict, or a refusal because of overload or a full disk, runs it again
+   * from the beginning, up to 100 times. The threads of this store that conflict on a key take turns, in the order in
+   * which they first lost. An interrupt ends the wait for a turn with the last failure, and stays set.
    *
    * @param work reads and writes through the transaction it receives. It may run several times, so it should have no
    *     other effects. An exception that it throws rolls the transaction back. It need not commit; if it does and the

@@ -7,11 +7,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import nokv.spi.MemoryBudget;
 import nokv.spi.NodeConfig;
 import nokv.spi.internal.assembly.StoreAssembler;
 import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.fetch.CallerTrace;
+import nokv.spi.internal.fetch.ExpectedEntries;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -344,6 +346,12 @@ public final class NoKV {
       return TransactionRetry.of(store).pause(attempt);
     }
 
+    /** See {@link ExpectedEntries#open}. */
+    static Cursor openCursor(int entries, Supplier<Cursor> scan) {
+      return ExpectedEntries.open(entries, scan);
+    }
+
+    /** See {@link CallerTrace#addTo}. */
     static RuntimeException withCaller(RuntimeException failure) {
       return CallerTrace.addTo(failure);
     }

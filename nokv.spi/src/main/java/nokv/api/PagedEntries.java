@@ -4,7 +4,6 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
-import nokv.spi.internal.fetch.ExpectedEntries;
 
 /**
  * The entries of a range, read in pages. No cursor stays open between pages, so a loop that is left early leaks
@@ -45,7 +44,7 @@ final class PagedEntries implements Iterator<Entry> {
 
   private void readPage() {
     long bytes = 0;
-    try (Cursor cursor = ExpectedEntries.open(pageEntries, () -> reader.scan(family, rest, direction))) {
+    try (Cursor cursor = NoKV.Internals.openCursor(pageEntries, () -> reader.scan(family, rest, direction))) {
       while (page.size() < pageEntries && bytes < MAX_BYTES) {
         if (!cursor.next()) {
           exhausted = true;

@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  *   other conflict, or overload    at once, and from the fourth time after a growing random pause
  *   unavailable                    like overload if the call has a time limit. Otherwise none: the store has waited
  *                                  for its own deadline already
- *   full disk, or not retryable    none
+ *   full disk                      like overload: removals get more space every second
+ *   not retryable                  none
  *
  * A conflict on a key whose turn the call holds comes from another process or a plain write, which take no turns.
  *
@@ -188,9 +189,8 @@ public final class TransactionRetry {
 
     /** Returns false if the call ends with this failure. */
     private boolean awaitNextAttempt(NoKVException failure, long attemptNanos) {
-      boolean outage = failure instanceof UnavailableException || failure instanceof OutcomeUnknownException
-          || failure instanceof DiskFullException;
-      if (outage && contender != null) contender.releaseAll();
+      boolean outage = failure instanceof UnavailableException || failure instanceof OutcomeUnknownException;
+      if ((outage || failure instanceof DiskFullException) && contender != null) contender.releaseAll();
       boolean passes = !outage || (hasLimit && failure instanceof UnavailableException);
       if (!failure.retryable() || !passes || !mayRepeat()) return false;
       try {
