@@ -210,7 +210,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @throws InvalidArgumentException if the lifetime is not above 0 or too long, even if the key exists
    */
   default byte @Nullable [] putIfAbsent(ColumnFamily family, byte[] key, byte[] value, Duration ttl) {
-    requirePositive(ttl);
+    NoKV.Internals.checkLifetime(ttl);
     return compute(transaction -> {
       byte[] existing = transaction.get(family, key);
       if (existing == null) transaction.put(family, key, value, ttl);
@@ -250,17 +250,12 @@ public interface KvStore extends Reader, AutoCloseable {
    */
   default boolean compareAndSet(ColumnFamily family, byte[] key, byte @Nullable [] expected, byte[] value,
       Duration ttl) {
-    requirePositive(ttl);
+    NoKV.Internals.checkLifetime(ttl);
     return compute(transaction -> {
       if (!Arrays.equals(transaction.get(family, key), expected)) return false;
       transaction.put(family, key, value, ttl);
       return true;
     });
-  }
-
-  /** Refuses a lifetime also if the condition of its write does not hold. */
-  private static void requirePositive(Duration ttl) {
-    if (!ttl.isPositive()) throw new InvalidArgumentException("a time to live of " + ttl + "; it must be above 0");
   }
 
   /**

@@ -14,6 +14,7 @@ import nokv.spi.internal.assembly.StoreAssembler;
 import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.fetch.CallerTrace;
 import nokv.spi.internal.fetch.ExpectedEntries;
+import nokv.spi.txn.Limits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -344,6 +345,11 @@ public final class NoKV {
     /** See {@link TransactionRetry#pause(int)}. */
     static boolean pause(KvStore store, int attempt) {
       return TransactionRetry.of(store).pause(attempt);
+    }
+
+    /** Refuses an invalid lifetime, so that a conditional write does also if its condition does not hold. */
+    static void checkLifetime(Duration ttl) {
+      Limits.expiry(0, ttl);
     }
 
     /** See {@link ExpectedEntries#open}. */

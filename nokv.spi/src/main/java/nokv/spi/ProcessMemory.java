@@ -57,7 +57,7 @@ record ProcessMemory(long heapBytes, long limitBytes) {
    */
   static long limitBytes(String root) {
     long limit = Long.MAX_VALUE;
-    String machine = read(root + "/proc/meminfo").lines().findFirst().orElse("");
+    String machine = read(root + "/proc/meminfo").split("\n", 2)[0];
     if (machine.startsWith("MemTotal:")) limit = size(machine.substring("MemTotal:".length()).replace(" kB", "k"));
     for (String line : read(root + "/proc/self/cgroup").split("\n")) {
       String[] fields = line.split(":", 3);

@@ -53,6 +53,11 @@ final class ForwardingKvStoreTest {
     public long now() {
       return 1;
     }
+
+    @Override
+    public <T> Optional<T> unwrap(Class<T> type) {
+      return Optional.of(this).filter(type::isInstance).map(type::cast);
+    }
   }
 
   /** A new default method of the interfaces fails this test, until it is forwarded or known to call the others. */

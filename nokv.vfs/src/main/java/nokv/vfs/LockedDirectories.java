@@ -9,7 +9,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -63,15 +62,18 @@ final class LockedDirectories {
    *
    * @param lockFile the lock file as the caller names it
    * @param real the real path of its directory
-   * @return ends that; only its first call has an effect
    */
-  Runnable add(Path lockFile, Path real) throws IOException {
+  synchronized void add(Path lockFile, Path real) throws IOException {
     Path name = parent(lockFile);
-    byName.merge(name, new Locked(name, real, identityOf(real), 1), (known, _) -> known.plus(1));
-    var removed = new AtomicBoolean();
-    return () -> {
-      if (!removed.getAndSet(true)) byName.computeIfPresent(name, (_, last) -> last.locks == 1 ? null : last.plus(-1));
-    };
+    Locked known = byName.get(name);
+    byName.put(name, known == null ? new Locked(name, real, identityOf(real), 1) : known.plus(1));
+  }
+
+  /** Undoes one call of {@link #add}. */
+  synchronized void remove(Path lockFile) {
+    Locked last = Objects.requireNonNull(byName.get(parent(lockFile)));
+    if (last.locks == 1) byName.remove(last.name);
+    else byName.put(last.name, last.plus(-1));
   }
 
   /**

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.InvalidArgumentException;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
@@ -177,16 +178,17 @@ public final class OsVfs implements Vfs {
       Path parent = absolute.getParent();
       if (parent == null) return OsLock.acquire(absolute, shared, path);
       Path real = parent.toRealPath();
-      Runnable leave = directories.add(Path.of(path), real);
+      directories.add(Path.of(path), real);
       try {
         OsLock lock = OsLock.acquire(real.resolve(absolute.getFileName()), shared, path);
+        var held = new AtomicBoolean(true);
         return () -> {
           try (lock) {
-            leave.run();
+            if (held.getAndSet(false)) directories.remove(Path.of(path));
           }
         };
       } catch (IOException | RuntimeException e) {
-        leave.run();
+        directories.remove(Path.of(path));
         throw e;
       }
     } catch (IOException e) {

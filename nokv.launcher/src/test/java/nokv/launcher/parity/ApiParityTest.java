@@ -78,7 +78,8 @@ final class ApiParityTest {
   private static final Map<String, String> DIFFERENCES = Map.of(
       "`checkpoint`", "KvStore.checkpoint\\(.*",
       "`approximateBytes`", "KvStore.approximateBytes\\(.*",
-      "a version that may have been dropped", "KvStore.(getAt|getAtAsync|begin|beginAsync|changes)\\(.*\\bold\\b.*",
+      "a version that may have been dropped",
+      "(KvStore.(getAt|getAtAsync|begin|beginAsync|changes)|NamedMap.changes)\\(.*\\bold\\b.*",
       "a commit that overlaps a snapshot or transaction", "NamedMap.in\\(transaction\\) on in transaction.*",
       "`commitAt` a version in the future", "Transaction.commitAt\\(far ahead\\).*");
 

@@ -31,6 +31,8 @@ import nokv.api.Entry;
 import nokv.api.FeedStatus;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
+import nokv.api.MapChange;
+import nokv.api.MapEntry;
 import nokv.api.MapInfo;
 import nokv.api.MapProvider;
 import nokv.api.NoKV;
@@ -190,6 +192,8 @@ final class Samples {
     add("MapProvider", of("installed", _ -> ServiceLoader.load(MapProvider.class).findFirst().orElseThrow()));
     add("Entry", of("entry", _ -> new Entry(bytes("a"), bytes("1"), 1, 0)));
     add("Change", of("change", _ -> new Change(FAMILY, bytes("a"), null, 0, null, 1, 1)));
+    add("MapEntry", of("entry", _ -> new MapEntry<>("a", 1L, 1, 0)));
+    add("MapChange", of("change", _ -> new MapChange<>("a", 1L, 0, null, 1, 1)));
     add("ChangeBatch", of("batch", _ -> new ChangeBatch(List.of(), 1, bytes("a"))));
     add("FeedStatus", of("status", _ -> new FeedStatus("a", FAMILY, KeyRange.ALL, 0, 0, false)));
     add("MapInfo", of("info", _ -> new MapInfo("a", "text", "long", KeyRange.ALL)));
@@ -224,6 +228,8 @@ final class Samples {
     add("serve:String", value("resp"), value(""));
     add("serve:int", value(0), value(-1));
     for (String method : List.of("set", "vfs", "valueStore", "oracle")) add(method + ":String", value("a"), value(""));
+    add("members:String[]", of("three", _ -> new String[] {"127.0.0.1:1", "127.0.0.1:2,127.0.0.1:3"}),
+        of("none", _ -> new String[0]));
     add("services:String[]", of("none", _ -> new String[0]));
   }
 

@@ -7,6 +7,7 @@ import nokv.api.Change;
 import nokv.api.ChangeBatch;
 import nokv.api.ChangeStream;
 import nokv.api.Timestamp;
+import nokv.spi.txn.Stages;
 
 /**
  * The changes of a named map. Removes the prefix from the keys, and ends if the map is gone. Its stages are derived
@@ -30,15 +31,25 @@ sealed class MapChanges implements ChangeStream permits MapFeed {
 
   @Override
   public CompletionStage<ChangeBatch> nextAsync() {
-    return stream.nextAsync().thenCompose(this::checked);
+    return checked(stream.nextAsync());
   }
 
   @Override
   public CompletionStage<ChangeBatch> nextAsync(Duration wait) {
-    return stream.nextAsync(wait).thenCompose(this::checked);
+    return checked(stream.nextAsync(wait));
   }
 
-  private CompletionStage<ChangeBatch> checked(ChangeBatch batch) {
+  /** The result fails with the original exception, like the stages of a store. */
+  private CompletionStage<ChangeBatch> checked(CompletionStage<ChangeBatch> read) {
+    CompletableFuture<ChangeBatch> result = read.toCompletableFuture().newIncompleteFuture();
+    read.thenCompose(this::checkedBatch).whenComplete((batch, failure) -> {
+      if (failure == null) result.complete(batch);
+      else result.completeExceptionally(Stages.cause(failure));
+    });
+    return result;
+  }
+
+  private CompletionStage<ChangeBatch> checkedBatch(ChangeBatch batch) {
     if (!batch.changes().isEmpty()) return CompletableFuture.completedFuture(withoutPrefix(batch));
     return map.checkReadAsync(Timestamp.MAX, false).thenApply(_ -> batch);
   }

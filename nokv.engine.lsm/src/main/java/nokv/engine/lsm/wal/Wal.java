@@ -184,11 +184,14 @@ public final class Wal implements AutoCloseable {
     Map.Entry<Long, Long> last = recovered.ends().lastEntry();
     if (last == null) return startSegment(first, 0, true);
     end = new EngineLog.Position(last.getKey(), last.getValue());
-    finished.putAll(recovered.ends().headMap(last.getKey()));
+    // Not by views of the maps, whose classes would delay the opening.
+    finished.putAll(recovered.ends());
+    finished.remove(last.getKey());
     VfsFile found = vfs.open(path(end.segment()), Vfs.Mode.READ_WRITE);
     open.put(end.segment(), found);
-    for (long number : finished.tailMap(recovered.firstUnsynced(), true).keySet())
-      open.put(number, vfs.open(path(number), Vfs.Mode.READ_WRITE));
+    for (long number : finished.keySet()) {
+      if (number >= recovered.firstUnsynced()) open.put(number, vfs.open(path(number), Vfs.Mode.READ_WRITE));
+    }
     syncedBelow = recovered.firstUnsynced();
     allocated = found.size();
     if (recovered.clean()) {
@@ -466,7 +469,9 @@ public final class Wal implements AutoCloseable {
 
   /** Releases the segments below {@code segment}. The manifest must durably record that they are not needed. */
   public void recycleBelow(long segment) {
-    for (Long number : finished.headMap(Math.min(segment, end.segment())).keySet()) {
+    long limit = Math.min(segment, end.segment());
+    for (Long number : finished.keySet()) {
+      if (number >= limit) break;
       if (finished.remove(number) == null) continue;
       VfsFile handle = open.remove(number);
       if (handle != null) handle.close();

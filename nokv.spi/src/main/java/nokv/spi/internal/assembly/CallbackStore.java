@@ -36,7 +36,7 @@ final class CallbackStore extends ForwardingKvStore {
   static KvStore of(KvStore store, Node node) {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
-    return new CallbackStore(embedded ? new TimestampGate(store, node.oracle(), io) : new WriteQueue(store, io), io);
+    return new CallbackStore(embedded ? new TimestampGate(store, node.oracle(), io) : WriteQueue.of(store, io), io);
   }
 
   private CallbackStore(KvStore store, Executor executor) {
@@ -175,7 +175,10 @@ final class CallbackStore extends ForwardingKvStore {
     @Override
     public Reader fromReplicas() {
       Reader replicas = inner.fromReplicas();
-      return replicas.equals(inner) ? this : new IsolatedReader<>(replicas, callbacks);
+      if (replicas.equals(inner)) return this;
+      return replicas instanceof Snapshot snapshot
+          ? new IsolatedSnapshot(snapshot, callbacks)
+          : new IsolatedReader<>(replicas, callbacks);
     }
 
     @Override

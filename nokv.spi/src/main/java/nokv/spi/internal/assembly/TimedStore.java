@@ -173,7 +173,8 @@ final class TimedStore extends ForwardingKvStore {
 
     @Override
     public Reader fromReplicas() {
-      return new TimedReader<>(inner.fromReplicas());
+      Reader replicas = inner.fromReplicas();
+      return replicas instanceof Snapshot snapshot ? new TimedSnapshot(snapshot) : new TimedReader<>(replicas);
     }
 
     @Override

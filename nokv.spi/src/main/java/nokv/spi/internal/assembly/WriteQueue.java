@@ -93,7 +93,11 @@ final class WriteQueue extends ForwardingKvStore {
   private @Nullable Throwable refusal;
 
   /** @param executor sends the commits that had to wait */
-  WriteQueue(KvStore client, Executor executor) {
+  static KvStore of(KvStore client, Executor executor) {
+    return new WriteQueue(client, executor);
+  }
+
+  private WriteQueue(KvStore client, Executor executor) {
     super(client);
     this.executor = executor;
   }

@@ -3,6 +3,7 @@ package nokv.spi.internal.commit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -60,9 +61,12 @@ public final class TransactionRetry {
 
   /** The innermost call of this thread that has a time limit or a turn. */
   private static final ScopedValue<Call<?>> ENCLOSING = ScopedValue.newInstance();
-  /** For the stores of plugins. */
-  private static final TransactionRetry SHARED = new TransactionRetry(Clock.SYSTEM,
-      () -> ThreadLocalRandom.current().nextLong());
+
+  /** For the stores of plugins. Created on demand, because each lambda delays the opening of a store. */
+  private static final class Shared {
+    static final TransactionRetry INSTANCE = new TransactionRetry(Clock.SYSTEM,
+        () -> ThreadLocalRandom.current().nextLong());
+  }
 
   private final Clock clock;
   private final LongSupplier random;
@@ -76,7 +80,8 @@ public final class TransactionRetry {
 
   /** Returns the instance that all wrappers of a store share. */
   public static TransactionRetry of(KvStore store) {
-    return store.unwrap(TransactionRetry.class).orElse(SHARED);
+    Optional<TransactionRetry> own = store.unwrap(TransactionRetry.class);
+    return own.isPresent() ? own.get() : Shared.INSTANCE;
   }
 
   /**

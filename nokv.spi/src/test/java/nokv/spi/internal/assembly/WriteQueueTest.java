@@ -30,7 +30,7 @@ final class WriteQueueTest {
 
   private final ArrayDeque<Sent> sent = new ArrayDeque<>();
   private boolean closed;
-  private final KvStore queue = new WriteQueue(
+  private final KvStore queue = WriteQueue.of(
       (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
           (_, _, arguments) -> {
             sent.add(new Sent((WriteBatch) arguments[0], new CompletableFuture<>()));
