@@ -36,7 +36,7 @@ final class CallbackStore extends ForwardingKvStore {
   static KvStore of(KvStore store, Node node) {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
-    return new CallbackStore(embedded ? new TimestampGate(store, node.oracle(), io) : WriteQueue.of(store, io), io);
+    return new CallbackStore(embedded ? new TimestampGate(store, node.oracle(), io) : ClientWriteQueue.of(store, io), io);
   }
 
   private CallbackStore(KvStore store, Executor executor) {

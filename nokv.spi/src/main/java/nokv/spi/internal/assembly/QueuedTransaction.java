@@ -13,17 +13,17 @@ import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A transaction whose asynchronous commit waits for room in a {@link WriteQueue}. For its caller it is over from the
+ * A transaction whose asynchronous commit waits for room in a {@link ClientWriteQueue}. For its caller it is over from the
  * call on, as if the commit had been sent.
  */
 final class QueuedTransaction extends ForwardingTransaction {
-  private final WriteQueue queue;
+  private final ClientWriteQueue queue;
   /** Keys and values that it has written, and one for each write. */
   private long bytes;
   /** The commit that is waiting or in progress; null = none. */
   private volatile @Nullable CompletionStage<Long> committing;
 
-  QueuedTransaction(Transaction transaction, WriteQueue queue) {
+  QueuedTransaction(Transaction transaction, ClientWriteQueue queue) {
     super(transaction);
     this.queue = queue;
   }

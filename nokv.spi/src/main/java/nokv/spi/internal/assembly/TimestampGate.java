@@ -72,7 +72,7 @@ final class TimestampGate extends ForwardingKvStore {
   private CompletionStage<Long> hold(WriteBatch batch, boolean blocking) {
     var write = new Write(batch, batch.byteSize() + WRITE_BYTES * (1L + batch.size()), new CompletableFuture<>());
     synchronized (this) {
-      if (!blocking && heldBytes >= WriteQueue.MAX_HELD_BYTES) {
+      if (!blocking && heldBytes >= ClientWriteQueue.MAX_HELD_BYTES) {
         return CompletableFuture.failedFuture(new BusyException("writes of " + heldBytes + " bytes are waiting for a "
             + "timestamp; nothing was written. Wait for earlier writes, then try again"));
       }

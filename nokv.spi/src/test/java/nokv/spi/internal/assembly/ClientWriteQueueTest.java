@@ -25,12 +25,12 @@ import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.Test;
 
 /** Goal: every write that waits for a cluster ends, and a refused one was never sent. Method: answer by hand. */
-final class WriteQueueTest {
+final class ClientWriteQueueTest {
   private record Sent(WriteBatch batch, CompletableFuture<Long> answer) {}
 
   private final ArrayDeque<Sent> sent = new ArrayDeque<>();
   private boolean closed;
-  private final KvStore queue = WriteQueue.of(
+  private final KvStore queue = ClientWriteQueue.of(
       (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
           (_, _, arguments) -> {
             sent.add(new Sent((WriteBatch) arguments[0], new CompletableFuture<>()));
@@ -56,7 +56,7 @@ final class WriteQueueTest {
     CompletableFuture<Long> last;
     while (!(last = put(accepted.size(), value)).isDone()) accepted.add(last);
     assertInstanceOf(BusyException.class, last.exceptionNow());
-    assertEquals(WriteQueue.MAX_HELD_BYTES / value.length, accepted.size() - sent.size());
+    assertEquals(ClientWriteQueue.MAX_HELD_BYTES / value.length, accepted.size() - sent.size());
     while (!sent.isEmpty()) sent.remove().answer().complete(1L);
     for (var write : accepted) assertEquals(1L, write.resultNow());
     assertFalse(put(0, value).isDone());
@@ -64,11 +64,11 @@ final class WriteQueueTest {
 
   @Test
   void anOutageRefusesTheBacklogAfterTwoWindows() {
-    var writes = putMany(20 * WriteQueue.WINDOW, 10 * WriteQueue.WINDOW);
+    var writes = putMany(20 * ClientWriteQueue.WINDOW, 10 * ClientWriteQueue.WINDOW);
     int unknown = 0;
     for (; !sent.isEmpty(); unknown++)
       sent.remove().answer().completeExceptionally(new OutcomeUnknownException("lost"));
-    assertTrue(unknown <= 2 * WriteQueue.WINDOW);
+    assertTrue(unknown <= 2 * ClientWriteQueue.WINDOW);
     assertEquals(writes.size() - unknown,
         writes.stream().filter(write -> write.exceptionNow() instanceof UnavailableException).count());
     assertFalse(put(0, new byte[1]).isDone());

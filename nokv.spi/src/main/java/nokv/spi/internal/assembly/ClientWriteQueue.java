@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  */
 
 /** Orders and limits the writes and asynchronous commits of a client of a cluster. Thread-safe. */
-final class WriteQueue extends ForwardingKvStore {
+final class ClientWriteQueue extends ForwardingKvStore {
   /** Small commits in progress: enough to fill the groups of a log, and a fraction of a second of work. */
   static final int WINDOW = 512;
   /** A commit takes one more place in the window for each so many bytes, up to a sixteenth of the window. */
@@ -94,10 +94,10 @@ final class WriteQueue extends ForwardingKvStore {
 
   /** @param executor sends the commits that had to wait */
   static KvStore of(KvStore client, Executor executor) {
-    return new WriteQueue(client, executor);
+    return new ClientWriteQueue(client, executor);
   }
 
-  private WriteQueue(KvStore client, Executor executor) {
+  private ClientWriteQueue(KvStore client, Executor executor) {
     super(client);
     this.executor = executor;
   }
