@@ -36,7 +36,8 @@ final class CallbackStore extends ForwardingKvStore {
   static KvStore of(KvStore store, Node node) {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
-    return new CallbackStore(embedded ? new TimestampGate(store, node.oracle(), io) : ClientWriteQueue.of(store, io), io);
+    KvStore ordered = embedded ? new TimestampGate(store, node.oracle(), io) : ClientWriteQueue.of(store, io);
+    return new CallbackStore(ordered, io);
   }
 
   private CallbackStore(KvStore store, Executor executor) {

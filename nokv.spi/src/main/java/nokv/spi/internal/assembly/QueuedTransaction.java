@@ -13,8 +13,8 @@ import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A transaction whose asynchronous commit waits for room in a {@link ClientWriteQueue}. For its caller it is over from the
- * call on, as if the commit had been sent.
+ * A transaction whose asynchronous commit waits for room in a {@link ClientWriteQueue}. For its caller it is over
+ * from the call on, as if the commit had been sent.
  */
 final class QueuedTransaction extends ForwardingTransaction {
   private final ClientWriteQueue queue;
