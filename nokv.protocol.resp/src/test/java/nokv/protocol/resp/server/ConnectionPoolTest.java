@@ -231,6 +231,21 @@ final class ConnectionPoolTest {
     assertEquals("*2\r\n" + OK + OK, operator.reply(), "a pause does not wait for its own reply");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"BLPOP q 0", "LPOP q", "DEL q"})
+  void aClientThatLeavesDuringAPauseChangesNothingAndFreesItsConnection(String command) throws Exception {
+    RawClient operator = start(TestServer.on(store, false));
+    operator.call("RPUSH q job");
+    assertEquals(OK, operator.call("CLIENT PAUSE 600000 WRITE"));
+    try (RawClient worker = connect()) {
+      worker.send(command + "\r\n");
+      Await.until("the command is held", () -> operator.call("INFO clients").contains("blocked_clients:1"));
+    }
+    Await.until("the connection is closed", () -> operator.call("INFO clients").contains("connected_clients:1\r"));
+    operator.call("CLIENT UNPAUSE");
+    assertEquals(":2\r\n", operator.call("RPUSH q next"));
+  }
+
   /** Method: a push at a server that the pause does not reach stands for one that is reported late. */
   @Test
   void aBlockedClientTakesNothingDuringAPause() throws Exception {

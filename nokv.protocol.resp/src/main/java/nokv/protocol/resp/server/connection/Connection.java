@@ -90,6 +90,8 @@ public final class Connection extends ChannelInboundHandlerAdapter {
   private volatile @Nullable ChannelHandler successor;
   /** Takes over the socket after the current request; null = none. */
   private @Nullable ChannelHandler replacement;
+  /** See {@link #whenClientLeaves}; null = none. */
+  private volatile @Nullable Runnable leaveAction;
   /** The blocked request of this connection. */
   public volatile @Nullable BlockedRequest blockedRequest;
 
@@ -165,6 +167,7 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     BlockedRequest waiting = blockedRequest;
     if (waiting != null) waiting.end(reply -> {});
     reader.dropPendingRequests();
+    if (leaveAction instanceof Runnable action) action.run();
     if (sender != null) output().clear();
     pushes.clear();
     updateMemoryUsage();
@@ -274,9 +277,21 @@ public final class Connection extends ChannelInboundHandlerAdapter {
     advanceTo(State.DRAINING);
     inputClosed = true;
     unsubscribeAll();
+    if (leaveAction instanceof Runnable action) action.run();
     dispatcher.dispatch();
     if (blockedRequest != null || state == State.LINGERING) ctx.close();
     else if (hasNoRequests()) closeWhenFlushed();
+  }
+
+  /**
+   * Sets the action that ends a wait when the client closes its sending side or the connection is closed, and runs it
+   * if that has happened. It may run more than once. Thread-safe.
+   *
+   * @param action null = the wait is over
+   */
+  public void whenClientLeaves(@Nullable Runnable action) {
+    leaveAction = action;
+    if (action != null && (inputClosed || isClosed())) action.run();
   }
 
   /** Delays the replies to the pending requests until a stage has completed. Called while a request is parsed. */

@@ -2,8 +2,9 @@ package nokv.protocol.resp.server.execution;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -38,7 +39,7 @@ public final class ClientPause {
   private final @Nullable SharedPause gateways;
   private final Environment environment;
   private final Consumer<Pipeline> resume;
-  private final List<Pipeline> heldPipelines = new ArrayList<>();
+  private final Set<Pipeline> heldPipelines = new LinkedHashSet<>();
   private volatile boolean closed;
   private CompletableFuture<Boolean> drained = CompletableFuture.completedFuture(true);
   private boolean writesOnly;
@@ -64,10 +65,18 @@ public final class ClientPause {
     if (passes(pipeline) || pipeline.connection.atSentinelPort) return false;
     synchronized (this) {
       if (passes(pipeline) || pipeline.requests.stream().skip(pipeline.next).noneMatch(this::isPaused)) return false;
-      if (!closed) return heldPipelines.add(pipeline);
+      heldPipelines.add(pipeline);
+      if (closed) drop(pipeline);
+      else pipeline.connection.whenClientLeaves(() -> drop(pipeline));
     }
-    pipeline.abandon();
     return true;
+  }
+
+  /** A client that has left must not take an element after the pause, nor keep a connection slot until then. */
+  private synchronized void drop(Pipeline pipeline) {
+    if (!heldPipelines.remove(pipeline)) return;
+    pipeline.connection.whenClientLeaves(null);
+    pipeline.connection.eventLoop().execute(pipeline::abandon);
   }
 
   private boolean passes(Pipeline pipeline) {
@@ -146,6 +155,7 @@ public final class ClientPause {
       awaited = drained;
       released = List.copyOf(heldPipelines);
       heldPipelines.clear();
+      for (Pipeline each : released) each.connection.whenClientLeaves(null);
     }
     if (resumes) awaited.complete(false);
     released.forEach(resumes ? resume : Pipeline::abandon);
