@@ -44,6 +44,7 @@ final class SmallHeapIT {
     assertRefused(client, "-OOM ", Stream.concat(Stream.of("HMGET", "h"), Stream.generate(() -> "f").limit(40_000)));
     client.call("RPUSH list" + " b".repeat(2000));
     assertRefused(client, "-OOM ", Stream.of(("SORT list BY nosort" + " GET *".repeat(20)).split(" ")));
+    assertRefused(client, "-OOM ", Stream.of(("SORT list BY nosort" + " GET #".repeat(20_000)).split(" ")));
     assertRefused(client, "-OOM ", Stream.of("DEBUG", "POPULATE", "1", "key", "500000000"));
     client.call("SETBIT bits 4294967295 1");
     assertRefused(client, "-OOM ", Stream.of("DUMP", "bits"));
@@ -53,6 +54,18 @@ final class SmallHeapIT {
     for (int i = 0; i < runs; i++) payload.putShort((short) 0xe0ff).put((byte) 0);
     String dump = new String(payload.put((byte) 6).array(), StandardCharsets.ISO_8859_1);
     assertTrue(call(client, "RESTORE", "key", "0", dump).startsWith("-OOM "));
+  }
+
+  /** A script may have written, so a reply that does not fit closes its connection. */
+  private static void dropsResultsWithSharedTables(InetSocketAddress server) throws Exception {
+    for (String item : List.of("t", "1", "{ok = string.rep('x', 2e5)}", "{err = string.rep('x', 99)}")) {
+      try (var client = new RawClient(server)) {
+        client.socket().setSoTimeout(PATIENCE_MILLIS);
+        String shared = "local t = {} t[1] = " + item + " for i = 1, 40 do t = {t, t} end return t";
+        client.command(Stream.of("EVAL", shared, "0").map(word -> word.getBytes(StandardCharsets.UTF_8)).toList());
+        assertEquals(-1, client.socket().getInputStream().read(), item);
+      }
+    }
   }
 
   private static void keepsLittleForClients(RawClient client) throws Exception {
@@ -96,6 +109,7 @@ final class SmallHeapIT {
         assertRefused(client, "-ERR the script ", Stream.of("EVAL", script, "0"));
       }
       refusesLargeResultsOfSmallRequests(client);
+      dropsResultsWithSharedTables(new InetSocketAddress(server.port("resp")));
       keepsLittleForClients(client);
       assertEquals(":1\r\n", client.call("EVAL \"return redis.call('incr', 'key')\" 0"));
     }

@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SortCommand {
   private static final RedisError NOT_NUMBERS = new RedisError("ERR One or more scores can't be converted into double");
+  /** The references to one result of a GET, in its column and in the growing list of all results. */
+  private static final long CELL_BYTES = 24;
 
   private SortCommand() {}
 
@@ -160,6 +162,7 @@ final class SortCommand {
   }
 
   private static void reply(Call call, List<byte[]> values, Options options) {
+    call.keys.heap.expect(CELL_BYTES * values.size() * options.gets.size());
     var shown = new ArrayList<byte @Nullable []>();
     var columns = new ArrayList<List<byte @Nullable []>>();
     for (byte[] get : options.gets) columns.add(SortPattern.lookUp(call.keys, get, values));

@@ -192,9 +192,10 @@ public final class ReplyWriter implements Reply {
 
   private void line(char type, String text) {
     count(0);
-    ensureWritable(text.length() + 3);
+    int length = ByteBufUtil.utf8Bytes(text);
+    ensureWritable(length + 3L);
     currentPiece.writeByte(type);
-    ByteBufUtil.writeUtf8(currentPiece, text.replace('\r', ' ').replace('\n', ' '));
+    ByteBufUtil.reserveAndWriteUtf8(currentPiece, text.replace('\r', ' ').replace('\n', ' '), length);
     crlf();
   }
 
@@ -405,8 +406,9 @@ public final class ReplyWriter implements Reply {
   private void ensureWritable(long bytes) {
     if (currentPiece.writerIndex() + bytes <= limit) return;
     if (memory == null) throw new OutputLimitException(bytes);
-    reserve(PIECE_BYTES);
-    startPiece(Unpooled.buffer(PIECE_BYTES));
+    int size = Math.toIntExact(Math.max(PIECE_BYTES, bytes));
+    reserve(size);
+    startPiece(Unpooled.buffer(size));
     limit = PIECE_BYTES;
   }
 

@@ -186,9 +186,10 @@ final class LuaReplyConverter {
    * Writes the value on the top of the stack as a reply, and pops it.
    *
    * @param resp3 true if the script selected RESP3: false is then a boolean, otherwise nil
+   * @param progress runs for each value, and may throw. Tables that share their items are far larger as a reply
    */
-  static void write(LuaStack stack, ReplyWriter reply, boolean resp3) {
-    write(stack, reply, resp3, 0);
+  static void write(LuaStack stack, ReplyWriter reply, boolean resp3, Runnable progress) {
+    write(stack, reply, new Conversion(resp3, progress), 0);
   }
 
   /** Returns the error that the table on the top of the stack represents, or null. */
@@ -206,7 +207,10 @@ final class LuaReplyConverter {
     return true;
   }
 
-  private static void write(LuaStack stack, ReplyWriter reply, boolean resp3, int depth) {
+  private record Conversion(boolean resp3, Runnable progress) {}
+
+  private static void write(LuaStack stack, ReplyWriter reply, Conversion how, int depth) {
+    how.progress.run();
     if (depth > MAX_DEPTH || !stack.hasRoom()) {
       reply.error(TOO_DEEP.text());
       stack.pop();
@@ -216,17 +220,17 @@ final class LuaReplyConverter {
       case LuaStack.STRING -> reply.bulk(stack.bytes(-1));
       case LuaStack.NUMBER -> reply.integer((long) stack.number(-1));
       case LuaStack.BOOLEAN -> {
-        if (resp3) reply.bool(stack.bool(-1));
+        if (how.resp3) reply.bool(stack.bool(-1));
         else if (stack.bool(-1)) reply.integer(1);
         else reply.nil();
       }
-      case LuaStack.TABLE -> writeTable(stack, reply, resp3, depth + 1);
+      case LuaStack.TABLE -> writeTable(stack, reply, how, depth + 1);
       default -> reply.nil();
     }
     stack.pop();
   }
 
-  private static void writeTable(LuaStack stack, ReplyWriter reply, boolean resp3, int depth) {
+  private static void writeTable(LuaStack stack, ReplyWriter reply, Conversion how, int depth) {
     if (pushFieldOfType(stack, "err", LuaStack.STRING)) {
       reply.error(oneLine(stack));
     } else if (pushFieldOfType(stack, "ok", LuaStack.STRING)) {
@@ -238,14 +242,14 @@ final class LuaReplyConverter {
     } else if (pushFieldOfType(stack, "verbatim_string", LuaStack.TABLE)) {
       if (verbatim(stack, reply)) return;
       stack.pop();
-      writeArray(stack, reply, resp3, depth);
+      writeArray(stack, reply, how, depth);
       return;
     } else if (pushFieldOfType(stack, "map", LuaStack.TABLE)) {
-      writeTableEntries(stack, reply, resp3, depth, true);
+      writeTableEntries(stack, reply, how, depth, true);
     } else if (pushFieldOfType(stack, "set", LuaStack.TABLE)) {
-      writeTableEntries(stack, reply, resp3, depth, false);
+      writeTableEntries(stack, reply, how, depth, false);
     } else {
-      writeArray(stack, reply, resp3, depth);
+      writeArray(stack, reply, how, depth);
       return;
     }
     stack.pop();
@@ -275,7 +279,7 @@ final class LuaReplyConverter {
   }
 
   /** Writes the entries of the table on the top of the stack: keys and values, or keys only. */
-  private static void writeTableEntries(LuaStack stack, ReplyWriter reply, boolean resp3, int depth, boolean values) {
+  private static void writeTableEntries(LuaStack stack, ReplyWriter reply, Conversion how, int depth, boolean values) {
     int count = 0;
     stack.pushNil();
     while (stack.next(-2)) {
@@ -287,14 +291,14 @@ final class LuaReplyConverter {
     stack.pushNil();
     while (stack.next(-2)) {
       stack.pushCopy(-2);
-      write(stack, reply, resp3, depth);
-      if (values) write(stack, reply, resp3, depth);
+      write(stack, reply, how, depth);
+      if (values) write(stack, reply, how, depth);
       else stack.pop();
     }
   }
 
   /** Writes the items from index 1 up to the first nil. */
-  private static void writeArray(LuaStack stack, ReplyWriter reply, boolean resp3, int depth) {
+  private static void writeArray(LuaStack stack, ReplyWriter reply, Conversion how, int depth) {
     int count = 0;
     while (true) {
       stack.pushRawItem(count + 1);
@@ -306,7 +310,7 @@ final class LuaReplyConverter {
     reply.array(count);
     for (int i = 1; i <= count; i++) {
       stack.pushRawItem(i);
-      write(stack, reply, resp3, depth);
+      write(stack, reply, how, depth);
     }
   }
 }

@@ -632,7 +632,7 @@ public final class LuaSandbox implements AutoCloseable {
       if (!stack.bool(1)) throw locatedError(name);
       RedisError error = LuaReplyConverter.error(stack);
       if (error != null) throw error;
-      LuaReplyConverter.write(stack, reply, scriptResp3.getAsBoolean());
+      LuaReplyConverter.write(stack, reply, scriptResp3.getAsBoolean(), this::countValue);
     } catch (LuaError e) {
       throw new RedisError("ERR " + e.text());
     } finally {
