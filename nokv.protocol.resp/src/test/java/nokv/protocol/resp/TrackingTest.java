@@ -1,9 +1,11 @@
 package nokv.protocol.resp;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -45,6 +47,21 @@ final class TrackingTest {
 
     void read(String key) throws IOException {
       if (!copies.containsKey(key)) copies.put(key, call("GET " + key));
+    }
+  }
+
+  @Test
+  void anOverlapIsFoundAmongVeryManyPrefixesWithinTheTimeLimitOfAReply() throws IOException {
+    var words = new ArrayList<byte[]>();
+    for (String word : List.of("CLIENT", "TRACKING", "ON", "BCAST")) words.add(word.getBytes(UTF_8));
+    for (int i = 0; i <= 200_000; i++) {
+      words.add("PREFIX".getBytes(UTF_8));
+      words.add((i < 200_000 ? i + ":" : "199999:x").getBytes(UTF_8));
+    }
+    try (var served = TestServer.inMemory(); var client = served.client()) {
+      client.command(words);
+      String reply = client.reply();
+      assertTrue(reply.startsWith("-ERR Prefix '199999:' overlaps with another provided prefix '199999:x'"), reply);
     }
   }
 

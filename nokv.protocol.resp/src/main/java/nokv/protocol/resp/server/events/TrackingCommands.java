@@ -1,9 +1,12 @@
 package nokv.protocol.resp.server.events;
 
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import nokv.protocol.resp.commands.acl.AclSelector;
 import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
@@ -82,16 +85,25 @@ public record TrackingCommands(TrackingTable tracking, Connections connections) 
               + "with a different mode.");
     }
     Set<ByteString> existing = before == null ? Set.of() : before.prefixes;
-    for (int i = 0; i < prefixes.size(); i++) {
-      for (ByteString each : existing) checkOverlap(prefixes.get(i), each, "an existing");
-      for (ByteString each : prefixes.subList(i + 1, prefixes.size())) {
-        checkOverlap(prefixes.get(i), each, "another provided");
-      }
-    }
+    checkOverlaps(existing, prefixes);
     wanted.prefixes.addAll(existing);
     wanted.prefixes.addAll(prefixes);
     if (wanted.broadcast && wanted.prefixes.isEmpty()) wanted.prefixes.add(new ByteString(new byte[0]));
     return wanted;
+  }
+
+  /** Among prefixes that do not overlap, a new one can overlap only with its neighbours in byte order. */
+  private static void checkOverlaps(Set<ByteString> existing, List<ByteString> provided) {
+    var sorted = new TreeSet<ByteString>(Comparator.comparing(ByteString::bytes, Arrays::compareUnsigned));
+    sorted.addAll(existing);
+    for (ByteString prefix : provided) {
+      for (ByteString other : Arrays.asList(sorted.floor(prefix), sorted.ceiling(prefix))) {
+        if (other == null) continue;
+        if (existing.contains(other)) checkOverlap(prefix, other, "an existing");
+        else checkOverlap(other, prefix, "another provided");
+      }
+      sorted.add(prefix);
+    }
   }
 
   private static void checkOverlap(ByteString prefix, ByteString other, String which) {
