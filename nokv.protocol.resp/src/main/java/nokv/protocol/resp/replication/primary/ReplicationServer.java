@@ -389,7 +389,8 @@ public class ReplicationServer implements Replication {
   /** Drops the part of the stream that no replica needs, and replicas that are too far behind. */
   private void trim() {
     long end = stream.end();
-    long needed = end - settings.number("repl-backlog-size");
+    // A replica that is further behind would be dropped below, so a longer backlog would only fill the heap.
+    long needed = end - Math.min(settings.number("repl-backlog-size"), maxStreamBytes);
     OutputBufferLimit limit = settings.replicaOutputLimit();
     for (Replica replica : replicas) {
       long behind = end - replica.position();

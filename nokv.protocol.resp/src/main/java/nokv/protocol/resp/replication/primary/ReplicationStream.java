@@ -81,8 +81,8 @@ final class ReplicationStream {
 
   /** Drops the pieces before an offset. */
   synchronized void trim(long offset) {
-    int dropped = (int) ((Math.min(offset, end) - firstOffset) / PIECE_BYTES);
-    if (dropped <= 0) return;
+    int dropped = (int) ((Math.clamp(offset, firstOffset, end) - firstOffset) / PIECE_BYTES);
+    if (dropped == 0) return;
     pieces.subList(0, dropped).clear();
     firstOffset += (long) dropped * PIECE_BYTES;
   }
