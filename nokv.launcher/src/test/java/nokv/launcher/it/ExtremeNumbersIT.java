@@ -30,8 +30,8 @@ import redis.clients.jedis.util.SafeEncoder;
 @Tag("extended")
 final class ExtremeNumbersIT {
   private static final List<String> EXTREMES = List.of("0", "-1", "2147483647", "2147483648", "-2147483648",
-      "4294967296", "9999999999", "9007199254740991", "9223372036854775", "9223372036854775807",
-      "-9223372036854775808", "18446744073709551615", "1e308", "-inf", "4.9e-324");
+      "4294967296", "9999999999", "9007199254740991", "9223372036854775", "4611686018427387903",
+      "9223372036854775807", "-9223372036854775808", "18446744073709551615", "1e308", "-inf", "4.9e-324");
   /** These are meant to stop other clients, or they connect to other servers. */
   private static final Pattern LEFT_OUT = Pattern.compile(
       "shutdown|failover|replicaof|slaveof|migrate|psync|client\\|(kill|pause)|acl\\|(set|del)user|config\\|set");

@@ -98,6 +98,7 @@ final class Committer {
   private long ageMillis;
   private boolean blind;
   private boolean removal;
+  private long deadlineMillis;
   /** True as long as a region that has all keys is asked to commit at once. */
   private boolean onePhase;
   /** True if a prewrite has asked for that. A delayed copy of it may commit until a key is locked or rolled back. */
@@ -138,6 +139,12 @@ final class Committer {
   /** See {@link nokv.spi.txn.Footprint#markAsRemoval}. */
   Committer asRemoval(boolean is) {
     removal = is;
+    return this;
+  }
+
+  /** See {@link nokv.spi.internal.commit.CommitDeadline}; 0 = none. */
+  Committer before(long expiryMillis) {
+    deadlineMillis = expiryMillis;
     return this;
   }
 
@@ -264,7 +271,7 @@ final class Committer {
     else sentLocks = true;
     if (!inOnePhase && (mutations.size() > 1 || inSteps) && !keptAlive.getAndSet(true)) keepAlive();
     var prewrite = Prewrite.newBuilder().addAllMutations(group).setPrimary(primary).setStartVersion(start)
-        .setLockTtlMillis(timeToLiveMillis()).setRemoval(removal)
+        .setLockTtlMillis(timeToLiveMillis()).setRemoval(removal).setDeadlineMillis(deadlineMillis)
         .setOnePhase(inOnePhase).setBlind(blind && (inOnePhase || inSteps)).setAsyncCommit(asyncCommit && !inOnePhase);
     if (asyncCommit && !inOnePhase && group.getFirst().getKey().equals(primary))
       for (Mutation other : secondaries()) prewrite.addSecondaries(other.getKey());
@@ -311,6 +318,9 @@ final class Committer {
             ? CompletableFuture.<@Nullable Void>completedFuture(null)
             : reads.validate(operation, commitVersion))
             .thenApply(ignored -> {
+              if (Timestamp.expired(deadlineMillis, commitVersion)) {
+                throw new ConflictException("an entry that the transaction renews has expired before the commit");
+              }
               // Once only: readers that keep raising the commit version are a lack of progress.
               if (inSteps && !validated) operation = operation.renewed();
               validated = true;

@@ -21,6 +21,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.raftstore.proto.Mutation;
 import nokv.raftstore.txn.server.LocalReader;
+import nokv.spi.internal.commit.CommitDeadline;
 import nokv.spi.internal.commit.PendingWrites;
 import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Footprint;
@@ -35,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * A transaction over regions: a read timestamp, the buffered writes, and, if serializable, the read set.
  * {@link Committer} commits it.
  */
-final class RaftTransaction extends AbstractAsyncReader implements Transaction, PendingWrites {
+final class RaftTransaction extends AbstractAsyncReader implements Transaction, PendingWrites, CommitDeadline {
   private static final long KEPT_READ_BYTES = 1 << 20;
   /** A commit at a caller's version waits until that is the present, but not longer than this. */
   private static final long MAX_AHEAD_MILLIS = 10_000;
@@ -50,6 +51,8 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
   private final ActiveReadTimestamps.Pin pin;
   private final PrefetchedReads prefetchedReads;
   private final AtomicBoolean finished = new AtomicBoolean();
+  /** See {@link #commitBefore}; 0 = none. */
+  private long deadlineMillis;
 
   /** @param present a new timestamp; a managed transaction reads at its own version if that is earlier */
   RaftTransaction(RaftStore store, long present, TransactionOptions options, ActiveReadTimestamps.Pin pin,
@@ -203,6 +206,11 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
   // Commit and rollback
 
   @Override
+  public void commitBefore(long expiryMillis) {
+    if (deadlineMillis == 0 || expiryMillis < deadlineMillis) deadlineMillis = expiryMillis;
+  }
+
+  @Override
   public long commit() {
     return Stages.await(commitAsync());
   }
@@ -249,7 +257,8 @@ final class RaftTransaction extends AbstractAsyncReader implements Transaction, 
     ReadValidation reads = ReadValidation.of(footprint.reads(), writes, start);
     boolean removal = footprint.isRemoval();
     return store.largeCommits.run(store.operationParts.begin(), mutations,
-        admitted -> new Committer(admitted, mutations, start, reads, givenVersion).asRemoval(removal).commit())
+        admitted -> new Committer(admitted, mutations, start, reads, givenVersion).asRemoval(removal)
+            .before(deadlineMillis).commit())
         .whenComplete((version, error) -> {
           if (error == null) store.committed.inc();
           else if (Stages.cause(error) instanceof ConflictException) store.conflicts.inc();

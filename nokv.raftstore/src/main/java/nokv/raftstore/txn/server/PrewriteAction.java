@@ -5,6 +5,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.raftstore.key.RegionOrderedKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.KeyError;
@@ -111,7 +112,7 @@ final class PrewriteAction {
       result.setMinCommitVersion(Math.max(result.getMinCommitVersion(), lock.minCommitVersion()));
       return 0;
     }
-    Version newest = records.hasVersionAbove(key, start) ? records.newest(key, nokv.api.Timestamp.MAX) : null;
+    Version newest = records.hasVersionAbove(key, start) ? records.newest(key, Timestamp.MAX) : null;
     long committed = records.commitVersion(key, start, newest);
     if (committed != 0) return committed;
     OutcomeRecord outcome = lockFree ? null : records.outcome(key, start);
@@ -169,8 +170,17 @@ final class PrewriteAction {
     return version;
   }
 
+  /** Records a conflict if the version is past the deadline. A delayed copy of the request gets no lower version. */
+  private boolean missesDeadline(long version) {
+    if (!Timestamp.expired(request.getDeadlineMillis(), version)) return false;
+    result.addErrors(conflict(keys.getFirst(), request.getStartVersion(), version).toBuilder()
+        .setMessage("an entry that the transaction renews has expired before the commit"));
+    return true;
+  }
+
   private void commit() {
     long version = chooseCommitVersion();
+    if (missesDeadline(version)) return;
     long start = request.getStartVersion();
     if (request.hasReads() && reader.findChange(request.getReads(), region,
         Objects.requireNonNull(memoryLock)) instanceof KeyError changed) {
@@ -199,6 +209,7 @@ final class PrewriteAction {
     long minimum = request.getAsyncCommit()
         ? chooseCommitVersion()
         : Math.max(request.getStartVersion() + 1, request.getMinCommitVersion());
+    if (missesDeadline(minimum)) return;
     var primary = RegionOrderedKey.of(request.getPrimary());
     var secondaries = request.getSecondariesList().stream().map(RegionOrderedKey::of).toList();
     for (int i = toLock.nextSetBit(0); i >= 0; i = toLock.nextSetBit(i + 1)) {

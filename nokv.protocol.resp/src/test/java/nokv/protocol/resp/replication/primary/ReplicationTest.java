@@ -108,6 +108,34 @@ final class ReplicationTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {1L << 50, 1L << 62, Long.MAX_VALUE})
+  void aReplicaGetsEveryWriteHoweverLargeTheBacklogMayBe(long bytes) throws IOException {
+    try (var client = primary.client(); var replica = new TestReplica(primary)) {
+      assertEquals("+OK\r\n", client.call("CONFIG SET repl-backlog-size " + bytes));
+      replica.synchronize();
+      for (int i = 0; i < 10; i++) {
+        assertEquals("+OK\r\n", client.call("SET k " + i));
+        while (!TestReplica.text(replica.command()).equals("SET k " + i)) assertEquals(0, i, "only SELECT comes first");
+      }
+    }
+  }
+
+  /** A replica stores an expiry with 2^62 added. A true expiry must not be taken for such a one. */
+  @ParameterizedTest
+  @ValueSource(strings = {"SET k v", "HSET k f v", "RPUSH k v", "ZADD k 1 v"})
+  void aKeyWithAnExpiryJustAbove2To62StaysWhole(String write) throws IOException {
+    try (var client = primary.client(); var replica = new TestReplica(primary)) {
+      client.call(write);
+      String value = client.call("DEBUG DIGEST-VALUE k");
+      assertEquals(":1\r\n", client.call("PEXPIRE k " + Long.MAX_VALUE / 2));
+      assertTrue(Long.parseLong(client.call("PTTL k").substring(1).strip()) > 1L << 61);
+      replica.synchronize();
+      assertEquals(":1\r\n", client.call("PERSIST k"));
+      assertEquals(value, client.call("DEBUG DIGEST-VALUE k"));
+    }
+  }
+
   /** Method: the copy answers PFCOUNT after each change, and so caches an estimate, as a Redis replica does. */
   @ParameterizedTest
   @ValueSource(ints = {1000, 4000})

@@ -62,6 +62,7 @@ public final class Keyspace {
   public final StoreView view;
   public final ChangeSet changes;
   public final Modules modules;
+  public final Renewals renewals;
   public final ElementLimit limit = new ElementLimit();
   public final HeapGuard heap = new HeapGuard();
   public final RankIndexCache rankIndexCache;
@@ -101,6 +102,7 @@ public final class Keyspace {
     this.random = random;
     this.modules = modules;
     this.view = new StoreView(store, clock);
+    this.renewals = new Renewals(view);
     this.changes = changes;
     this.rankIndexCache = rankIndexCache;
     this.primaryExpiry = primaryExpiry;
@@ -235,6 +237,7 @@ public final class Keyspace {
 
   private void begin() {
     createdCollections.clear();
+    renewals.begin();
     changes.begin();
   }
 
@@ -405,7 +408,17 @@ public final class Keyspace {
 
   /** Returns the metadata record with its expiry and store version, or null. */
   public @Nullable Entry entry(byte[] key) {
-    return visible(view.reader.getEntry(REDIS, metadataKey(key)));
+    byte[] encoded = metadataKey(key);
+    Entry entry = visible(view.reader.getEntry(REDIS, encoded));
+    if (entry != null && entry.expiryMillis() != 0 && entry.version() != 0 && checksRenewals()) {
+      renewals.onRead(encoded, entry.expiryMillis());
+    }
+    return entry;
+  }
+
+  /** Returns true if reads must be told to the {@link #renewals}. A primary's renewal counts however late it is. */
+  public boolean checksRenewals() {
+    return view.sharedStore && view.transaction != null && !showsExpired;
   }
 
   /** The metadata record as it was just before a moment of the store's time. */
@@ -494,7 +507,8 @@ public final class Keyspace {
     put(key, record, expiryMillis, true);
   }
 
-  private void put(byte[] key, byte[] record, long expiryMillis, boolean overwrites) {
+  private void put(byte[] key, byte[] record, long givenExpiryMillis, boolean overwrites) {
+    long expiryMillis = PrimaryExpiry.unambiguous(givenExpiryMillis);
     if (view.staging() instanceof StagingTransaction staging && staging.writesAhead()
         && record.length > staging.maxBytes() / MAX_RECORD_SHARE
         && StoredType.of(record).putInParts(this, key, record, expiryMillis)) {
@@ -504,6 +518,7 @@ public final class Keyspace {
     boolean passed = expiryMillis != 0 && hasPassed(expiryMillis);
     if (view.transaction != null) clearCreatedElements(key, encoded, record, passed);
     changes.addKey(view, db, key, record, expiryMillis);
+    renewals.onWrite(encoded, expiryMillis);
     LargeRecords.Kind replaced = changes.growth.kindOf(encoded);
     if (overwrites && replaced == LargeRecords.Kind.ELEMENTS) {
       changes.addGarbage(RedisKey.records(encoded), 0);

@@ -49,6 +49,14 @@ public final class PrimaryExpiry {
     return expiryMillis == 0 || expiryMillis >= LIMIT ? expiryMillis : SHIFT + Math.max(1, expiryMillis);
   }
 
+  /**
+   * Returns a true expiry that cannot be taken for a shifted one. An expiry in that range, 146 million years from now,
+   * moves to its end, by up to 1,115 years.
+   */
+  public static long unambiguous(long expiryMillis) {
+    return isShifted(expiryMillis) ? SHIFT + LIMIT : expiryMillis;
+  }
+
   /** Returns the true expiry. */
   public static long of(long stored) {
     return isShifted(stored) ? stored - SHIFT : stored;

@@ -7,6 +7,7 @@ import nokv.protocol.resp.commands.call.Call;
 import nokv.protocol.resp.commands.call.CommandTableBuilder;
 import nokv.protocol.resp.commands.storage.collection.RedisCollection;
 import nokv.protocol.resp.commands.storage.record.ElementKind;
+import nokv.protocol.resp.commands.storage.record.Metadata;
 import nokv.protocol.resp.commands.storage.record.Metadata.Type;
 import nokv.protocol.resp.commands.type.ElementScan;
 import nokv.protocol.resp.commands.type.ExpireOption;
@@ -79,7 +80,12 @@ final class HashCommands {
 
   private static byte @Nullable [] field(Call call) {
     Entry entry = RedisCollection.entry(call.keys, call.arg(1), Type.HASH);
-    return entry == null ? null : new RedisHash(call.keys, call.arg(1), entry).getWithoutSnapshot(FIELD, call.arg(2));
+    if (entry == null) return null;
+    if (Metadata.hasExpiringFields(entry.value()) && !call.view.hasSnapshot()) {
+      call.view.pinSnapshot(); // a later timestamp would end a field that was renewed after this record
+      return field(call);
+    }
+    return new RedisHash(call.keys, call.arg(1), entry).getWithoutSnapshot(FIELD, call.arg(2));
   }
 
   private static void hmget(Call call) {

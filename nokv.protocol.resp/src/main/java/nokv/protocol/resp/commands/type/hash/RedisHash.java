@@ -190,6 +190,7 @@ public final class RedisHash extends RankedCollection {
 
   @Override
   public void put(byte kind, byte[] element, byte[] value, long elementExpiryMillis) {
+    if (kind == HASH_FIELD && keys.checksRenewals()) noteRenewal(element, elementExpiryMillis);
     if (inline != null) {
       if (inline.put(element, value, elementExpiryMillis)) return;
       moveToRecords(inline, element);
@@ -199,6 +200,15 @@ public final class RedisHash extends RankedCollection {
       if (elementExpiryMillis != 0 && kept() instanceof KeptFields kept) kept.put(element, value, elementExpiryMillis);
     }
     super.put(kind, element, value, elementExpiryMillis);
+  }
+
+  private void noteRenewal(byte[] field, long millis) {
+    long old = inline != null && !inline.expires() ? 0 : fieldExpiryMillis(field);
+    if (old == 0 && millis == 0) return;
+    byte[] hash = keys.metadataKey(key);
+    byte[] name = ByteBuffer.allocate(hash.length + 1 + field.length).put(hash).put(HASH_FIELD).put(field).array();
+    keys.renewals.onRead(name, old);
+    keys.renewals.onWrite(name, millis);
   }
 
   /**

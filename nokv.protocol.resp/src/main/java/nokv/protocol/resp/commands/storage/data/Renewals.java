@@ -1,0 +1,44 @@
+package nokv.protocol.resp.commands.storage.data;
+
+import java.util.HashMap;
+import java.util.Map;
+import nokv.protocol.resp.wire.ByteString;
+import nokv.spi.internal.commit.CommitDeadline;
+
+/**
+ * Makes a gateway's transaction commit before the old expiry of each key or field whose life it extends. Other clients
+ * may see the expiry while the commit is on its way, and the value must not come back for them. A commit that is too
+ * late conflicts, and its next attempt finds the value expired. Not thread-safe.
+ */
+public final class Renewals {
+  private final StoreView view;
+  /** What the store has, not what the transaction has set: that would be as near again in each attempt. */
+  private Map<ByteString, Long> storedExpiries = Map.of();
+
+  Renewals(StoreView view) {
+    this.view = view;
+  }
+
+  /** Begins a transaction. */
+  void begin() {
+    storedExpiries = Map.of();
+  }
+
+  /**
+   * Notes the expiry of a key or field, unless the transaction has seen it before.
+   *
+   * @param expiryMillis 0 = none
+   */
+  public void onRead(byte[] encoded, long expiryMillis) {
+    if (storedExpiries.isEmpty()) storedExpiries = new HashMap<>();
+    storedExpiries.putIfAbsent(new ByteString(encoded), expiryMillis);
+  }
+
+  /** @param expiryMillis 0 = none */
+  public void onWrite(byte[] encoded, long expiryMillis) {
+    if (storedExpiries.isEmpty() || view.transaction == null) return;
+    long stored = storedExpiries.getOrDefault(new ByteString(encoded), 0L);
+    if (stored <= view.readMillis() || expiryMillis != 0 && expiryMillis <= stored) return;
+    view.transaction.unwrap(CommitDeadline.class).ifPresent(commit -> commit.commitBefore(stored));
+  }
+}
