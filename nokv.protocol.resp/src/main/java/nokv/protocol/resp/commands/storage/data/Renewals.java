@@ -34,7 +34,11 @@ public final class Renewals {
     storedExpiries.putIfAbsent(new ByteString(encoded), expiryMillis);
   }
 
-  /** @param expiryMillis 0 = none */
+  /**
+   * Sets the deadline if this write extends a life that was noted.
+   *
+   * @param expiryMillis 0 = none
+   */
   public void onWrite(byte[] encoded, long expiryMillis) {
     if (storedExpiries.isEmpty() || view.transaction == null) return;
     long stored = storedExpiries.getOrDefault(new ByteString(encoded), 0L);
