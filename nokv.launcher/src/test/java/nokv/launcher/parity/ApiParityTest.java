@@ -164,7 +164,11 @@ final class ApiParityTest {
           continue;
         }
         var samples = new ArrayList<>(known);
-        if (!(type instanceof Class<?> plain && plain.isPrimitive())) samples.add(Samples.of("null", _ -> null));
+        // Without a file, fromConfig would create the default directory in the source tree.
+        boolean isFile = method.getName().equals("fromConfig") && type == Path.class;
+        if (!isFile && !(type instanceof Class<?> plain && plain.isPrimitive())) {
+          samples.add(Samples.of("null", _ -> null));
+        }
         parameters.add(samples);
       }
       if (receivers == null) faults.add("no case for " + method + ": add its class to Samples");
