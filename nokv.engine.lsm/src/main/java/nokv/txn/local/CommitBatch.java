@@ -27,6 +27,8 @@ final class CommitBatch extends EngineBatch {
   /** The caller's version; 0 = the oracle assigns one. */
   final long givenVersion;
   CommitSequencer.Checked checked = CommitSequencer.Checked.NEVER;
+  /** See {@link nokv.spi.internal.commit.CommitDeadline}; 0 = none. */
+  long deadlineMillis;
   /** Without this index, two large transactions in one group would compare each key with each. Null = not built. */
   private @Nullable Set<FamilyKey> keys;
   private int searches;
@@ -53,6 +55,7 @@ final class CommitBatch extends EngineBatch {
     var copy = new CommitBatch(sequencer, entries().size(), start, reads, givenVersion);
     for (Entry entry : entries()) copy.add(entry);
     copy.checked = checked;
+    copy.deadlineMillis = deadlineMillis;
     if (isRemoval()) copy.markAsRemoval();
     return copy;
   }

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import nokv.api.ClosedException;
+import nokv.api.ConflictException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -41,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  *
  * Expiry. Plain reads judge it by a safe timestamp too, and no reader gets an earlier millisecond than one before it
  * (`reached`). Otherwise a transaction could find an entry that a plain read has already seen as expired. So an entry
- * expires only when the commits that precede its expiry are visible.
+ * expires only when the commits that precede its expiry are visible. A commit with a deadline gets a version before it,
+ * or none.
  *
  * Conflicts. `lastCommit` has, by hash of the key, the last version assigned to any key with that hash; `lastWrite` has
  * the same by family. If a slot is at or below the transaction's start, none of its keys conflicts. If it is above,
@@ -100,6 +102,16 @@ final class CommitSequencer {
 
     private NoTimestamp() {
       super("the oracle currently has no timestamp", null, false, false);
+    }
+  }
+
+  /** The commit's version would be past its deadline. The commit fails with {@link #missDeadline}. */
+  static final class TooLate extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+    static final TooLate INSTANCE = new TooLate();
+
+    private TooLate() {
+      super("the commit is past its deadline", null, false, false);
     }
   }
 
@@ -203,7 +215,7 @@ final class CommitSequencer {
       assignVersion(commit, below);
     } catch (RuntimeException | Error e) {
       // The engine reports no failure of a commit that is not prepared. In flight, it would hold all snapshots back.
-      inFlight.remove(commit);
+      failed(commit);
       throw e;
     }
   }
@@ -214,6 +226,7 @@ final class CommitSequencer {
       long next = oracle.tryNext();
       if (next == 0) throw NoTimestamp.INSTANCE;
       version = Math.max(next, Math.max(Math.max(lastGiven, below), lastUnstored.get()) + 1);
+      if (Timestamp.expired(commit.deadlineMillis, version)) throw TooLate.INSTANCE;
       commit.setPrecedingTimestamp(version - 1);
     }
     pauses.onCommit(lastGiven, version);
@@ -255,7 +268,7 @@ final class CommitSequencer {
     }
   }
 
-  /** Completes when there is a commit above a timestamp, on the thread of that commit. */
+  /** Completes when there is a commit above a timestamp, on the thread of that commit. May complete earlier. */
   CompletableFuture<Void> awaitCommit(long timestamp) {
     CompletableFuture<Void> next = awaited.updateAndGet(known -> known == null ? new CompletableFuture<>() : known);
     // Read after the registration, so that either this thread or that of the commit sees the other.
@@ -271,6 +284,21 @@ final class CommitSequencer {
 
   void failed(CommitBatch commit) {
     inFlight.remove(commit);
+    wakeWaiters();
+  }
+
+  /**
+   * Completes with the conflict of a commit that is {@link TooLate}, when new transactions begin after its deadline.
+   * Until then, each further attempt would see the entry alive, and be late again.
+   */
+  CompletableFuture<ConflictException> missDeadline(CommitBatch late) {
+    CompletableFuture<Void> next = awaitCommit(Long.MAX_VALUE);
+    if (inFlight.peek() instanceof CommitBatch oldest && oldest.givenVersion == 0
+        && !Timestamp.expired(late.deadlineMillis, oldest.precedingTimestamp())) {
+      return next.thenCompose(ended -> missDeadline(late));
+    }
+    return CompletableFuture.completedFuture(
+        new ConflictException("an entry that the transaction renews has expired before the commit; run it again"));
   }
 
   /** Refuses a transaction if what it wrote or, if serializable, read was changed after its start. */

@@ -308,6 +308,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
         commit = commit.copyForRetry();
       } catch (RerunException e) {
         return commit(sequencer.checkAside(commit));
+      } catch (CommitSequencer.TooLate e) {
+        throw CallerTrace.addTo(Stages.await(sequencer.missDeadline(commit)));
       } catch (RuntimeException e) {
         // The leader of the group may have found it.
         throw CallerTrace.addTo(failure(commit, e));
@@ -332,6 +334,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
             .whenComplete((queued, failure) -> {
               if (failure != null) result.completeExceptionally(Stages.cause(failure));
             });
+      } else if (Stages.cause(error) instanceof CommitSequencer.TooLate) {
+        sequencer.missDeadline(commit).thenAccept(fail);
       } else if (!(Stages.cause(error) instanceof CommitSequencer.NoTimestamp)) {
         result.completeExceptionally(Stages.cause(error) instanceof RuntimeException e
             ? failure(commit, e)

@@ -20,6 +20,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.spi.EngineBatch;
 import nokv.spi.FailStop;
+import nokv.spi.internal.commit.CommitDeadline;
 import nokv.spi.internal.commit.PendingWrites;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Limits;
@@ -33,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * A transaction: a read point, the buffered writes and, if serializable, the keys and ranges read. All three travel with
  * the commit to {@link CommitSequencer}, which looks for conflicts.
  */
-final class LocalTransaction extends AbstractLocalReader implements Transaction, PendingWrites {
+final class LocalTransaction extends AbstractLocalReader implements Transaction, PendingWrites, CommitDeadline {
   private final LocalStore store;
   private final SnapshotList.ReadPoint point;
   private final TransactionOptions options;
@@ -41,6 +42,8 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
   private final WriteSet writes;
   /** The read point may be older than the present. Times to live count from here. */
   private final long begunMillis;
+  /** See {@link #commitBefore}; 0 = none. */
+  private long deadlineMillis;
   private volatile boolean ended;
 
   LocalTransaction(LocalStore store, SnapshotList.ReadPoint point, TransactionOptions options) {
@@ -196,6 +199,11 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
   }
 
   @Override
+  public void commitBefore(long expiryMillis) {
+    if (deadlineMillis == 0 || expiryMillis < deadlineMillis) deadlineMillis = expiryMillis;
+  }
+
+  @Override
   public long commit() {
     check();
     requireNotManaged();
@@ -282,6 +290,7 @@ final class LocalTransaction extends AbstractLocalReader implements Transaction,
       else commit.put(key.family(), key.key(), EngineBatch.OF_BATCH, point.timestamp, write.expiryMillis(), value);
     });
     if (readWriteSet.isRemoval()) commit.markAsRemoval();
+    commit.deadlineMillis = deadlineMillis;
     return commit;
   }
 

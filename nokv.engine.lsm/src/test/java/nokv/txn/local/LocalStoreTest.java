@@ -38,7 +38,9 @@ import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
 import nokv.conformance.InMemoryEngine;
+import nokv.spi.internal.commit.CommitDeadline;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -151,6 +153,34 @@ final class LocalStoreTest {
       value(commit);
     }
     assertEquals("2", text(store.get(bytes("lock"))));
+  }
+
+  /** While an earlier commit waits for the disk, a new attempt would still see the entry, and be late again. */
+  @Test
+  void aCommitPastItsDeadlineConflictsOnceNewTransactionsSeeTheExpiry() {
+    long expiry = store.now() + 500;
+    store.put(ColumnFamily.DEFAULT, bytes("session"), bytes("1"), expiry);
+    engine.delayVisibility();
+    var slow = store.writeAsync(new WriteBatch().put(bytes("a"), bytes("1")));
+    world.advance(Duration.ofMillis(499));
+    var inTime = renewing("other", expiry).commitAsync();
+    Transaction renewal = renewing("session", expiry);
+    world.advance(Duration.ofMillis(1));
+    var late = renewal.commitAsync().toCompletableFuture();
+    assertFalse(late.isDone());
+    engine.makeVisible();
+    value(slow);
+    value(inTime);
+    assertThrows(ConflictException.class, () -> Stages.await(late));
+    assertNull(store.get(bytes("session")));
+    assertThrows(ConflictException.class, renewing("session", expiry)::commit);
+  }
+
+  private Transaction renewing(String key, long expiry) {
+    Transaction transaction = store.begin();
+    transaction.put(bytes(key), bytes("2"));
+    transaction.unwrap(CommitDeadline.class).orElseThrow().commitBefore(expiry);
+    return transaction;
   }
 
   /** Snapshots cannot pass a commit that waits for the disk, so a plain read must not pass it either. */

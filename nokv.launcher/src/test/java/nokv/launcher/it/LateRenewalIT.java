@@ -7,8 +7,10 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import nokv.testkit.Await;
 import nokv.testkit.RawClient;
+import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,24 +37,35 @@ final class LateRenewalIT {
   }
 
   @Test
-  void whatAClientHasSeenAsExpiredStaysExpired() throws Exception {
+  void whatAClientOfANodeHasSeenAsExpiredStaysExpired() throws IOException {
+    try (var node = ServerProcess.start(ServerProcess.DISTRIBUTION, Map.of(), directory)) {
+      renewLate(node.port("resp"));
+    }
+  }
+
+  @Test
+  void whatAClientOfAClusterHasSeenAsExpiredStaysExpired() throws Exception {
     try (var machines = new TestCluster(directory, TestCluster.REPLICAS, false, List.of())) {
       machines.startAll();
-      var address = new InetSocketAddress(machines.gatewayPort());
-      try (var writer = new RawClient(address); var reader = new RawClient(address)) {
-        writer.call("HSET small g v");
-        writer.call("HSET large g " + LONG_VALUE);
-        for (Case each : CASES) {
-          writer.call(each.write);
-          writer.send(lateScript(each.renewal, 1.5) + "\r\n");
-          Await.until("the expiry", () -> reader.call(each.read).equals(NIL));
-          assertEquals(NIL, writer.reply());
-          // INCR of the expired key begins a new counter.
-          assertEquals(each.read.equals("GET b") ? "$1\r\n1\r\n" : NIL, reader.call(each.read), each.write);
-        }
-        renewsWhatItHasSetItself(writer);
-        readsAFieldAndTheTimeTogether(writer, reader);
+      renewLate(machines.gatewayPort());
+    }
+  }
+
+  private static void renewLate(int port) throws IOException {
+    var address = new InetSocketAddress(port);
+    try (var writer = new RawClient(address); var reader = new RawClient(address)) {
+      writer.call("HSET small g v");
+      writer.call("HSET large g " + LONG_VALUE);
+      for (Case each : CASES) {
+        writer.call(each.write);
+        writer.send(lateScript(each.renewal, 1.5) + "\r\n");
+        Await.until("the expiry", () -> reader.call(each.read).equals(NIL));
+        assertEquals(NIL, writer.reply());
+        // INCR of the expired key begins a new counter.
+        assertEquals(each.read.equals("GET b") ? "$1\r\n1\r\n" : NIL, reader.call(each.read), each.write);
       }
+      renewsWhatItHasSetItself(writer);
+      readsAFieldAndTheTimeTogether(writer, reader);
     }
   }
 

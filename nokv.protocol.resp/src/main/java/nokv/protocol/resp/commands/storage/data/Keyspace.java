@@ -418,7 +418,7 @@ public final class Keyspace {
 
   /** Returns true if reads must be told to the {@link #renewals}. A primary's renewal counts however late it is. */
   public boolean checksRenewals() {
-    return view.sharedStore && view.transaction != null && !showsExpired;
+    return view.transaction != null && !showsExpired;
   }
 
   /** The metadata record as it was just before a moment of the store's time. */

@@ -6,9 +6,9 @@ import nokv.protocol.resp.wire.ByteString;
 import nokv.spi.internal.commit.CommitDeadline;
 
 /**
- * Makes a gateway's transaction commit before the old expiry of each key or field whose life it extends. Other clients
- * may see the expiry while the commit is on its way, and the value must not come back for them. A commit that is too
- * late conflicts, and its next attempt finds the value expired. Not thread-safe.
+ * Makes a transaction commit before the old expiry of each key or field whose life it extends. Other clients may see
+ * the expiry while the transaction runs, and the value must not come back for them. A commit that is too late
+ * conflicts, and its next attempt finds the value expired. Not thread-safe.
  */
 public final class Renewals {
   private final StoreView view;
