@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import nokv.testkit.Await;
 import nokv.testkit.RawClient;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
@@ -112,6 +113,34 @@ final class SmallHeapIT {
       dropsResultsWithSharedTables(new InetSocketAddress(server.port("resp")));
       keepsLittleForClients(client);
       assertEquals(":1\r\n", client.call("EVAL \"return redis.call('incr', 'key')\" 0"));
+    }
+  }
+
+  /** A gateway learns the size of a value only when it arrives. Up to 128 KiB, a string is in the record of its key. */
+  @Tag("slow")
+  @Test
+  void commandsOnManyLargeStringsLeaveAGatewayRunning() throws Exception {
+    try (var machines = new TestCluster(directory, TestCluster.REPLICAS, false)) {
+      machines.heaps.put("gateway", "192m");
+      machines.startAll();
+      try (var client = new RawClient(new InetSocketAddress(machines.gatewayPort()))) {
+        client.socket().setSoTimeout(PATIENCE_MILLIS);
+        Await.until("writes succeed", () -> call(client, "SET", "large", "x".repeat(1 << 20)).startsWith("+"));
+        assertRefused(client, "-OOM ", Stream.of(("BITOP OR key" + " large".repeat(1000)).split(" ")));
+        client.call("SETBIT bits 700000000 1");
+        assertRefused(client, "-OOM ", Stream.of("EVAL", "return #redis.call('get', 'bits')", "0"));
+        var keys = new StringBuilder();
+        for (int i = 0; i < 4000; i++) {
+          assertEquals("+OK\r\n", call(client, "SET", "k" + i, "x".repeat(50_000)));
+          keys.append(" k").append(i);
+        }
+        assertRefused(client, "-OOM ", Stream.of(("BITOP OR key" + keys).split(" ")));
+        assertEquals(":4000\r\n", client.call("EXISTS" + keys));
+        assertEquals(":0\r\n", client.call("MSETNX" + keys.toString().replace(" ", " v ").substring(2) + " v"));
+        assertEquals(":4000\r\n", client.call("EVAL \"return #KEYS\" 4000" + keys));
+        assertEquals("+OK\r\n", client.call("WATCH" + keys));
+        assertEquals(":4000\r\n", client.call("DEL" + keys));
+      }
     }
   }
 }

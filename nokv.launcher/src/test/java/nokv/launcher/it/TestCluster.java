@@ -44,6 +44,8 @@ final class TestCluster implements AutoCloseable {
   final boolean inStores;
   final FaultyNetwork wires = new FaultyNetwork();
   final FakeWallClocks clocks;
+  /** By name: the heap of a process, as for {@code -Xmx}, if it is not 1 GiB. */
+  final Map<String, String> heaps = new HashMap<>();
   private final Path directory;
   private final boolean wired;
   private final boolean slowable;
@@ -171,7 +173,8 @@ final class TestCluster implements AutoCloseable {
     if (gateways.contains(name)) arguments.add("-Dresp.listen_addr=127.0.0.1:" + gatewayPort(name));
     arguments.addAll(List.of("--config", file(name).toString(), "-Dmetrics.listen_addr=127.0.0.1:0"));
     arguments.addAll(List.of(more));
-    var environment = new HashMap<>(Map.of("NOKV_OPTS", "-Xmx1g -Xlog:gc:file=" + directory.resolve(name + ".gc")));
+    var environment = new HashMap<>(Map.of("NOKV_OPTS",
+        "-Xmx" + heaps.getOrDefault(name, "1g") + " -Xlog:gc:file=" + directory.resolve(name + ".gc")));
     if (wired) environment.putAll(clocks.environment(name));
     running.put(name, ServerProcess.launch(ServerProcess.DISTRIBUTION, environment, arguments));
   }

@@ -89,10 +89,8 @@ public final class KeyCommands {
   }
 
   private static void exists(Call call) {
-    long found = 0;
-    if (call.count() == 2) found = call.record(1) == null ? 0 : 1;
-    else for (byte[] record : call.keys.records(call.args(), 1, 1)) if (record != null) found++;
-    call.reply().integer(found);
+    if (call.count() == 2) call.reply().integer(call.record(1) == null ? 0 : 1);
+    else call.reply().integer(call.keys.countExisting(call.args(), 1));
   }
 
   private static void dump(Call call) {

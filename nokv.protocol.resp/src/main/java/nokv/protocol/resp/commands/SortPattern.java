@@ -53,7 +53,9 @@ final class SortPattern {
       return values;
     }
     var parsed = new SortPattern(keys, pattern);
-    if (items.size() > HeapGuard.MAX_READ_TOGETHER) keys.expectReads(items.stream().map(parsed::key));
+    if (items.size() > HeapGuard.MAX_READ_TOGETHER) {
+      keys.expectReads(items.stream().map(parsed::key).filter(keys::canExist));
+    }
     // The sizes of values are known only afterwards, so the groups grow with what the guard has seen.
     for (int from = 0; from < items.size(); from = values.size()) {
       int count = Math.min(items.size() - from, Math.clamp(from, 16, HeapGuard.MAX_READ_TOGETHER));
@@ -69,10 +71,10 @@ final class SortPattern {
   /** Adds the values of a group. In a cluster this takes one request, and another for the fields of large hashes. */
   private void read(List<byte[]> items, List<byte @Nullable []> values) {
     List<byte[]> names = items.stream().map(this::key).toList();
-    keys.prefetch(names.stream().map(keys::metadataKey).toList());
+    keys.prefetch(names.stream().filter(keys::canExist).map(keys::metadataKey).toList());
     var hashesByPosition = new TreeMap<Integer, RedisCollection>();
     for (byte[] key : names) {
-      Entry entry = keys.entry(key);
+      Entry entry = keys.canExist(key) ? keys.entry(key) : null;
       byte[] value = null;
       if (entry != null && field == null && Metadata.type(entry.value()) == Type.STRING) {
         value = StringValue.bytesOf(keys, key, entry);

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import nokv.api.BusyException;
 import nokv.api.Change;
 import nokv.api.ColumnFamily;
 import nokv.api.Direction;
@@ -47,6 +48,8 @@ final class ClusterReader {
   private static final int PAGE_BYTES = 1 << 20;
   /** Limit of one answer with several keys, well below that of a message. */
   private static final int BATCH_BYTES = 8 << 20;
+  /** Keys that are only announced may have any size, and may never be read. */
+  private static final long MAX_PREFETCHED_BYTES = Runtime.getRuntime().maxMemory() / 8;
   /** More keys would hold up a caller that must not block. */
   private static final int MAX_KEYS_HERE = 256;
 
@@ -124,26 +127,29 @@ final class ClusterReader {
   /** Returns the entries in the order of the keys; null for a missing key. The keys must not change meanwhile. */
   CompletionStage<List<@Nullable Entry>> multiGet(int family, List<byte[]> given, long version) {
     if (given.size() > MAX_KEYS_HERE || !prefetchHere(family, given)) {
-      return multiGet(family, given, version, parts.begin());
+      return multiGet(family, given, version, parts.begin(), Long.MAX_VALUE);
     }
     var entries = new ArrayList<@Nullable Entry>(given.size());
     for (byte[] key : given) {
       Entry here = getHere(family, key, version);
-      if (!isKnown(here)) return multiGet(family, given, version, parts.begin());
+      if (!isKnown(here)) return multiGet(family, given, version, parts.begin(), Long.MAX_VALUE);
       entries.add(here);
     }
     return CompletableFuture.completedFuture(entries);
   }
 
-  /** Like {@link #multiGet}, but fails earlier, so that there is time left to read the keys one by one. */
+  /**
+   * Like {@link #multiGet}, but fails if the values take much of the heap. It also fails earlier, so that there is time
+   * left to read the keys one by one.
+   */
   CompletionStage<List<@Nullable Entry>> prefetch(int family, List<byte[]> given, long version) {
-    return multiGet(family, given, version, parts.begin().beforeEnding());
+    return multiGet(family, given, version, parts.begin().beforeEnding(), MAX_PREFETCHED_BYTES);
   }
 
   private CompletionStage<List<@Nullable Entry>> multiGet(int family, List<byte[]> keys, long version,
-      Operation operation) {
+      Operation operation, long maxBytes) {
     var found = new HashMap<ByteBuffer, Entry>();
-    return multiGet(family, keys, version, operation, found).thenApply(ignored -> {
+    return multiGet(family, keys, version, operation, maxBytes, found).thenApply(ignored -> {
       var entries = new ArrayList<@Nullable Entry>(keys.size());
       var returned = new HashSet<ByteBuffer>();
       for (byte[] key : keys) {
@@ -156,8 +162,9 @@ final class ClusterReader {
   }
 
   private CompletionStage<@Nullable Void> multiGet(
-      int family, List<byte[]> keys, long version, Operation operation, Map<ByteBuffer, Entry> found) {
+      int family, List<byte[]> keys, long version, Operation operation, long maxBytes, Map<ByteBuffer, Entry> found) {
     if (keys.isEmpty()) return CompletableFuture.completedFuture(null);
+    if (maxBytes <= 0) return CompletableFuture.failedFuture(new BusyException("the values are too large to be kept"));
     return operation.router.sendEach(keys, key -> key, (region, group) -> {
       var batch = BatchGet.newBuilder().setFamily(family).setVersion(version).setMaxBytes(BATCH_BYTES);
       for (byte[] key : group) batch.addKeys(ProtoConversions.bytes(key));
@@ -165,21 +172,25 @@ final class ClusterReader {
     }, followers(operation)).thenCompose(answers -> {
       var unread = new ArrayList<byte[]>();
       KeyError error = null;
+      long bytes = 0;
       for (var answer : answers) {
         var result = answer.response().getBatchGet();
         if (result.hasError()) {
           error = result.getError();
           unread.addAll(answer.items());
         } else {
-          for (var entry : result.getEntriesList())
+          for (var entry : result.getEntriesList()) {
             found.put(ByteBuffer.wrap(entry.getKey().toByteArray()), ProtoConversions.entry(entry));
+            bytes += entry.getValue().size();
+          }
           unread.addAll(answer.items().subList(answer.items().size() - result.getUnread(), answer.items().size()));
         }
       }
+      long leftBytes = maxBytes - bytes;
       return error == null
-          ? multiGet(family, unread, version, unread.isEmpty() ? operation : operation.renewed(), found)
+          ? multiGet(family, unread, version, unread.isEmpty() ? operation : operation.renewed(), leftBytes, found)
           : awaitLock(error, version, operation)
-              .thenCompose(ignored -> multiGet(family, unread, version, operation, found));
+              .thenCompose(ignored -> multiGet(family, unread, version, operation, leftBytes, found));
     });
   }
 

@@ -19,6 +19,7 @@ import nokv.protocol.resp.commands.call.CommandContext;
 import nokv.protocol.resp.commands.call.Flag;
 import nokv.protocol.resp.commands.call.RedisCommand;
 import nokv.protocol.resp.commands.call.Request;
+import nokv.protocol.resp.commands.limit.HeapGuard;
 import nokv.protocol.resp.commands.limit.TimeSlice;
 import nokv.protocol.resp.commands.script.ScriptExecutor.CachedScript;
 import nokv.protocol.resp.commands.script.ScriptExecutor.ScriptHost;
@@ -229,7 +230,14 @@ final class ScriptRunner {
     checkLoopTime(run);
     var reply = new ReplyWriter(replies.clear(), outputLimitBytes);
     Call call = run.call.begin(request, reply);
-    TimeSlice.runPinned(() -> server.executeCall(call));
+    try {
+      TimeSlice.runPinned(() -> server.executeCall(call));
+    } catch (ReplyWriter.OutputLimitException e) {
+      // This reply is not for the client, whose connection must stay open.
+      throw new HeapGuard.ExhaustedException("the reply of " + command.name() + " to a script exceeds "
+          + outputLimitBytes + " bytes; nothing was written. Read less at a time, or raise the heap (-Xmx) and "
+          + "resp.output_limit");
+    }
     var encoded = new byte[replies.readableBytes()];
     replies.readBytes(encoded);
     if (replies.capacity() > MAX_RETAINED_BUFFER_BYTES) replies = Unpooled.buffer(256);

@@ -457,13 +457,26 @@ public final class Keyspace {
     return record(key) != null;
   }
 
+  /** Counts the existing keys among the first argument and every {@code step}-th after it, in one snapshot. */
+  public long countExisting(byte[][] args, int step) {
+    int group = step * HeapGuard.MAX_READ_TOGETHER;
+    if (args.length - 1 > group) view.pinSnapshot();
+    long found = 0;
+    for (int from = 1; from < args.length; from += group) {
+      for (byte[] record : records(args, from, Math.min(args.length, from + group), step)) if (record != null) found++;
+    }
+    return found;
+  }
+
   /**
    * Returns the metadata records of argument {@code from} and every {@code step}-th argument after it, all from one
    * snapshot.
+   *
+   * @param to exclusive; at most {@link HeapGuard#MAX_READ_TOGETHER} keys
    */
-  public List<byte @Nullable []> records(byte[][] args, int from, int step) {
-    var encoded = new ArrayList<byte[]>((args.length - from) / step + 1);
-    for (int i = from; i < args.length; i += step) encoded.add(metadataKey(args[i]));
+  public List<byte @Nullable []> records(byte[][] args, int from, int to, int step) {
+    var encoded = new ArrayList<byte[]>((to - from) / step + 1);
+    for (int i = from; i < to; i += step) encoded.add(metadataKey(args[i]));
     if (!checksExpiry()) return view.reader.multiGet(REDIS, encoded);
     if (encoded.size() > 1) view.pinSnapshot();
     view.reader.prefetch(REDIS, encoded);
@@ -648,6 +661,11 @@ public final class Keyspace {
 
   public byte[] metadataKey(byte[] key) {
     return checkLength(RedisKey.metadata(key, db));
+  }
+
+  /** Returns false if a key is too long to exist. */
+  public boolean canExist(byte[] key) {
+    return RedisKey.metadata(key, db).length <= KvStore.MAX_KEY_BYTES;
   }
 
   /**

@@ -250,11 +250,11 @@ final class StringCommands {
   }
 
   private static void replyValues(Call call, byte[][] keys, int from) {
-    var records = call.keys.records(keys, from, 1);
+    var records = call.keys.records(keys, from, keys.length, 1);
     for (byte[] record : records) {
       if (record == null || Metadata.type(record) != Type.STRING || !Metadata.hasElements(record)) continue;
       call.view.pinSnapshot();
-      records = call.keys.records(keys, from, 1);
+      records = call.keys.records(keys, from, keys.length, 1);
       break;
     }
     for (int i = 0; i < records.size(); i++) {
@@ -278,11 +278,9 @@ final class StringCommands {
 
   private static void msetnx(Call call) {
     checkPairs(call);
-    for (byte[] record : call.keys.records(call.args(), 1, 2)) {
-      if (record != null) {
-        call.reply().integer(0);
-        return;
-      }
+    if (call.keys.countExisting(call.args(), 2) > 0) {
+      call.reply().integer(0);
+      return;
     }
     for (int i = 1; i < call.count(); i += 2) call.keys.put(call.arg(i), Metadata.string(call.arg(i + 1)), 0);
     call.reply().integer(1);

@@ -84,6 +84,7 @@ public final class StringValue {
       length = pieces.size;
       storedEnd = length;
     } else {
+      keys.heap.count(record.length);
       wholeRecord = record;
       length = Metadata.stringLength(record);
     }

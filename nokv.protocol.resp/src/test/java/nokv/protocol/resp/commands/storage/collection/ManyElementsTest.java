@@ -143,6 +143,14 @@ final class ManyElementsTest {
   }
 
   @Test
+  void sortFindsNothingAtANameThatIsTooLongForAKey() throws IOException {
+    call("RPUSH l " + "x".repeat(70_000) + each(1100, i -> " a"));
+    call("SET sa 1");
+    assertEquals(":1101\r\n", call("SORT l BY s* GET s* STORE t"));
+    assertEquals("*2\r\n$0\r\n\r\n$1\r\n1\r\n", call("LRANGE t 0 1"));
+  }
+
+  @Test
   void placesAreReadTogether() throws IOException {
     call("GEOADD g" + each(100, i -> " 1 1 m" + i));
     for (String command : List.of("GEOPOS", "GEOHASH")) {
