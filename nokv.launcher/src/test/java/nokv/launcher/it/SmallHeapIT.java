@@ -137,6 +137,8 @@ final class SmallHeapIT {
         assertRefused(client, "-OOM ", Stream.of(("BITOP OR key" + keys).split(" ")));
         assertEquals(":4000\r\n", client.call("EXISTS" + keys));
         assertEquals(":0\r\n", client.call("MSETNX" + keys.toString().replace(" ", " v ").substring(2) + " v"));
+        assertEquals(":0\r\n", client.call("MSETEX 4000" + " k0 v".repeat(4000) + " NX"));
+        assertEquals(":4000\r\n", client.call("EXISTS" + " k0".repeat(4000)));
         assertEquals(":4000\r\n", client.call("EVAL \"return #KEYS\" 4000" + keys));
         assertEquals("+OK\r\n", client.call("WATCH" + keys));
         assertEquals(":4000\r\n", client.call("DEL" + keys));

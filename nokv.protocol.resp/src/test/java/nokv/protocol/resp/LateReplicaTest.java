@@ -164,6 +164,7 @@ final class LateReplicaTest {
         link.block();
         writeHistory();
         outlastExpiries();
+        assertCountsNoExpiredKey(replica);
         collectGarbage(replica);
         if (round == 1) {
           replica.close();
@@ -189,6 +190,14 @@ final class LateReplicaTest {
       assertEquals(0, countKeptFields(store), "seed " + seed);
     } finally {
       replica.close();
+    }
+  }
+
+  /** The replica still stores them. A count is new in each script, and may be read within its first millisecond. */
+  private static void assertCountsNoExpiredKey(TestServer replica) throws IOException {
+    try (var client = replica.client()) {
+      String exact = client.call("DBSIZE EXACT");
+      for (int i = 0; i < 20; i++) assertEquals(exact, client.call("EVAL \"return redis.call('dbsize')\" 0"));
     }
   }
 

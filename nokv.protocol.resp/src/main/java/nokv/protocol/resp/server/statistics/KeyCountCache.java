@@ -278,9 +278,10 @@ public final class KeyCountCache {
     }
 
     private void add(int database, long expiryMillis) {
+      long ttl = expiryMillis - startMillis;
+      if (expiryMillis != 0 && ttl <= 0) return; // a replica keeps it until its primary deletes it
       keys[database]++;
       if (expiryMillis == 0) return;
-      long ttl = Math.max(1, expiryMillis - startMillis);
       expiring[database]++;
       ttlMillis[database] += ttl;
       if (expiryCount == MAX_EXPIRIES || ttl >= Long.MAX_VALUE >> 8) {

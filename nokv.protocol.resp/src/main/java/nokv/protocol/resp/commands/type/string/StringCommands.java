@@ -1,7 +1,6 @@
 package nokv.protocol.resp.commands.type.string;
 
 import java.math.BigDecimal;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Objects;
@@ -294,20 +293,20 @@ final class StringCommands {
     SetOptions options = SetOptions.parse(call, end, false);
     long expiry = options.expiry(call);
     byte[][] keys = Arrays.copyOfRange(call.args(), 2, end);
-    var old = new ArrayList<@Nullable Entry>();
+    var expiries = new long[keys.length / 2];
+    int found = 0;
     for (int i = 0; i < keys.length; i += 2) {
       call.keys.metadataKey(keys[i]);
-      old.add(options.readsOldValue() ? call.keys.entry(keys[i]) : null);
+      Entry old = options.readsOldValue() ? call.keys.entry(keys[i]) : null;
+      if (old != null) found++;
+      expiries[i / 2] = options.keepTtl() && old != null ? Metadata.expiryMillis(old) : expiry;
     }
-    if (options.onlyIfAbsent() && old.stream().anyMatch(Objects::nonNull)
-        || options.onlyIfPresent() && old.contains(null)) {
+    if (options.onlyIfAbsent() && found > 0 || options.onlyIfPresent() && found < pairs) {
       call.reply().integer(0);
       return;
     }
     for (int i = 0; i < keys.length; i += 2) {
-      Entry replaced = old.get(i / 2);
-      call.keys.overwrite(keys[i], Metadata.string(keys[i + 1]),
-          options.keepTtl() && replaced != null ? Metadata.expiryMillis(replaced) : expiry);
+      call.keys.overwrite(keys[i], Metadata.string(keys[i + 1]), expiries[i / 2]);
       if (expiry != 0) call.addEvent(keys[i], "expire");
     }
     call.reply().integer(1);
