@@ -18,6 +18,7 @@ import java.lang.reflect.Modifier;
 import java.lang.reflect.Type;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -34,6 +35,9 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import nokv.api.ChangeStream;
+import nokv.api.ClosedException;
+import nokv.api.Codec;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
@@ -41,6 +45,7 @@ import nokv.api.Direction;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.Timestamp;
@@ -49,6 +54,7 @@ import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.launcher.parity.Samples.Sample;
 import nokv.spi.txn.Stages;
+import nokv.testkit.Await;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -329,6 +335,51 @@ final class ApiParityTest {
           assertArrayEquals(bytes("old"), Stages.await(read));
         }
       }
+    });
+  }
+
+  @Test
+  void aTransactionKeepsItsPlaceAmongTheWritesOfItsThread() {
+    inEachForm(store -> {
+      var writes = new ArrayList<CompletionStage<Long>>();
+      for (long i = 1; i <= 10; i++) writes.add(store.writeAsync(new WriteBatch().put(OWN, KEY, Codec.LONG.encode(i))));
+      assertEquals(1010, store.increment(OWN, KEY, 1000));
+      for (int i = 0; i < 3; i++) writes.add(store.writeAsync(new WriteBatch().deleteRange(OWN, KeyRange.ALL)));
+      store.transact(transaction -> transaction.put(OWN, KEY, bytes("after the deletes")));
+      writes.forEach(Stages::await);
+      assertArrayEquals(bytes("after the deletes"), store.get(OWN, KEY));
+      for (int i = 0; i < 5; i++) {
+        try (Transaction large = store.begin()) {
+          large.put(OWN, KEY, new byte[600 << 10]);
+          var commit = large.commitAsync();
+          var later = store.writeAsync(new WriteBatch().put(OWN, KEY, KEY));
+          assertTrue(Stages.await(commit) < Stages.await(later));
+        }
+      }
+    });
+  }
+
+  @Test
+  void closingEndsEveryCallThatWaits() {
+    inEachForm(store -> {
+      var calls = new ArrayList<CompletableFuture<?>>();
+      long version = store.put(OWN, KEY, KEY);
+      for (int i = 0; i < 20; i++) {
+        ChangeStream idle = store.changes(OWN, KeyRange.prefix(bytes("idle " + i)), version);
+        Stages.await(idle.nextAsync(Duration.ZERO));
+        calls.add(idle.nextAsync(Duration.ofDays(1)).toCompletableFuture());
+      }
+      store.put(OWN, KEY, KEY);
+      for (int i = 0; i < 500; i++) {
+        calls.add(store.writeAsync(new WriteBatch().put(OWN, bytes("closing"), KEY)).toCompletableFuture());
+      }
+      store.close();
+      Await.until("all calls have ended", () -> calls.stream().allMatch(CompletableFuture::isDone));
+      List<Throwable> others = calls.stream().filter(CompletableFuture::isCompletedExceptionally)
+          .map(CompletableFuture::exceptionNow).filter(error -> !(error instanceof ClosedException)).toList();
+      // One write of the key may have been sent.
+      assertTrue(others.size() <= 1 && others.stream().allMatch(OutcomeUnknownException.class::isInstance),
+          others::toString);
     });
   }
 

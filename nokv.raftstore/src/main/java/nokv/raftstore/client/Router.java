@@ -600,7 +600,9 @@ public final class Router {
   /** Returns the failure of a request that cannot be continued, because this process closes its store. */
   private RuntimeException closed(RetryState trial, Throwable closed) {
     trial.recordFailure(RetryState.Failure.UNAVAILABLE, closed.getMessage());
-    return trial.outcomeUnknown ? failure(trial) : new ClosedException("the store was closed", closed);
+    return trial.outcomeUnknown && failure(trial) instanceof OutcomeUnknownException unknown
+        ? unknown
+        : new ClosedException("the store was closed", closed);
   }
 
   /**

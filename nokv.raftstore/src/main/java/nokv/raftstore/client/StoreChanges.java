@@ -139,7 +139,11 @@ public final class StoreChanges {
   /** Completes when a key of the range may have been written after a version, or after a second. */
   public CompletionStage<Void> awaitWrite(int family, KeyRange range, long version) {
     var written = new CompletableFuture<Void>();
-    Timer.Cancellable limit = timer.schedule(MAX_WRITE_WAIT, () -> written.complete(null));
+    // Unlike a scheduled task, this stage also ends when the store is closed.
+    timer.completeAfter(MAX_WRITE_WAIT).whenComplete((over, closed) -> {
+      if (closed == null) written.complete(null);
+      else written.completeExceptionally(closed);
+    });
     ByteString start = ByteString.copyFrom(range.start());
     ByteString end = end(range);
     if (!range.isEmpty()) {
@@ -147,7 +151,7 @@ public final class StoreChanges {
         awaitWrite(new Watched(store, family, start, end), version + 1, written);
       }
     }
-    return written.whenComplete((done, error) -> limit.cancel());
+    return written;
   }
 
   private void awaitWrite(Watched watched, long since, CompletableFuture<Void> written) {

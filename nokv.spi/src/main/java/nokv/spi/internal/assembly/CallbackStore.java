@@ -36,7 +36,9 @@ final class CallbackStore extends ForwardingKvStore {
   static KvStore of(KvStore store, Node node) {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
-    KvStore ordered = embedded ? new TimestampGate(store, node.oracle(), io) : ClientWriteQueue.of(store, io);
+    KvStore ordered = embedded
+        ? new TimestampGate(store, node.oracle(), io)
+        : ClientWriteQueue.of(store, io, node.environment().clock());
     return new CallbackStore(ordered, io);
   }
 

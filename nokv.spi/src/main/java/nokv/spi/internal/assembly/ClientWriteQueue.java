@@ -10,19 +10,25 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import nokv.api.BusyException;
+import nokv.api.ClosedException;
 import nokv.api.KvStore;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.spi.Clock;
 import nokv.spi.FailStop;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.txn.FamilyKey;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  *
  * - A commit is sent when all earlier ones with one of its keys have ended, and the window has room.
  *   A key thus takes one commit per round trip. Writes never share a commit, because feeds must show each of them.
+ * - The blocking commit of a transaction waits in the same way, but on its own thread and within its time limit. No
+ *   commit follows it here, because its thread sends none meanwhile.
  * - Asynchronous writes beyond MAX_HELD_BYTES are refused. Blocking ones are bounded by their threads.
  * - If the cluster does not answer a commit, all that have waited since before it was sent are refused. Otherwise an
  *   outage would cost one time limit for each window of the backlog.
@@ -53,6 +61,8 @@ final class ClientWriteQueue extends ForwardingKvStore {
   private static final long WRITE_BYTES = 64;
   /** Far above its memory: every other write is compared with each range, so few may wait. */
   private static final long RANGE_BYTES = 16 << 10;
+  /** The earlier commits have time limits of their own. */
+  private static final long NO_LIMIT_NANOS = Long.MAX_VALUE / 4;
 
   /** A write, or the commit of a transaction. */
   private static final class Commit {
@@ -80,6 +90,7 @@ final class ClientWriteQueue extends ForwardingKvStore {
   private record Refusal(Commit commit, Throwable reason) {}
 
   private final Executor executor;
+  private final Clock clock;
   /** The last commit of each key. It waits for all earlier ones. */
   private final Map<FamilyKey, Commit> lastCommits = new HashMap<>();
   private final Set<Commit> withRanges = new LinkedHashSet<>();
@@ -93,13 +104,14 @@ final class ClientWriteQueue extends ForwardingKvStore {
   private @Nullable Throwable refusal;
 
   /** @param executor sends the commits that had to wait */
-  static KvStore of(KvStore client, Executor executor) {
-    return new ClientWriteQueue(client, executor);
+  static KvStore of(KvStore client, Executor executor, Clock clock) {
+    return new ClientWriteQueue(client, executor, clock);
   }
 
-  private ClientWriteQueue(KvStore client, Executor executor) {
+  private ClientWriteQueue(KvStore client, Executor executor, Clock clock) {
     super(client);
     this.executor = executor;
+    this.clock = clock;
   }
 
   @Override
@@ -123,9 +135,43 @@ final class ClientWriteQueue extends ForwardingKvStore {
     return inner.beginAsync(options).thenApply(begun -> new QueuedTransaction(begun, this));
   }
 
-  /** Starts the commit of a transaction when the window has room. Its conflicts decide its order. */
-  CompletionStage<Long> commit(Supplier<CompletionStage<Long>> transaction, long bytes) {
-    return enqueue(new Commit(transaction, bytes, false));
+  /** Starts the asynchronous commit of a transaction in its turn. */
+  CompletionStage<Long> commit(Supplier<CompletionStage<Long>> transaction, List<FamilyKey> keys, long bytes) {
+    var commit = new Commit(transaction, bytes + WRITE_BYTES * keys.size(), false);
+    commit.keys.addAll(keys);
+    return enqueue(commit);
+  }
+
+  /**
+   * Blocks until the commits that are queued for the keys of a transaction have ended.
+   *
+   * @throws BusyException if this thread's request has a time limit, and that or an interrupt comes first
+   */
+  void awaitEarlier(Supplier<List<FamilyKey>> keys) {
+    CompletableFuture<?>[] earlier;
+    synchronized (this) {
+      if (lastCommits.isEmpty() && withRanges.isEmpty()) return;
+      earlier = overlapping(keys.get(), List.of()).stream().map(commit -> commit.outcome)
+          .toArray(CompletableFuture<?>[]::new);
+    }
+    if (earlier.length == 0) return;
+    CompletableFuture<Boolean> ended = CompletableFuture.allOf(earlier).handle((_, _) -> true);
+    if (!(RequestDeadline.current() instanceof RequestDeadline request)) {
+      Stages.await(ended);
+      return;
+    }
+    try {
+      ended.get(request.nanos(NO_LIMIT_NANOS) - clock.nanos(), TimeUnit.NANOSECONDS);
+    } catch (InterruptedException | ExecutionException | TimeoutException e) {
+      if (e instanceof InterruptedException) Thread.currentThread().interrupt();
+      throw new BusyException("earlier writes of the transaction's keys are still waiting for the cluster; nothing was "
+          + "sent. Wait for them, then try again");
+    }
+  }
+
+  /** Refuses the commits that have not been sent, because the store is being closed. */
+  synchronized void beforeClose() {
+    refuseUpTo(Long.MAX_VALUE, new ClosedException("the store was closed; nothing was sent"));
   }
 
   private CompletionStage<Long> enqueue(WriteBatch batch, boolean blocking) {

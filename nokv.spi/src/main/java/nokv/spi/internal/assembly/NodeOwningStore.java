@@ -160,6 +160,7 @@ final class NodeOwningStore extends ForwardingKvStore {
     if (closed) return;
     closed = true;
     try (threads) {
+      if (inner.unwrap(ClientWriteQueue.class).orElse(null) instanceof ClientWriteQueue queue) queue.beforeClose();
       closeNode.run();
     }
   }

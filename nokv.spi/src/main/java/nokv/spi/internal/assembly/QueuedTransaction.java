@@ -1,19 +1,24 @@
 package nokv.spi.internal.assembly;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import nokv.api.BusyException;
 import nokv.api.ClosedException;
 import nokv.api.ColumnFamily;
 import nokv.api.InvalidArgumentException;
 import nokv.api.Transaction;
 import nokv.spi.ForwardingTransaction;
+import nokv.spi.internal.commit.PendingWrites;
+import nokv.spi.txn.FamilyKey;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A transaction whose asynchronous commit waits for room in a {@link ClientWriteQueue}. For its caller it is over
+ * A transaction whose commit waits for its turn in a {@link ClientWriteQueue}. For its caller it is over
  * from the call on, as if the commit had been sent.
  */
 final class QueuedTransaction extends ForwardingTransaction {
@@ -57,7 +62,21 @@ final class QueuedTransaction extends ForwardingTransaction {
 
   @Override
   public long commit() {
-    return open().commit();
+    open();
+    try {
+      queue.awaitEarlier(this::writtenKeys);
+    } catch (BusyException e) {
+      inner.rollback();
+      throw e;
+    }
+    return inner.commit();
+  }
+
+  private List<FamilyKey> writtenKeys() {
+    var keys = new ArrayList<FamilyKey>();
+    inner.unwrap(PendingWrites.class).map(PendingWrites::pendingWrites)
+        .ifPresent(writes -> writes.forEach((key, _) -> keys.add(key)));
+    return keys;
   }
 
   @Override
@@ -75,7 +94,7 @@ final class QueuedTransaction extends ForwardingTransaction {
     if (bytes == 0) return commit.get();
     var ended = new CompletableFuture<Long>();
     committing = ended;
-    var _ = queue.commit(commit, bytes).whenComplete((version, error) -> {
+    var _ = queue.commit(commit, writtenKeys(), bytes).whenComplete((version, error) -> {
       // A refusal ends the transaction like any failed commit. A wrong argument leaves it open.
       if (error != null && !(Stages.cause(error) instanceof InvalidArgumentException)) inner.rollback();
       committing = null;

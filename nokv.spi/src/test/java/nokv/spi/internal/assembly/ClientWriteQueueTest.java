@@ -3,9 +3,11 @@ package nokv.spi.internal.assembly;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.reflect.Proxy;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,6 +23,9 @@ import nokv.api.OutcomeUnknownException;
 import nokv.api.Snapshot;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.spi.Clock;
+import nokv.spi.txn.FamilyKey;
+import nokv.spi.txn.RequestDeadline;
 import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.Test;
 
@@ -39,7 +44,7 @@ final class ClientWriteQueueTest {
       task -> {
         if (closed) throw new RejectedExecutionException();
         task.run();
-      });
+      }, Clock.SYSTEM);
 
   private CompletableFuture<Long> put(long key, byte[] value) {
     return queue.writeAsync(new WriteBatch().put(Codec.LONG.encode(key), value)).toCompletableFuture();
@@ -92,6 +97,15 @@ final class ClientWriteQueueTest {
     var versions = writes.stream().map(CompletableFuture::resultNow).toList();
     assertEquals(versions.stream().sorted().toList(), versions);
     assertEquals(writes.size(), versions.stream().distinct().count());
+  }
+
+  @Test
+  void aTransactionWaitsForEarlierWritesOfItsKeysOnlyWithinItsTimeLimit() {
+    var waiting = (ClientWriteQueue) queue;
+    put(1, new byte[1]);
+    waiting.awaitEarlier(() -> List.of(new FamilyKey(0, Codec.LONG.encode(2L))));
+    assertThrows(BusyException.class, () -> RequestDeadline.run(Clock.SYSTEM, Duration.ofMillis(20),
+        () -> waiting.awaitEarlier(() -> List.of(new FamilyKey(0, Codec.LONG.encode(1L))))));
   }
 
   @Test
