@@ -249,6 +249,7 @@ final class AsyncCallsTest {
       Thread.sleep(3500);
       var writes = IntStream.range(0, 20_000)
           .mapToObj(i -> store.writeAsync(new WriteBatch().put(bytes("k"), bytes("" + i)))).toList();
+      store.transact(transaction -> transaction.put(bytes("k"), bytes("last")));
       long last = 0;
       for (var write : writes) {
         // A refused write has no place in the order.
@@ -257,6 +258,7 @@ final class AsyncCallsTest {
         last = Math.max(last, version);
       }
       assertTrue(last > 0);
+      assertEquals("last", new String(store.get(bytes("k")), UTF_8));
     }
   }
 

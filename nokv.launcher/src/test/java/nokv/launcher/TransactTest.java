@@ -41,6 +41,7 @@ import nokv.spi.Node;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.FreePorts;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -320,5 +321,22 @@ final class TransactTest {
     assertThrows(UnavailableException.class,
         () -> store.transact(READ_WRITE, Duration.ofMillis(200), each -> each.put(A, A)));
     assertTrue(System.nanoTime() - start < TimeUnit.SECONDS.toNanos(5));
+  }
+
+  /** The inner call of each attempt commits, and so defeats the attempt of the other side, in step with it. */
+  @Tag("extended")
+  @Test
+  void nestedCallsInOppositeOrderCommitOnASlowDisk() throws Exception {
+    KvStore store = own(NoKV.options().directory(directory.resolve("slow")).vfs("fault")
+        .set("fault.rules", List.of(Map.of("op", "sync", "path", "*.wal", "action", "delay", "delay", "100ms"))).open());
+    inThreads(4, thread -> {
+      for (int i = 0; i < 2; i++) {
+        store.transact(TransactionOptions.READ_WRITE, Duration.ofSeconds(20), transaction -> {
+          transaction.increment(FAMILY, thread % 2 == 0 ? A : B, 1);
+          store.increment(FAMILY, thread % 2 == 0 ? B : A, 1);
+        });
+      }
+    });
+    assertTrue(Codec.LONG.decode(store.get(A)) >= 8);
   }
 }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import nokv.api.ColumnFamily;
 import nokv.api.Cursor;
 import nokv.api.Direction;
@@ -34,6 +35,16 @@ abstract class AbstractLocalReader implements Reader {
   /** @throws nokv.api.NoKVException the reader was closed or has expired */
   abstract void check();
 
+  /** Returns the reader for a read that is called now and runs later. */
+  Reader forLater() {
+    return this;
+  }
+
+  private <T extends @Nullable Object> CompletionStage<T> later(Function<Reader, T> read) {
+    Reader reader = forLater();
+    return Stages.on(io, () -> read.apply(reader));
+  }
+
   @Override
   public void prefetch(ColumnFamily family, List<byte[]> keys) {
     engine.prefetch(family.id(), keys);
@@ -54,28 +65,28 @@ abstract class AbstractLocalReader implements Reader {
   @Override
   public CompletionStage<byte @Nullable []> getAsync(ColumnFamily family, byte[] key) {
     byte[] copy = key.clone();
-    return Stages.on(io, () -> get(family, copy));
+    return later(reader -> reader.get(family, copy));
   }
 
   @Override
   public CompletionStage<@Nullable Entry> getEntryAsync(ColumnFamily family, byte[] key) {
     byte[] copy = key.clone();
-    return Stages.on(io, () -> getEntry(family, copy));
+    return later(reader -> reader.getEntry(family, copy));
   }
 
   @Override
   public CompletionStage<List<byte @Nullable []>> multiGetAsync(ColumnFamily family, List<byte[]> keys) {
     List<byte[]> copies = keys.stream().map(byte[]::clone).toList();
-    return Stages.on(io, () -> multiGet(family, copies));
+    return later(reader -> reader.multiGet(family, copies));
   }
 
   @Override
   public CompletionStage<List<Entry>> scanAsync(ColumnFamily family, KeyRange range, Direction direction,
       int limit) {
-    return Stages.on(io, () -> {
+    return later(reader -> {
       if (limit < 0) throw new InvalidArgumentException("a scan of " + limit + " entries; the limit must be 0 or more");
       var entries = new ArrayList<Entry>(Math.min(limit, 256));
-      try (Cursor cursor = scan(family, range, direction)) {
+      try (Cursor cursor = reader.scan(family, range, direction)) {
         while (entries.size() < limit && cursor.next()) entries.add(cursor.entry());
       }
       return entries;

@@ -9,6 +9,7 @@ import nokv.api.Direction;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
+import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
 import nokv.api.WriteBatch;
@@ -23,9 +24,16 @@ final class LocalSnapshot extends AbstractLocalReader implements Snapshot {
   private final LocalStore store;
   private final SnapshotList.ReadPoint point;
   private volatile boolean closed;
+  /** True for the copy of {@link #forLater}, which does not own the read point. */
+  private final boolean borrowed;
 
   LocalSnapshot(LocalStore store, SnapshotList.ReadPoint point) {
+    this(store, point, false);
+  }
+
+  private LocalSnapshot(LocalStore store, SnapshotList.ReadPoint point, boolean borrowed) {
     super(store.engine, store.io);
+    this.borrowed = borrowed;
     this.store = store;
     this.point = point;
   }
@@ -98,7 +106,14 @@ final class LocalSnapshot extends AbstractLocalReader implements Snapshot {
   void check() {
     store.check();
     if (closed) throw new ClosedException("the snapshot was closed");
-    if (point.ended()) throw tooOldException(point);
+    if (borrowed) store.snapshots.checkRetained(point.timestamp);
+    else if (point.ended()) throw tooOldException(point);
+  }
+
+  /** The snapshot may be closed before the read runs. Its state is whole as long as its versions are kept. */
+  @Override
+  Reader forLater() {
+    return closed || point.ended() ? this : new LocalSnapshot(store, point, true);
   }
 
   static SnapshotTooOldException tooOldException(SnapshotList.ReadPoint point) {

@@ -4,6 +4,7 @@ import static nokv.launcher.parity.Scene.FAMILY;
 import static nokv.launcher.parity.Scene.bytes;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -42,6 +43,7 @@ import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Cursor;
 import nokv.api.Direction;
+import nokv.api.Feed;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -84,6 +86,7 @@ final class ApiParityTest {
   private static final Map<String, String> DIFFERENCES = Map.of(
       "`checkpoint`", "KvStore.checkpoint\\(.*",
       "`approximateBytes`", "KvStore.approximateBytes\\(.*",
+      "`Change.transaction` of a batch with a range delete", "",
       "a version that may have been dropped",
       "(KvStore.(getAt|getAtAsync|begin|beginAsync|changes)|NamedMap.changes)\\(.*\\bold\\b.*",
       "a commit that overlaps a snapshot or transaction", "NamedMap.in\\(transaction\\) on in transaction.*",
@@ -342,6 +345,7 @@ final class ApiParityTest {
   void aTransactionKeepsItsPlaceAmongTheWritesOfItsThread() {
     inEachForm(store -> {
       var writes = new ArrayList<CompletionStage<Long>>();
+      store.put(OWN, KEY, Codec.LONG.encode(0L));
       for (long i = 1; i <= 10; i++) writes.add(store.writeAsync(new WriteBatch().put(OWN, KEY, Codec.LONG.encode(i))));
       assertEquals(1010, store.increment(OWN, KEY, 1000));
       for (int i = 0; i < 3; i++) writes.add(store.writeAsync(new WriteBatch().deleteRange(OWN, KeyRange.ALL)));
@@ -355,6 +359,36 @@ final class ApiParityTest {
           var later = store.writeAsync(new WriteBatch().put(OWN, KEY, KEY));
           assertTrue(Stages.await(commit) < Stages.await(later));
         }
+      }
+    });
+  }
+
+  @Test
+  void aReadThatBeganBeforeItsSnapshotWasClosedSucceeds() {
+    inEachForm(store -> {
+      for (int i = 0; i < 50; i++) {
+        Snapshot snapshot = store.snapshot();
+        var value = snapshot.getAsync(OWN, KEY);
+        var entries = snapshot.scanAsync(OWN, KeyRange.prefix(KEY), Direction.FORWARD, 9);
+        snapshot.close();
+        assertArrayEquals(bytes("old"), Stages.await(value));
+        assertEquals(1, Stages.await(entries).size());
+        assertThrows(ClosedException.class, () -> Stages.await(snapshot.getAsync(OWN, KEY)));
+      }
+    });
+  }
+
+  @Test
+  void aWaitForChangesEndsWithItsTimeOrWithItsFeed() {
+    inEachForm(store -> {
+      try (Feed feed = store.feed("idle", OWN, KeyRange.prefix(bytes("idle")))) {
+        long start = System.nanoTime();
+        for (int i = 0; i < 10; i++) assertEquals(List.of(), Stages.await(feed.nextAsync(Duration.ofMillis(5))).changes());
+        assertTrue(System.nanoTime() - start < Duration.ofSeconds(5).toNanos(), "each call has waited for a second");
+        var waiting = feed.nextAsync(Duration.ofHours(1)).toCompletableFuture();
+        store.dropFeed("idle");
+        Await.until("the wait has ended", waiting::isDone);
+        assertInstanceOf(ClosedException.class, waiting.exceptionNow());
       }
     });
   }

@@ -68,7 +68,7 @@ class ChangeReader implements ChangeStream {
   /** Where to continue when the read in progress has ended; null = where that ends. */
   private volatile @Nullable Position movedTo;
   private volatile long waitEndNanos;
-  /** Ends the wait for a write, because the call has changed. */
+  /** Ends the wait for a write, because the call has changed or its time is over. */
   private volatile CompletableFuture<Boolean> wake = new CompletableFuture<>();
   private volatile boolean closed;
 
@@ -136,7 +136,7 @@ class ChangeReader implements ChangeStream {
     try {
       read = (undelivered == null ? readBatch() : CompletableFuture.completedFuture(undelivered)).thenCompose(batch -> {
         undelivered = batch.changes().isEmpty() ? null : batch;
-        return confirm(batch);
+        return checkReader().thenRun(() -> onDelivering(batch)).thenApply(_ -> batch);
       });
     } catch (RuntimeException | Error e) {
       read = CompletableFuture.failedFuture(e);
@@ -169,10 +169,13 @@ class ChangeReader implements ChangeStream {
     return read;
   }
 
-  /** Completes with a batch if it may be returned. After a failure, the next call asks again with the same changes. */
-  CompletionStage<ChangeBatch> confirm(ChangeBatch batch) {
-    return CompletableFuture.completedFuture(batch);
+  /** Fails if this reader may neither return a batch nor wait for one. The next call has the same changes. */
+  CompletionStage<?> checkReader() {
+    return CompletableFuture.completedFuture(true);
   }
+
+  /** Called before a batch is returned. */
+  void onDelivering(ChangeBatch batch) {}
 
   /** Notes that the caller has a batch, whatever it did with the future. */
   final synchronized void onReceived(ChangeBatch batch) {
@@ -185,7 +188,7 @@ class ChangeReader implements ChangeStream {
         .whenComplete(FailStop.failing(result::completeExceptionally, (batch, error) -> {
           if (error != null) result.completeExceptionally(error);
           else if (batch.isPresent()) result.complete(batch.get());
-          else readAfter(awaitWrite(), true, result);
+          else readAfter(checkReader().thenCompose(_ -> awaitWrite()), true, result);
         }));
   }
 
@@ -245,7 +248,11 @@ class ChangeReader implements ChangeStream {
   private CompletionStage<Void> awaitWrite() {
     long interval = Math.max(MIN_INTERVAL.toNanos(), feeds.source().intervalPerChange().toNanos() * targetChanges);
     long earliest = targetNanos + Math.min(interval, feeds.source().maxInterval().toNanos());
-    return CompletableFuture.anyOf(follower.awaitWrite().toCompletableFuture(), wake)
+    CompletableFuture<Boolean> over = wake;
+    CompletableFuture<?> write = follower.awaitWrite().toCompletableFuture();
+    var limit = feeds.environment().timer().schedule(Duration.ofNanos(Math.max(0, waitEndNanos - clock.nanos())),
+        () -> over.complete(true));
+    return CompletableFuture.anyOf(write, over).whenComplete((written, error) -> limit.cancel())
         .thenCompose(written -> openTarget(Duration.ofNanos(earliest - clock.nanos())));
   }
 

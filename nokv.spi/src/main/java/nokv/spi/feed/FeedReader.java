@@ -71,11 +71,8 @@ final class FeedReader extends ChangeReader implements Feed {
   }
 
   @Override
-  CompletionStage<ChangeBatch> confirm(ChangeBatch read) {
-    return checkReader(read).thenApply(batch -> {
-      if (!batch.changes().isEmpty()) unacknowledged.set(Position.decode(batch.position(), range));
-      return batch;
-    });
+  void onDelivering(ChangeBatch batch) {
+    if (!batch.changes().isEmpty()) unacknowledged.set(Position.decode(batch.position(), range));
   }
 
   @Override
@@ -104,12 +101,12 @@ final class FeedReader extends ChangeReader implements Feed {
   }
 
   /** Fails, within a second, if another reader has opened the feed. */
-  private CompletionStage<ChangeBatch> checkReader(ChangeBatch batch) {
-    if (clock.nanos() - checkedNanos < CHECK_INTERVAL.toNanos()) return CompletableFuture.completedFuture(batch);
-    return feeds.store().getAsync(ColumnFamily.FEED, key).thenApply(stored -> {
+  @Override
+  CompletionStage<?> checkReader() {
+    if (clock.nanos() - checkedNanos < CHECK_INTERVAL.toNanos()) return CompletableFuture.completedFuture(true);
+    return feeds.store().getAsync(ColumnFamily.FEED, key).thenAccept(stored -> {
       requireOwn(stored == null ? null : FeedRecord.decode(stored));
       checkedNanos = clock.nanos();
-      return batch;
     });
   }
 

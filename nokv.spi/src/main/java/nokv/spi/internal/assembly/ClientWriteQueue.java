@@ -39,6 +39,7 @@ import org.jspecify.annotations.Nullable;
  * here, where their time limit has not begun and a refusal is certain:
  *
  * - A commit is sent when all earlier ones with one of its keys have ended, and the window has room.
+ *   Large commits have a window of their own, so that small ones need not wait for their backlog.
  *   A key thus takes one commit per round trip. Writes never share a commit, because feeds must show each of them.
  * - The blocking commit of a transaction waits in the same way, but on its own thread and within its time limit. No
  *   commit follows it here, because its thread sends none meanwhile.
@@ -55,6 +56,7 @@ final class ClientWriteQueue extends ForwardingKvStore {
   static final int WINDOW = 512;
   /** A commit takes one more place in the window for each so many bytes, up to a sixteenth of the window. */
   private static final long PLACE_BYTES = 8 << 10;
+  private static final long LARGE_BYTES = 256 << 10;
   static final long MAX_HELD_BYTES = 64 << 20;
   /** Memory of a waiting batch, and of each of its writes, besides keys and values. */
   private static final long BATCH_BYTES = 256;
@@ -87,6 +89,12 @@ final class ClientWriteQueue extends ForwardingKvStore {
     }
   }
 
+  /** The commits of one class of sizes that are in progress, and those that wait only for their places. */
+  private static final class Window {
+    final ArrayDeque<Commit> ready = new ArrayDeque<>();
+    int usedPlaces;
+  }
+
   private record Refusal(Commit commit, Throwable reason) {}
 
   private final Executor executor;
@@ -94,11 +102,10 @@ final class ClientWriteQueue extends ForwardingKvStore {
   /** The last commit of each key. It waits for all earlier ones. */
   private final Map<FamilyKey, Commit> lastCommits = new HashMap<>();
   private final Set<Commit> withRanges = new LinkedHashSet<>();
-  /** The commits that wait only for the window. */
-  private final ArrayDeque<Commit> ready = new ArrayDeque<>();
+  private final Window small = new Window();
+  private final Window large = new Window();
   private long newest;
   private long heldBytes;
-  private int usedPlaces;
   /** Commits up to this number fail with {@link #refusal} when their turn comes. */
   private long refusedUpTo;
   private @Nullable Throwable refusal;
@@ -195,14 +202,18 @@ final class ClientWriteQueue extends ForwardingKvStore {
       }
       lineUp(commit);
       if (commit.predecessors > 0) return commit.outcome;
-      if (usedPlaces >= WINDOW) {
-        ready.add(commit);
+      if (windowOf(commit).usedPlaces >= WINDOW) {
+        windowOf(commit).ready.add(commit);
         return commit.outcome;
       }
       admit(commit);
     }
     send(commit);
     return commit.outcome;
+  }
+
+  private Window windowOf(Commit commit) {
+    return commit.bytes > LARGE_BYTES ? large : small;
   }
 
   /** Returns the commits that a write of these keys and ranges has to follow. */
@@ -249,7 +260,7 @@ final class ClientWriteQueue extends ForwardingKvStore {
     stopHolding(commit);
     commit.places = 1 + (int) Math.min(WINDOW / 16, commit.bytes / PLACE_BYTES);
     commit.newestWhenSent = newest;
-    usedPlaces += commit.places;
+    windowOf(commit).usedPlaces += commit.places;
   }
 
   private void stopHolding(Commit commit) {
@@ -309,8 +320,7 @@ final class ClientWriteQueue extends ForwardingKvStore {
 
   /** Admits or refuses the commits whose turn has come. */
   private void advance(List<Commit> admitted, List<Refusal> refused) {
-    while (ready.peek() instanceof Commit next && (next.number <= refusedUpTo || usedPlaces < WINDOW)) {
-      ready.remove();
+    while ((takeDue(small) instanceof Commit first ? first : takeDue(large)) instanceof Commit next) {
       if (next.number > refusedUpTo) {
         admit(next);
         admitted.add(next);
@@ -322,10 +332,16 @@ final class ClientWriteQueue extends ForwardingKvStore {
     }
   }
 
+  private @Nullable Commit takeDue(Window window) {
+    boolean isDue = window.ready.peek() instanceof Commit next
+        && (next.number <= refusedUpTo || window.usedPlaces < WINDOW);
+    return isDue ? window.ready.remove() : null;
+  }
+
   private void leave(Commit commit) {
-    usedPlaces -= commit.places;
+    windowOf(commit).usedPlaces -= commit.places;
     for (FamilyKey key : commit.keys) lastCommits.remove(key, commit);
     withRanges.remove(commit);
-    for (Commit next : commit.successors) if (--next.predecessors == 0) ready.add(next);
+    for (Commit next : commit.successors) if (--next.predecessors == 0) windowOf(next).ready.add(next);
   }
 }

@@ -8,6 +8,8 @@ import java.util.concurrent.Executor;
 import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.KvStore;
+import nokv.api.Transaction;
+import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
 import nokv.spi.ForwardingKvStore;
 import nokv.spi.Oracle;
@@ -58,6 +60,19 @@ final class TimestampGate extends ForwardingKvStore {
   @Override
   public CompletionStage<Long> writeAsync(WriteBatch batch) {
     return !holding && (batch.isEmpty() || hasTimestamps()) ? inner.writeAsync(batch) : hold(batch, false);
+  }
+
+  /** An empty write follows the held ones, which the commit of the transaction would otherwise overtake. */
+  @Override
+  public Transaction begin(TransactionOptions options) {
+    if (holding) Stages.await(hold(new WriteBatch(), true).handle((_, _) -> true));
+    return inner.begin(options);
+  }
+
+  @Override
+  public CompletionStage<Transaction> beginAsync(TransactionOptions options) {
+    if (!holding) return inner.beginAsync(options);
+    return Stages.plain(hold(new WriteBatch(), true).handle((_, _) -> options).thenCompose(inner::beginAsync));
   }
 
   private boolean hasTimestamps() {

@@ -104,7 +104,7 @@ public final class TransactionRetry {
   /** Sleeps for a random time, whose bound doubles up to 64 ms. Returns false if the thread was interrupted. */
   public boolean pause(int doublings) {
     try {
-      pause(doublings, MAX_LIMIT_NANOS);
+      pause(doublings, 0, MAX_LIMIT_NANOS);
       return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -112,10 +112,13 @@ public final class TransactionRetry {
     }
   }
 
-  private void pause(int doublings, long maxNanos) throws InterruptedException {
+  /** @param lostNanos the time of an attempt that has lost a conflict, or 0 */
+  private void pause(int doublings, long lostNanos, long maxNanos) throws InterruptedException {
     if (doublings <= 0) return;
-    int longest = Math.min(MAX_PAUSE_MILLIS, 1 << Math.min(doublings, Integer.SIZE - 2));
-    long nanos = Math.floorMod(random.getAsLong(), TimeUnit.MILLISECONDS.toNanos(longest)) + 1;
+    int doubled = Math.min(MAX_PAUSE_MILLIS, 1 << Math.min(doublings, Integer.SIZE - 2));
+    // Two calls that keep defeating each other get out of step only by a pause in which one can commit.
+    long longest = Math.max(TimeUnit.MILLISECONDS.toNanos(doubled), Math.min(2 * lostNanos, MAX_LEASE_NANOS / 2));
+    long nanos = Math.floorMod(random.getAsLong(), longest) + 1;
     Thread.sleep(Duration.ofNanos(Math.min(nanos, maxNanos)));
   }
 
@@ -200,7 +203,8 @@ public final class TransactionRetry {
       if (!failure.retryable() || !passes || !mayRepeat()) return false;
       try {
         if (!(failure instanceof ConflictException conflict && awaitTurn(conflict, attemptNanos))) {
-          pause(++setbacks - ATTEMPTS_WITHOUT_PAUSE, remainingNanos());
+          long lostNanos = failure instanceof ConflictException ? attemptNanos : 0;
+          pause(++setbacks - ATTEMPTS_WITHOUT_PAUSE, lostNanos, remainingNanos());
         }
         return remainingNanos() > 0;
       } catch (InterruptedException e) {

@@ -68,6 +68,15 @@ final class ClientWriteQueueTest {
   }
 
   @Test
+  void aSmallWritePassesTheBacklogOfLargeOnes() {
+    for (int i = 0; i < 150; i++) put(i, new byte[400_000]);
+    int large = sent.size();
+    assertTrue(large < 50, large + " were sent");
+    put(1000, new byte[10]);
+    assertEquals(large + 1, sent.size());
+  }
+
+  @Test
   void anOutageRefusesTheBacklogAfterTwoWindows() {
     var writes = putMany(20 * ClientWriteQueue.WINDOW, 10 * ClientWriteQueue.WINDOW);
     int unknown = 0;
