@@ -163,10 +163,10 @@ final class Compactor {
     }
   }
 
-  /** A job that compacts a span to its last level, or null. */
+  /** Returns a job that compacts a span to its last level, or null while a claim is in its way. */
   @Nullable
   Runnable compactRange(Span span) {
-    return claimedTask(queue.nextForRange(span), this::run);
+    return queue.isEmpty(span) ? () -> {} : claimedTask(queue.nextForRange(span), this::run);
   }
 
   /** See {@link CompactionQueue#nextForScans}. */
@@ -175,10 +175,10 @@ final class Compactor {
     return claimedTask(queue.nextForScans(scanned, test), this::run);
   }
 
-  /** A task that removes the job's span from all tables, or null. */
+  /** Returns a task that runs a job on the tables of a span, if it has any; null while a claim is in its way. */
   @Nullable
   Runnable excise(Span span, Consumer<CompactionPlan> job) {
-    return claimedTask(queue.nextForExcise(span), job);
+    return queue.isEmpty(span) ? () -> {} : claimedTask(queue.nextForExcise(span), job);
   }
 
   private void run(CompactionPlan job) {

@@ -106,7 +106,7 @@ final class JobScheduler implements AutoCloseable {
     if (requestEnded) startJob();
     requestEnded = false;
     startRequests();
-    // A request waits until running jobs release their claims. Until it has its own, no new job may take any.
+    // A request waits until others release their claims. Until it has its own, no new job may take any.
     while (requests.isEmpty() && startJob()) {
       // Each call starts one job.
     }
@@ -137,13 +137,11 @@ final class JobScheduler implements AutoCloseable {
     while (!requests.isEmpty() && runningJobs < parallelJobs) {
       Request request = requests.peek();
       Runnable work = request.work.get();
-      if (work == null && runningJobs > 0) return;
+      if (work == null) return;
       requests.poll();
-      if (work != null) runningJobs++;
+      runningJobs++;
       try {
-        // Without work, and without a running job that blocks it, the request has nothing to do.
-        environment.background()
-            .execute(work == null ? () -> request.done.complete(null) : () -> runJob(work, request.done));
+        environment.background().execute(() -> runJob(work, request.done));
       } catch (RuntimeException | Error e) {
         request.done.completeExceptionally(e);
         throw e;
@@ -154,7 +152,7 @@ final class JobScheduler implements AutoCloseable {
   /**
    * Runs a job before others that are still to start; one of those goes between two requests.
    *
-   * @param work returns the job once no running job blocks it, or null
+   * @param work returns the job, or null while another claim is in its way. Whoever ends a claim calls {@link #wake}.
    */
   CompletableFuture<Void> request(Supplier<@Nullable Runnable> work) {
     return enqueue(done -> requests.add(new Request(work, done)));

@@ -616,7 +616,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   private CompletionStage<Void> runIngest(LongConsumer job) {
     return flush().thenCompose(flushed -> takeSequence())
         .thenCompose(sequence -> scheduler.runOn(environment.io(), () -> job.accept(sequence)))
-        .thenRun(scheduler::wake).thenRun(garbage::scheduleScan);
+        .whenComplete((done, error) -> scheduler.wake()).thenRun(garbage::scheduleScan);
   }
 
   @Override

@@ -187,9 +187,8 @@ final class TableStaging implements AutoCloseable {
             .failedFuture(new InvalidArgumentException("install staged versions once, after finish"));
       }
       return flush.get().thenCompose(recordSequence -> replace(ranges, records, recordSequence)).thenRun(() -> {
-        // The scheduler skips a request whose tables a compaction has dropped, or another ingest has claimed.
+        // A compaction has dropped the old tables before the job could claim them.
         if (unfinished.contains(this)) throw new BusyException("the tables of the ranges are changing; retry");
-        scheduler.wake();
       });
     }
 
@@ -230,6 +229,7 @@ final class TableStaging implements AutoCloseable {
         edit.installAndInvalidateCaches(excised.removed(), added, List.of(new ManifestChange.MaxVersion(maxVersion)));
       } finally {
         claims.forEach(compactions::release);
+        scheduler.wake();
       }
       release();
     }

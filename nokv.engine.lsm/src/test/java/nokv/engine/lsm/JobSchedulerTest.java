@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.ClosedException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
@@ -54,6 +55,19 @@ class JobSchedulerTest {
     runAll(background);
     assertTrue(first.isDone() && second.isDone());
     assertEquals(List.of(1, 2), order);
+  }
+
+  @Test
+  void aRequestWaitsForTheClaimOfAnIngestAlthoughNoJobRuns() {
+    var claimed = new AtomicBoolean(true);
+    var erased = new AtomicBoolean();
+    var request = scheduler.request(() -> claimed.get() ? null : () -> erased.set(true));
+    runAll(background);
+    assertFalse(request.isDone(), "it has completed without its work");
+    claimed.set(false);
+    scheduler.wake();
+    runAll(background);
+    assertTrue(request.isDone() && erased.get());
   }
 
   @Test

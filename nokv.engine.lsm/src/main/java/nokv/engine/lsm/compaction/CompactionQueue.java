@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import nokv.engine.lsm.compaction.CompactionPlan.CompactionReason;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.SegmentId;
@@ -83,6 +84,12 @@ public final class CompactionQueue {
    */
   public synchronized @Nullable ClaimedPlan nextForScans(Set<Long> scanned, Predicate<CompactionPlan> test) {
     return claim(picker.pickForScans(layout.get(), claims, scanned, test));
+  }
+
+  /** Returns true if no table overlaps a span. */
+  public boolean isEmpty(Span span) {
+    LevelLayout now = layout.get();
+    return IntStream.range(0, LevelLayout.LEVELS).allMatch(level -> now.overlapping(level, span).isEmpty());
   }
 
   /** Returns a job that compacts a span down to its last level; null if the span is empty or overlaps a claim. */
