@@ -183,10 +183,11 @@ final class ValueLogBucket implements AutoCloseable {
       }
     }
     Map.Entry<Integer, ValueLogSegment> last = segments.lastEntry();
-    if (last != null && !last.getValue().sealed()) active = last.getValue();
+    if (last != null && !last.getValue().sealed() && !last.getValue().dropped()) active = last.getValue();
   }
 
   private void delete(ValueLogSegment segment) {
+    assert !isLast(segment) && !directoryDirty : "a durable later segment keeps the number from being used again";
     segment.file.close();
     // A recycled file keeps its size, so small ones would multiply the segments.
     boolean large = segment.end() >= Math.min(segmentBytes, SMALLEST_FULL_BYTES) / 2;
@@ -251,6 +252,7 @@ final class ValueLogBucket implements AutoCloseable {
     sealPending();
     active.sync();
     if (directoryDirty) syncDirectory();
+    assert buffered == 0 && !torn : "a sync covers all appended values";
     directoryDirty = false;
     dirty = false;
     for (ValueLogSegment segment : segments.values()) if (segment.dropped() && !isLast(segment)) delete(segment);
@@ -289,6 +291,7 @@ final class ValueLogBucket implements AutoCloseable {
     long limit = nextSegmentLimit();
     ValueLogSegment created = recycler.create(number, next);
     activeLimit = created.staleEnd() > 0 ? created.staleEnd() : limit;
+    assert buffered == 0 : "a record is written to the segment that its pointer names";
     ValueLogSegment previous = active;
     directoryDirty = true;
     dirty = true;

@@ -104,11 +104,18 @@ final class ValueLogSegment {
     return segment;
   }
 
-  /** Removes all records from the file, durably. */
+  /** Removes all records from the file, durably. If the disk has no space for a header, the segment is dropped. */
   ValueLogSegment reset() {
     file.truncate(0);
     var empty = new ValueLogSegment(bucket, number, file, true, true, SegmentHeader.BYTES, false);
-    empty.writeHeader();
+    try {
+      empty.writeHeader();
+    } catch (VfsException e) {
+      if (e.kind() != VfsException.Cause.NO_SPACE) throw e;
+      cut(0);
+      markDropped();
+      return this;
+    }
     sync();
     return empty;
   }

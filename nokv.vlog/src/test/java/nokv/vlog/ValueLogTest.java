@@ -327,6 +327,32 @@ final class ValueLogTest {
   }
 
   @Test
+  void aSegmentWithoutReferencesDoesNotKeepTheLogFromOpeningOnAFullDisk() {
+    var disk = MemVfs.strict(1);
+    try (ValueStore store = open(disk, false)) {
+      store.recovered(List.of());
+      store.append(0, key(1), value(1, 100), Temperature.COLD);
+      store.sync();
+    }
+    disk.capacity(0);
+    for (int start = 0; start < 2; start++) {
+      try (ValueStore store = open(disk, false)) {
+        store.recovered(List.of());
+        assertEquals(List.of(), store.check());
+      }
+    }
+    try (ValueStore store = open(disk, false)) {
+      store.recovered(List.of());
+      disk.capacity(Long.MAX_VALUE);
+      ValuePointer pointer = store.append(0, key(2), value(2, 100), Temperature.COLD);
+      store.sync();
+      assertEquals(2, pointer.segment());
+      assertArrayEquals(value(2, 100), store.read(pointer));
+      assertEquals(List.of(), store.check());
+    }
+  }
+
+  @Test
   void segmentNumbersAreNotReusedWhilePointersMayExist() {
     var disk = MemVfs.strict(1);
     try (ValueStore store = open(disk, false)) {
