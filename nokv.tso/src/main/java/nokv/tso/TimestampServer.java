@@ -324,6 +324,7 @@ final class TimestampServer implements AutoCloseable {
     long first = Math.max(last + 1, Timestamp.of(Math.min(now, reserveMillis()), 0));
     if (first + count > ceiling) return 0;
     last = first + count - 1;
+    assert last < ceiling : "every timestamp is below the stored ceiling";
     // Checked after the timestamps are taken: see "Pauses" above.
     if (confirmed) confirmedUntilNanos = leaseClock.nanos() + leaseNanos;
     else if (!leaseHolds()) return 0;
@@ -522,6 +523,7 @@ final class TimestampServer implements AutoCloseable {
   }
 
   private synchronized long releasedCeiling() {
+    assert !leased : "a server stops serving before it releases its lease";
     return Timestamp.of(Math.max(time.slewedMillis(), Timestamp.physicalMillis(last) + 1), RELEASED);
   }
 
@@ -576,7 +578,7 @@ final class TimestampServer implements AutoCloseable {
       lastReading = reading;
       long value = reading.ceiling;
       if (!isOwnCeiling(value)) endLease();
-      long awaitedNanos = Math.max(leaseNanos, Duration.ofMillis(reading.leaseMillis).toNanos());
+      long awaitedNanos = awaitedNanos(reading);
       boolean expired = value == observedCeiling && now - observedSinceNanos >= awaitedNanos;
       boolean askedAgain = lastUnansweredNanos - observedSinceNanos >= leaseNanos / ASKED_AGAIN_PART;
       if (isFree(value) || (expired && (askedAgain || hasPrimary()))) {
@@ -596,6 +598,11 @@ final class TimestampServer implements AutoCloseable {
       else if (expired || now - lastUnansweredNanos >= ACTIVE_LEASES * leaseNanos) becomeIdle();
       else stepAfter(wait);
     });
+  }
+
+  /** Returns how long a ceiling must stay the same before a takeover. */
+  private long awaitedNanos(Reading reading) {
+    return Math.max(leaseNanos, Duration.ofMillis(reading.leaseMillis).toNanos());
   }
 
   private CompletionStage<Reading> readCeiling() {
@@ -635,6 +642,8 @@ final class TimestampServer implements AutoCloseable {
 
   /** Raises the ceiling from {@code found}. On success, a new lease has begun. */
   private void renew(long found) {
+    assert isFree(found) || found == observedCeiling && clock.nanos() - observedSinceNanos >= awaitedNanos(lastReading)
+        : "a takeover waits for the lease of the holder";
     deposed = false;
     if (!isOwnCeiling(found)) raiseLast(Math.max(found, newestVersion));
     if (!isOwnCeiling(found) || hasGoneBack(found)) gapStart = found;
@@ -750,6 +759,8 @@ final class TimestampServer implements AutoCloseable {
    * server's number for that lease.
    */
   private synchronized long nextCeiling(long found) {
+    assert isOwnCeiling(found) || last >= Math.max(found, newestVersion)
+        : "a takeover begins above all earlier timestamps, whatever this clock says";
     long now = Math.max(time.slewedMillis(), Timestamp.physicalMillis(last));
     int doublings = Math.clamp(publishedDoublings, 0, wantedDoublings);
     int present = isOwnCeiling(found) ? doublingsOf(found) : 0;
@@ -768,6 +779,7 @@ final class TimestampServer implements AutoCloseable {
 
   private synchronized void startLease(long target, long beganNanos) {
     if (closed) return;
+    assert target > last && isOwnCeiling(target) : "a lease belongs to an own ceiling above all timestamps";
     renewsSlowly = leaseClock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_PART;
     if (!leased) credit = MAX_CREDIT;
     ceiling = target;

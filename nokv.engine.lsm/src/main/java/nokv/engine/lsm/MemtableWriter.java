@@ -173,6 +173,7 @@ final class MemtableWriter implements CommitTarget {
 
   @Override
   public void publish(long sequence) {
+    assert sequence >= visible : "writes become visible in their order";
     visible = sequence;
   }
 }

@@ -227,6 +227,7 @@ final class CommitSequencer {
       if (next == 0) throw NoTimestamp.INSTANCE;
       version = Math.max(next, Math.max(Math.max(lastGiven, below), lastUnstored.get()) + 1);
       if (Timestamp.expired(commit.deadlineMillis, version)) throw TooLate.INSTANCE;
+      assert version > Math.max(visible, reached.get()) : "no commit appears below a timestamp that a reader has";
       commit.setPrecedingTimestamp(version - 1);
     }
     pauses.onCommit(lastGiven, version);

@@ -187,6 +187,7 @@ final class LocalOracle implements Oracle {
 
   private void finishExtension(long target, @Nullable Throwable error) {
     if (error == null) {
+      assert initialized && target >= ceiling : "timestamps begin above all earlier ones, and the ceiling only grows";
       ceiling = target;
       extensions.incrementAndGet();
     }

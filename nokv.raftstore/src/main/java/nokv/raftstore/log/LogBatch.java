@@ -47,6 +47,9 @@ public final class LogBatch {
       @Nullable SnapshotMetadata snapshot,
       boolean sync) {
     HardState before = region.cachedHardState();
+    if (hard != null && takesBack(hard, before)) {
+      throw new IllegalStateException("region " + region.region() + " would store " + hard + " after " + before);
+    }
     if (hard != null) region.cachedHardState(hard);
     HardState now = region.cachedHardState();
     if (snapshot != null || region.isTruncationUnrecorded() || !region.hasState()) {
@@ -62,6 +65,11 @@ public final class LogBatch {
         addState(region, now);
       }
     }
+  }
+
+  private static boolean takesBack(HardState next, HardState before) {
+    return next.term() < before.term()
+        || next.term() == before.term() && before.vote() != 0 && next.vote() != before.vote();
   }
 
   /** Truncates the entries up to an index, which must have been applied durably. */

@@ -167,11 +167,16 @@ final class Leader implements NodeRole {
       return new Proposal.Refused(Proposal.Reason.BUSY);
     if (entry.isChange()) {
       if (options.validateChanges() && !isAllowed(ConfChange.decode(entry.data()))) entry = LogEntry.empty();
-      else pendingChangeIndex = log.lastIndex() + 1;
+      else beginChange();
     }
     append(entry);
     broadcastAppend();
     return new Proposal.Appended(node.term(), log.lastIndex());
+  }
+
+  private void beginChange() {
+    assert !options.validateChanges() || pendingChangeIndex <= log.applied() : "the peers change one step at a time";
+    pendingChangeIndex = log.lastIndex() + 1;
   }
 
   private boolean isAllowed(ConfChange change) {
@@ -179,9 +184,16 @@ final class Leader implements NodeRole {
   }
 
   private void append(LogEntry entry) {
+    assert transferee == 0 : "the log does not grow during a transfer";
+    assert !entry.isChange() || !options.validateChanges() || hasAppliedEarlierTerms()
+        : "an entry of an earlier term may be another change";
     uncommittedBytes += entry.data().length;
     log.append(entry.at(node.term(), log.lastIndex() + 1));
     node.send(Message.AppendResponse.accepted(node.id(), node.id(), node.term(), log.lastIndex()));
+  }
+
+  private boolean hasAppliedEarlierTerms() {
+    return log.term(log.applied() + 1) == node.term() || log.term(log.applied()) == node.term();
   }
 
   void releaseUncommitted(List<LogEntry> applied) {
@@ -310,6 +322,7 @@ final class Leader implements NodeRole {
   }
 
   private void onCommitted() {
+    assert hasCommittedInTerm() : "a leader commits earlier terms only with an entry of its own";
     answerEarlyReads();
     broadcastAppend();
   }
@@ -362,10 +375,12 @@ final class Leader implements NodeRole {
   }
 
   private void sendTimeoutNow(Progress peer) {
+    assert peer.match() == log.lastIndex() : "a successor has the whole log";
     transferIndex = log.lastIndex();
     leaseEnd = 0;
     if (peer.readiness() == Readiness.UNKNOWN) leaseOver = true;
     node.send(new Message.TimeoutNow(node.id(), peer.id, node.term(), transferIndex));
+    assert leaseTicksLeft() < 0 : "a hand-over ends the lease";
   }
 
   private void abortTransfer() {
@@ -395,6 +410,8 @@ final class Leader implements NodeRole {
     if (peer.match() < log.lastIndex() || peer.state() == Progress.State.PROBE) maybeSendAppend(peer, true);
     onRoundAnswered(peer, answeredRound);
     leaseEnd = quorum.committedIndex(leaseEndOf);
+    assert leaseEnd <= ticks + options.leaseTicks() : "a lease counts from the heartbeat that has asked for it";
+    assert leaseEnd == 0 || majorityIndex() > transferIndex : "a late hand-over must not be able to win an election";
     reads.confirmed(quorum.committedIndex(roundOf), this::answer);
   }
 
@@ -408,7 +425,7 @@ final class Leader implements NodeRole {
   boolean read(Message.ReadIndex request) {
     // Until an entry of this term is committed, the commit index may be lower than the index committed by an earlier
     // leader, or by this node before a restart.
-    if (log.term(log.committed()) != node.term()) return reads.addEarly(request);
+    if (!hasCommittedInTerm()) return reads.addEarly(request);
     if (leaseTicksLeft() >= 0) {
       answer(request, log.committed());
       return true;
@@ -423,7 +440,11 @@ final class Leader implements NodeRole {
   }
 
   private void answerEarlyReads() {
-    if (log.term(log.committed()) == node.term()) reads.takeEarly().forEach(this::read);
+    if (hasCommittedInTerm()) reads.takeEarly().forEach(this::read);
+  }
+
+  private boolean hasCommittedInTerm() {
+    return log.term(log.committed()) == node.term();
   }
 
   /**
@@ -437,6 +458,7 @@ final class Leader implements NodeRole {
   }
 
   private void answer(Message.ReadIndex request, long index) {
+    assert hasCommittedInTerm() : "a leader knows the commit index only after an entry of its own term";
     if (request.from() == node.id()) node.outbox().readState(new ReadState(request.context(), index));
     else node.send(new Message.ReadIndexResponse(node.id(), request.from(), node.term(), request.context(), index));
   }

@@ -155,6 +155,7 @@ final class RaftLog {
 
   /** Appends an entry of this node as leader. */
   void append(LogEntry entry) {
+    assert entry.index() == lastIndex() + 1 && entry.term() >= lastTerm() : "a leader only extends its log";
     unstable.append(List.of(entry));
   }
 
@@ -178,6 +179,8 @@ final class RaftLog {
 
   /** Replaces the log by a snapshot, which is committed as a whole. */
   void restore(SnapshotMetadata snapshot) {
+    assert snapshot.index() > committed : "a snapshot never takes committed entries back";
+    assert !matches(snapshot.index(), snapshot.term()) : "entries after a matching one may be acknowledged";
     committed = snapshot.index();
     unstable.restore(snapshot);
   }
@@ -226,6 +229,8 @@ final class RaftLog {
 
   void acceptApplying(List<LogEntry> entries) {
     if (entries.isEmpty()) return;
+    assert entries.getFirst().index() == applying + 1 && entries.getLast().index() <= maxAppliable()
+        : "committed entries are applied once, in order";
     applying = entries.getLast().index();
     for (var entry : entries) applyingBytes += entry.bytes();
     applyPaused = applyingBytes >= maxApplyBytes || applying < maxAppliable();

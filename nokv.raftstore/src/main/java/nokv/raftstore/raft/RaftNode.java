@@ -219,6 +219,9 @@ public final class RaftNode {
     }
     send(new Message.VoteResponse(id(), request.from(), request.term(), request.pre(), false));
     if (!request.pre()) {
+      assert request.term() == term && (vote == 0 || vote == request.from()) : "a node votes once in a term";
+      assert request.transfer() || leasePromiseTicks == 0 : "a node that has granted a lease votes only in a transfer";
+      assert request.lastIndex() >= log.committed() : "a candidate must have the committed entries";
       electionElapsed = 0;
       vote = request.from();
     }
@@ -259,6 +262,7 @@ public final class RaftNode {
     if (pre) {
       leader = 0;
     } else {
+      assert log.unstable().snapshot() == null : "a node that installs a snapshot does not campaign";
       reset(term + 1);
       vote = id();
     }
@@ -288,6 +292,7 @@ public final class RaftNode {
   }
 
   private void reset(long newTerm) {
+    assert newTerm >= term : "the term never decreases";
     if (newTerm != term) {
       termTicks = 0;
       term = newTerm;
@@ -313,6 +318,7 @@ public final class RaftNode {
   }
 
   void becomeLeader() {
+    assert vote == id() && log.lastTerm() < term : "a node leads only a new term for which it has campaigned";
     reset(term);
     leader = id();
     var leading = new Leader(this);
@@ -321,6 +327,7 @@ public final class RaftNode {
   }
 
   void onLeaderMessage(long from) {
+    assert leader == 0 || leader == from : "a term has one leader";
     electionElapsed = 0;
     leader = from;
     if (options.leaseReads()) withholdVote(options.electionTicks());
@@ -410,6 +417,7 @@ public final class RaftNode {
       log.commitTo(snapshot.index());
       return false;
     }
+    assert !(role instanceof Leader) : "a leader never replaces its log";
     log.restore(snapshot);
     configuration = snapshot.configuration();
     configurationIndex = snapshot.index();

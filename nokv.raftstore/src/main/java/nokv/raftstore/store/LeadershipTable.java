@@ -39,6 +39,7 @@ final class LeadershipTable {
   /** Begins a lease, which is not valid yet, and ends the region's previous one. */
   Lease onLeading(Region region, long term) {
     Lease before = byRegion.get(region.getId());
+    assert before == null || before.term() == term : "the lease of an earlier term has ended";
     if (before != null) before.end();
     else elections.inc();
     if (before == null || before.region().getEpoch().getVersion() != region.getEpoch().getVersion()) {

@@ -67,7 +67,13 @@ public final class Lease implements ReadableRegion {
 
   /** @param nanos by {@link StoreLoop#leaseClock}; {@link #NONE} = the lease is not valid */
   void setEnd(long nanos) {
+    assert !ended : "a lease that has ended is never valid again";
     if (endNanos != nanos) endNanos = nanos;
+  }
+
+  /** Returns true if no time is published. */
+  boolean isWithdrawn() {
+    return endNanos == NONE;
   }
 
   /** Returns true if a read has used the lease since the last call. */

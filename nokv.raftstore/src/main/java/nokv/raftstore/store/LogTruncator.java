@@ -102,7 +102,7 @@ final class LogTruncator {
       long index = Math.max(peer.log.truncationIndex(Math.min(durable, replicatedIndex(peer)), keepBytes),
           peer.log.truncationIndex(durable, Math.max(keepBytes, KEEP_FOR_RUNNING * options.keepBytes())));
       index = peer.snapshots.truncationIndex(index);
-      if (index > peer.log.truncatedIndex()) batch.truncate(peer.log, index);
+      if (index > peer.log.truncatedIndex()) truncate(batch, peer.log, index);
     }
     flushed = false;
   }
@@ -120,7 +120,7 @@ final class LogTruncator {
       } else if (index > Math.max(durableIndex(peer), log.truncatedIndex())) {
         unflushed = true;
       } else {
-        batch.truncate(log, index);
+        truncate(batch, log, index);
       }
     }
     if (unflushed) engine.flush();
@@ -137,7 +137,7 @@ final class LogTruncator {
       return;
     List<RegionLog> pinning = logs.regionsPinningOldestSegment();
     if (pinning.stream().allMatch(this::canLeaveOldestSegment)) {
-      for (RegionLog log : pinning) batch.truncate(log, log.lastIndexOfOldestSegment());
+      for (RegionLog log : pinning) truncate(batch, log, log.lastIndexOfOldestSegment());
       if (full) nextTick = loop.ticks() + 1;
     } else {
       quietSinceTick = loop.ticks();
@@ -163,6 +163,16 @@ final class LogTruncator {
       }
     }
     return index;
+  }
+
+  /** The log is the only copy of the entries that are not in tables. */
+  private void truncate(LogBatch batch, RegionLog log, long index) {
+    long durable = peers.findRegistered(log.region()) instanceof RegionPeer peer ? durableIndex(peer) : 0;
+    if (index > Math.max(durable, log.truncatedIndex())) {
+      throw new IllegalStateException(
+          "region " + log.region() + " would drop entry " + index + ", but its tables end at entry " + durable);
+    }
+    batch.truncate(log, index);
   }
 
   private static long durableIndex(RegionPeer peer) {

@@ -385,6 +385,7 @@ final class PeerRegistry {
   // Adding peers
 
   private RegionPeer add(RegionState state) {
+    assert removedRegions.find(state.region().getId()) == null : "a region with a tombstone gets no peer";
     RegionPeer peer = peerFactory.apply(this, state);
     RegionPeer replaced = peers.put(state.region().getId(), peer);
     if (replaced != null) byStart.remove(RegionStart.of(replaced.region()));
@@ -397,6 +398,7 @@ final class PeerRegistry {
   /** Adds a region that was split off another one on this store. */
   void addSplitRegion(RegionState state, boolean campaign) {
     if (isKnownRegion(state.region().getId())) return;
+    assert removedRegions.isRangeFree(state.region()) : "the keys of a new region are not being erased";
     RegionPeer peer = add(state);
     if (campaign) peer.node.campaign();
     EarlyVoteRequest early = earlyVoteRequests.remove(state.region().getId());
@@ -502,11 +504,17 @@ final class PeerRegistry {
 
   /** Erases the keys of a removed region. The intention is made durable first, so that a crash only delays the work. */
   private void erase(RegionState state) {
+    assert peers.values().stream().noneMatch(peer -> peer.snapshots.isReplacing(state.region()))
+        : "no keys are erased beside an installation";
+    assert peers.values().stream().filter(peer -> !peer.isClosed() && peer.region().getPeersCount() > 0)
+        .noneMatch(peer -> RegionState.overlap(peer.region(), state.region())) : "erased keys belong to no peer";
     removedRegions.startErasing(state.region());
     snapshotInstaller.flushWith(state.with(RegionState.Status.ERASING))
         .thenCompose(marked -> snapshotInstaller.erase(RegionState.range(state.region())))
         .thenCompose(erased -> snapshotInstaller.save(state))
         .whenComplete((done, error) -> loop.post(() -> {
+          // The next start completes the erasure.
+          if (error != null && (loop.isClosed() || loop.stopReason() != null)) return;
           if (error != null) {
             LOG.error("region {} was removed from this store, but its data could not be erased completely",
                 state.region().getId(), error);
@@ -554,6 +562,7 @@ final class PeerRegistry {
    * then, so that no message creates it again.
    */
   void replaceByTombstone(RegionState tombstone, long sequence) {
+    assert findActive(tombstone.region().getId()) == null : "the source of a merge ends before its commit is applied";
     if (peers.get(tombstone.region().getId()) instanceof RegionPeer ended) remove(ended);
     removedRegions.addUnflushed(tombstone, sequence);
   }
@@ -565,6 +574,10 @@ final class PeerRegistry {
   void endMergedRegions(Region region, RegionPeer own, Consumer<List<RegionState>> then) {
     var displaced = peers.values().stream()
         .filter(peer -> peer != own && RegionRange.hasMerged(region, peer.region())).toList();
+    assert removedRegions.isRangeFree(region) : "no snapshot is installed beside an erasure";
+    assert peers.values().stream()
+        .allMatch(peer -> peer == own || displaced.contains(peer) || !RegionState.overlap(peer.region(), region))
+        : "a snapshot replaces only the keys of regions that it has merged";
     var tombstones = displaced.stream()
         .map(peer -> RegionTransitions.mergedTombstone(peer.region(), peer.peerId, region)).toList();
     // A peer that is already catching up for a merge ends by itself: the applier of the target waits for it and

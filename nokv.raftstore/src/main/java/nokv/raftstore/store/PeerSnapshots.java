@@ -17,6 +17,7 @@ import nokv.raftstore.store.liveness.StoreMessenger;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.store.region.RegionState;
+import nokv.raftstore.store.region.RegionTransitions;
 import org.jspecify.annotations.Nullable;
 
 /** Snapshots that a region's peer sends and receives. Used by the store loop only. */
@@ -145,6 +146,8 @@ final class PeerSnapshots {
           + " should install a snapshot that is not staged");
     }
     SnapshotHeader header = snapshot.header;
+    assert peer.hasReplayed() : "a snapshot must not skip a split that an earlier process may have applied";
+    assert RegionTransitions.contains(header.getRegion(), peer.peerId) : "a snapshot lists its receiver";
     peers.replicas.end(peer.region().getId());
     var state = new RegionState(header.getRegion(), peer.peerId, RegionState.Status.NORMAL, header.getIndex(),
         header.getTerm());

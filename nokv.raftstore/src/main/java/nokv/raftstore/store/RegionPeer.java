@@ -379,6 +379,9 @@ final class RegionPeer {
   /** Called before the node's messages leave, see {@link Lease}. */
   private void publishLease() {
     if (lease == null) return;
+    assert leads() && lease.term() == node.term() : "a lease ends with its leadership";
+    assert log.term(appliedIndex) == node.term() : "a lease needs an applied entry of the leader's own term";
+    assert lease.region().equals(region) : "a lease ends with its epoch";
     boolean changing = proposals.isChangingRegion() || RegionTransitions.isMergeSource(region);
     lease.setEnd(changing ? Lease.NONE : ticker.leaseEnd());
   }
@@ -413,6 +416,7 @@ final class RegionPeer {
   }
 
   private void sendNow(Message message) {
+    assert lease == null || lease.isWithdrawn() || !letsOthersServe(message) : "the lease must end before " + message;
     Peer to = knownPeers.get(message.to());
     if (message instanceof Message.InstallSnapshot install) {
       snapshots.send(to, install);
@@ -428,6 +432,21 @@ final class RegionPeer {
       if (message instanceof Message.TimeoutNow now) envelope.setLastIndex(now.lastIndex());
       messenger.send(envelope);
     }
+  }
+
+  /** Returns true if another peer may serve keys of this region once it has a message. */
+  private boolean letsOthersServe(Message message) {
+    return switch (message) {
+      case Message.TimeoutNow now -> true;
+      case Message.VoteResponse vote -> !vote.pre() && !vote.rejected();
+      case Message.Append append -> RegionTransitions.isMergeSource(region)
+          || append.entries().stream().anyMatch(entry -> entry.index() > appliedIndex && changesRegion(entry));
+      default -> false;
+    };
+  }
+
+  private static boolean changesRegion(LogEntry entry) {
+    return entry.isChange() || RegionCommand.changesRegions(entry.data());
   }
 
   /** Returns a message to another peer, with the addresses and the region but without contents. */
@@ -495,7 +514,7 @@ final class RegionPeer {
   private void submit(List<LogEntry> entries) {
     var work = new Applier.EntriesTask(entries, new Message.Applied(peerId, entries), proposals.takeCommitted(entries));
     boolean changes = false;
-    for (LogEntry entry : entries) changes |= entry.isChange() || RegionCommand.changesRegions(entry.data());
+    for (LogEntry entry : entries) changes |= changesRegion(entry);
     if (!changes && deferredApplies.isEmpty()) {
       submit(work);
       return;
@@ -548,6 +567,7 @@ final class RegionPeer {
   /** Called when the applier has installed a snapshot. */
   void onInstalled(RegionState state) {
     if (closed) return;
+    assert lease == null : "a lease ends before a snapshot replaces its keys";
     Region before = region;
     updateState(state);
     beginReplica();
@@ -560,6 +580,9 @@ final class RegionPeer {
 
   @SuppressWarnings("ReferenceEquality") // states share the region until it changes
   private void updateState(RegionState state) {
+    assert state.appliedIndex() >= appliedIndex : "the applied index never decreases";
+    assert region == state.region() || RegionTransitions.mayFollow(region, state.region())
+        : region + "cannot become " + state.region();
     appliedIndex = state.appliedIndex();
     applyLag.update(appliedIndex, node.committed(), loop.ticks());
     if (region == state.region()) return;
@@ -625,6 +648,8 @@ final class RegionPeer {
    * peer, because its region becomes part of another. Completes when this is done.
    */
   CompletableFuture<Void> catchUpForMerge(long index, long term) {
+    assert node.lastIndex() >= index : "a merge is committed only when every peer of its source has prepared it";
+    assert caughtUp == null : "a region is merged once";
     var done = new CompletableFuture<Void>();
     catchUpIndex = index;
     caughtUp = done;

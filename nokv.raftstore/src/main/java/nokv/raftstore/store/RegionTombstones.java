@@ -122,6 +122,7 @@ final class RegionTombstones {
   void removeLogs(LogBatch batch, Predicate<RegionLog> isWritten) {
     withLogs.removeIf(region -> {
       RegionLog log = logs.region(region);
+      assert tombstones.containsKey(region) : "a log is removed only when its tombstone is durable";
       if (isWritten.test(log)) return false;
       if (log.hasState()) batch.remove(log);
       else logs.forget(region);

@@ -70,6 +70,7 @@ public final class ValueSegmentManager {
     try {
       // Another job may have dropped it meanwhile.
       if (unusedSince.remove(id) == null) return;
+      if (use.isUsed(id)) throw new IllegalStateException(id + " would be dropped, but has values in use");
       values.drop(id.bucket(), id.segment());
       values.sealGarbageSegments();
     } finally {

@@ -74,6 +74,28 @@ public final class Levels extends RefCounted {
     return new Levels(byLevel);
   }
 
+  /**
+   * Checks an edit before it becomes durable. After a wrong one, reads would miss entries or the store would not open.
+   *
+   * @throws IllegalStateException it removes a table that is not live, or lets two tables below level 0 overlap
+   */
+  public void checkEdit(List<TableAtLevel> removed, List<TableAtLevel> added) {
+    for (TableAtLevel gone : removed) {
+      if (!Arrays.asList(levels[gone.level]).contains(gone.table)) {
+        throw new IllegalStateException("table " + gone.table.meta.number() + " is not at level " + gone.level);
+      }
+    }
+    var replaced = new HashSet<>(removed);
+    for (TableAtLevel placed : added) {
+      if (placed.level == 0) continue;
+      for (TableFile other : overlapping(placed.level, placed.table.meta.span())) {
+        if (replaced.contains(new TableAtLevel(placed.level, other))) continue;
+        throw new IllegalStateException("table " + placed.table.meta.number() + " would overlap table "
+            + other.meta.number() + " at level " + placed.level);
+      }
+    }
+  }
+
   private static List<List<TableFile>> byLevelOf(TableFile[][] levels) {
     var byLevel = new ArrayList<List<TableFile>>();
     for (TableFile[] tables : levels) byLevel.add(new ArrayList<>(List.of(tables)));

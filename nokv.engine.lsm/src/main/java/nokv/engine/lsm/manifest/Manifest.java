@@ -312,6 +312,9 @@ public final class Manifest implements AutoCloseable {
    */
   public synchronized void edit(List<ManifestChange> changes) {
     checkUsable();
+    assert changes.stream()
+        .noneMatch(change -> change instanceof ManifestChange.Flushed next && next.sequence() < flushedSequence())
+        : "the flushed sequence never decreases";
     var edit = new ArrayList<>(changes);
     edit.add(new NextFile(state.nextFile()));
     byte[] record = ManifestFormat.encode(edit);

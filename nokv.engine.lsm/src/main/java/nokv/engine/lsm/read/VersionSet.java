@@ -89,6 +89,10 @@ public final class VersionSet implements AutoCloseable {
   public void install(List<FlushableMemtable> flushed, List<TableAtLevel> removed, List<TableAtLevel> added,
       List<ManifestChange> further) {
     synchronized (editLock) {
+      List<FlushableMemtable> sealed = current.sealed;
+      assert sealed.subList(sealed.size() - flushed.size(), sealed.size()).equals(flushed)
+          : "memtables are flushed in the order of their writes";
+      current.levels.checkEdit(removed, added);
       var edit = new ArrayList<ManifestChange>();
       for (TableAtLevel placed : removed) edit.add(new RemoveTable(placed.level(), placed.table().meta.number()));
       for (TableAtLevel placed : added) edit.add(new AddTable(placed.level(), placed.table().meta));

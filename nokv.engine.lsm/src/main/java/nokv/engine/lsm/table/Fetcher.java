@@ -1,6 +1,8 @@
 package nokv.engine.lsm.table;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedCollection;
@@ -133,7 +135,7 @@ public final class Fetcher implements AutoCloseable {
         if (awaited && ahead.remove(earlier)) queue.add(earlier);
         return (Fetch<T>) earlier;
       }
-      started.incrementAndGet();
+      fetch.number = started.incrementAndGet();
       nanos -= clock.nanos();
       (awaited ? queue : ahead).add(fetch);
     }
@@ -199,11 +201,16 @@ public final class Fetcher implements AutoCloseable {
   @Override
   public void close() {
     closed = true;
-    for (Fetch<?> fetch : unfinished.values()) fetch.finish();
+    var left = new ArrayList<>(unfinished.values());
+    // The order of the map differs between runs, which a simulation could not repeat.
+    if (left.size() > 1) left.sort(Comparator.comparingLong(fetch -> fetch.number));
+    for (Fetch<?> fetch : left) fetch.finish();
   }
 
   private final class Fetch<T> {
     final Object id;
+    /** Its place in the order of all fetches. */
+    volatile long number;
     final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
     private final Supplier<T> load;
     private final AtomicBoolean begun = new AtomicBoolean();

@@ -380,6 +380,10 @@ public final class Applier {
         next = own.hasNext() ? own.next() : null;
       }
       if (entry.index() <= state.appliedIndex() || state.status() == RegionState.Status.TOMBSTONE) continue;
+      if (entry.index() != state.appliedIndex() + 1) {
+        throw new IllegalStateException("region " + state.region().getId() + " would apply entry " + entry.index()
+            + " after entry " + state.appliedIndex());
+      }
       accepted.clear();
       skipReason = null;
       if (entry.kind() == LogEntry.Kind.CHANGE) {
@@ -414,7 +418,7 @@ public final class Applier {
       case RegionCommand.Writes all -> {
         for (var proposal : all.proposals()) {
           boolean valid = proposal.epochVersion() == epochVersion && !RegionTransitions.isMergeSource(state.region());
-          if (valid) writes.addAll(proposal.writes());
+          if (valid) write(proposal.writes());
           accepted.add(valid);
         }
       }
@@ -428,6 +432,19 @@ public final class Applier {
       }
       case RegionCommand.Merge merge -> accepted.add(merge(merge.step(), merge.epochVersion(), entry));
     }
+  }
+
+  private void write(List<EngineBatch.Entry> proposed) {
+    assert !RegionTransitions.isMergeSource(state.region()) : "the source of a merge takes no writes";
+    assert proposed.stream().allMatch(this::isInRegion) : "a region writes only its own keys";
+    writes.addAll(proposed);
+  }
+
+  private boolean isInRegion(EngineBatch.Entry write) {
+    KeyRange keys = RegionState.rangeInFamily(RegionState.range(state.region()), write.family());
+    if (!keys.contains(write.key())) return false;
+    return write.kind() != Kind.DELETE_RANGE || keys.end() == null
+        || write.value().length > 0 && Arrays.compareUnsigned(write.value(), keys.end()) <= 0;
   }
 
   private void split(RegionCommand.Split split) {

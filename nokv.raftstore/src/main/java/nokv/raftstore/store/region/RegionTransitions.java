@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import nokv.api.TooNewException;
 import nokv.raftstore.proto.Merge;
 import nokv.raftstore.proto.MergeStep;
@@ -47,11 +48,27 @@ public final class RegionTransitions {
   }
 
   /**
+   * Returns true if a descriptor can be a later state of a region. Its first key never changes, its bounds only with
+   * the version, and its peers only with the conf version.
+   */
+  public static boolean mayFollow(Region before, Region after) {
+    if (before.getPeersCount() == 0) return true;
+    long versions = after.getEpoch().getVersion() - before.getEpoch().getVersion();
+    long confVersions = after.getEpoch().getConfVersion() - before.getEpoch().getConfVersion();
+    return after.getStartKey().equals(before.getStartKey())
+        && (versions > 0 || versions == 0 && after.getEndKey().equals(before.getEndKey()))
+        && (confVersions > 0 || confVersions == 0 && after.getPeersList().equals(before.getPeersList()));
+  }
+
+  /**
    * Splits a region. The left half keeps the id and the keys before the split key; both halves get the next epoch
    * version.
    */
   public static SplitResult split(RegionState state, SplitRegion split) {
     Region region = state.region();
+    assert !region.hasMerge() : "a region is not split during a merge";
+    assert isInside(region, split.getKey()) : "both halves of a split have keys";
+    assert split.getNewPeerIdsCount() == region.getPeersCount() : "each peer gets one peer of the new region";
     var epoch = region.getEpoch().toBuilder().setVersion(region.getEpoch().getVersion() + 1);
     var left = region.toBuilder().setEndKey(split.getKey()).setEpoch(epoch);
     var right = region.toBuilder().setId(split.getNewRegionId()).setStartKey(split.getKey()).setEpoch(epoch)
@@ -119,10 +136,7 @@ public final class RegionTransitions {
               .build()
           : null;
       case READY -> source ? region.toBuilder().setMerge(merge.toBuilder().setReady(true)).build() : null;
-      case COMMIT -> target && !merge.getAborted()
-          ? withVersion(region, Math.max(region.getEpoch().getVersion(), step.getOther().getEpoch().getVersion()) + 1)
-              .setEndKey(step.getOther().getEndKey()).clearMerge().build()
-          : null;
+      case COMMIT -> target && !merge.getAborted() ? merged(region, step.getOther()) : null;
       case ABORT -> target && !merge.getAborted()
           ? region.toBuilder().setMerge(merge.toBuilder().setAborted(true)).build()
           : null;
@@ -133,6 +147,15 @@ public final class RegionTransitions {
       case UNRECOGNIZED -> throw new TooNewException(
           "unknown kind of merge step; use the NoKV that proposed it, or a later one");
     };
+  }
+
+  private static Region merged(Region target, Region source) {
+    assert !target.getMerge().getAborted() && source.getMerge().getBegun() == target.getMerge().getBegun()
+        && source.getMerge().getReady() : "a merge is committed only when its source is ready";
+    assert target.getEndKey().equals(source.getStartKey()) && stores(target).equals(stores(source))
+        : "a merge freezes the bounds and peers of both regions";
+    return withVersion(target, Math.max(target.getEpoch().getVersion(), source.getEpoch().getVersion()) + 1)
+        .setEndKey(source.getEndKey()).clearMerge().build();
   }
 
   private static Region.Builder withVersion(Region region, long version) {
@@ -159,6 +182,7 @@ public final class RegionTransitions {
    * @throws InvalidChangeException if the configuration does not allow the change
    */
   public static Region applyChange(Region region, ConfChange change) throws InvalidChangeException {
+    assert !region.hasMerge() : "the peers of a region do not change during a merge";
     RegionState.configuration(region).after(change);
     var changed = region.toBuilder().setEpoch(region.getEpoch().toBuilder()
         .setConfVersion(region.getEpoch().getConfVersion() + 1));
@@ -178,6 +202,7 @@ public final class RegionTransitions {
       }
       changed.clearPeers().addAllPeers(peers);
     }
+    assert Set.copyOf(stores(changed.build())).size() == changed.getPeersCount() : "a store has one peer of a region";
     return changed.build();
   }
 
