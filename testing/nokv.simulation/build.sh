@@ -1,4 +1,4 @@
-# Sourced by the scripts of this folder: builds the simulation if a source is newer, and defines `simulate`.
+# Sourced by the scripts of this folder: builds the simulation if a source is newer, and defines `run_java`.
 module=$(dirname "$(readlink -f "$0")")
 root=$(readlink -f "$module/../..")
 nokv_tool=javac
@@ -11,9 +11,7 @@ if [ ! -f "$module/target/class-path" ] || [ -n "$(find "$root"/pom.xml "$root"/
 fi
 class_path=$(cat "$module/target/class-path")
 
-simulate() { # CLASSES ARGUMENT…: the folder CLASSES, if not empty, hides classes of the product
-  classes=$1; shift
-  # The optimizing compiler needs more processor time than it saves in the first minutes.
-  exec "$JAVA_HOME/bin/java" -ea -XX:+UseSerialGC -Xms1g -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m "@$module/jvm.options" \
-    -cp "$module/target/test-classes:${classes:+$classes:}$class_path" nokv.simulation.Simulate "$@"
+run_java() { # OPTION… CLASS ARGUMENT…
+  exec "$JAVA_HOME/bin/java" -ea -XX:+UseSerialGC -Xms1g -XX:ReservedCodeCacheSize=240m "@$module/jvm.options" \
+    -cp "$module/target/test-classes:$class_path" "$@"
 }

@@ -4,6 +4,7 @@ import java.util.concurrent.CompletionStage;
 import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.proto.ChangeStore;
 import nokv.raftstore.proto.Leaders;
+import nokv.raftstore.proto.StoreMember;
 import nokv.spi.Node;
 
 /** Gives the simulation the client for operations on regions, which the product offers only to its own commands. */
@@ -18,6 +19,11 @@ public final class SimulatedAdmin {
   /** Stores the setting of the commands {@code leaders spread} and {@code leaders together}. */
   public static CompletionStage<?> setLeaders(Node node, Leaders leaders) {
     return replicator(node).changeStores(ChangeStore.newBuilder().setLeaders(leaders));
+  }
+
+  /** Drains or removes a store, or takes its drain back. */
+  public static CompletionStage<?> changeStore(Node node, long store, StoreMember.State state) {
+    return replicator(node).changeStores(ChangeStore.newBuilder().setStoreId(store).setState(state));
   }
 
   private static RaftReplicator replicator(Node node) {

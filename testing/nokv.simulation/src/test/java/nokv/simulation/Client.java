@@ -26,6 +26,7 @@ import nokv.api.ReadOnlyException;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
 import nokv.api.SnapshotTooOldException;
+import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
@@ -36,6 +37,7 @@ import nokv.simulation.world.Fiber;
 import nokv.simulation.world.World;
 import nokv.spi.Oracle;
 import nokv.spi.internal.commit.BatchWriter;
+import nokv.spi.internal.commit.CommitDeadline;
 import nokv.spi.txn.BatchReader;
 import nokv.spi.txn.LoopScope;
 import nokv.spi.txn.RequestDeadline;
@@ -55,7 +57,7 @@ final class Client {
 
   enum Operation {
     GET, READ_TOGETHER, SNAPSHOT, TIMESTAMP, PUT, LARGE_PUT, DELETE, BATCH, DELETE_RANGE, PIPELINE, TRANSACTION,
-    SERIALIZABLE_TRANSACTION, BACKUP
+    SERIALIZABLE_TRANSACTION, RENEW, BACKUP
   }
 
   private final Cluster cluster;
@@ -99,6 +101,7 @@ final class Client {
       case PIPELINE -> pipeline();
       case TRANSACTION -> transact(TransactionOptions.READ_WRITE);
       case SERIALIZABLE_TRANSACTION -> transact(TransactionOptions.SERIALIZABLE);
+      case RENEW -> renew(anyKey());
       case BACKUP -> {
         if (machine.role == Machine.Role.CLIENT && world.oneIn(BACKUP_ONE_IN)) backUp();
         else readSnapshot();
@@ -127,6 +130,15 @@ final class Client {
       }
       return e;
     }
+  }
+
+  /** Like {@link #attempt}, for work that writes keys of the product, such as those of a feed. */
+  @Nullable
+  NoKVException attemptWrite(Object what, Runnable work) {
+    return attempt(what, () -> {
+      writes = true;
+      work.run();
+    });
   }
 
   /** Half of the calls are made as an event loop makes them, whose messages leave at the end of its turn. */
@@ -283,7 +295,15 @@ final class Client {
 
   private Commit fill(Commit commit, List<Key> keys) {
     for (Key key : keys) commit.writes.put(key, world.oneIn(5) ? null : value());
+    commit.expiryMillis = drawExpiry();
     return commit;
+  }
+
+  /** Most lives end within a few operations. Without a timestamp so far, the time is unknown. */
+  private long drawExpiry() {
+    long now = Timestamp.physicalMillis(versions.past().version());
+    if (!cluster.settings.expires || now == 0 || world.oneIn(8)) return 0;
+    return now + world.between(1, 20 * Math.max(1, cluster.settings.thinkNanos / MILLI));
   }
 
   void put(Key key) {
@@ -293,8 +313,10 @@ final class Client {
   /** On slow disks, a commit can take longer than a request: it may wait for two log writes of four syncs each. */
   void putOrFindLater(Key key) {
     byte[] value = value();
+    var commit = new Commit(0);
+    commit.writes.put(key, value);
     try {
-      write(key, value);
+      write(commit);
     } catch (OutcomeUnknownException e) {
       Fiber.sleep(cluster.settings.shorten(10 * SECOND));
       if (!Arrays.equals(value, get(key))) throw e;
@@ -304,6 +326,7 @@ final class Client {
   private void write(Key key, byte @Nullable [] value) {
     var commit = new Commit(0);
     commit.writes.put(key, value);
+    commit.expiryMillis = drawExpiry();
     write(commit);
   }
 
@@ -316,7 +339,7 @@ final class Client {
     var batch = new WriteBatch();
     commit.writes.forEach((key, value) -> {
       if (value == null) batch.delete(FAMILY, key.bytes);
-      else batch.put(FAMILY, key.bytes, value);
+      else batch.put(FAMILY, key.bytes, value, commit.expiryMillis);
     });
     return batch;
   }
@@ -384,6 +407,27 @@ final class Client {
     for (int i = 0; i < seen.length; i++) versions.onNewestRead(keys.get(i), seen[i], Fiber.await(values.get(i)));
   }
 
+  /** Extends the life of a value as a Redis command does, which must not bring it back after its expiry. */
+  private void renew(Key key) {
+    Versions.Past before = versions.past();
+    try (Transaction transaction = store.begin()) {
+      versions.onTimestamp(before, transaction.startTimestamp());
+      Entry entry = transaction.getEntry(FAMILY, key.bytes);
+      versions.onRead(key, transaction.startTimestamp(), entry == null ? null : entry.value());
+      if (entry == null || entry.expiryMillis() == 0) return;
+      var commit = new Commit(transaction.startTimestamp());
+      commit.writes.put(key, value());
+      commit.expiryMillis = drawExpiry();
+      commit.deadlineMillis = entry.expiryMillis();
+      transaction.put(FAMILY, key.bytes, commit.writes.get(key), commit.expiryMillis);
+      transaction.unwrap(CommitDeadline.class).orElseThrow().commitBefore(commit.deadlineMillis);
+      mayLinger();
+      versions.onSending(commit);
+      finish(commit, transaction::commit);
+      cluster.reach(Probe.RENEWAL_COMMITTED, machine);
+    }
+  }
+
   private void transact(TransactionOptions options) {
     Versions.Past before = versions.past();
     try (Transaction transaction = blocks() ? store.begin(options) : await(() -> store.beginAsync(options))) {
@@ -394,7 +438,7 @@ final class Client {
       fill(commit, world.oneIn(2) ? someKeys() : read.subList(0, Math.min(MAX_KEYS, read.size())));
       commit.writes.forEach((key, value) -> {
         if (value == null) transaction.delete(FAMILY, key.bytes);
-        else transaction.put(FAMILY, key.bytes, value);
+        else transaction.put(FAMILY, key.bytes, value, commit.expiryMillis);
       });
       mayLinger();
       versions.onSending(commit);

@@ -27,8 +27,9 @@ final class Cluster {
   final Tally tally;
   final Versions versions;
   final RaftInvariants raft;
-  final Topology topology;
+  /** Without those that were removed. */
   final List<Machine> stores = new ArrayList<>();
+  final List<Machine> clients = new ArrayList<>();
   /** The machines that faults hit: stores, clients, the timestamp process and the standby. */
   final List<Machine> exposed = new ArrayList<>();
   /** Clients that no fault hits: one changes regions, the other checks the cluster at the end. */
@@ -39,6 +40,11 @@ final class Cluster {
   Consumer<Machine> onStarted = machine -> {};
   BiConsumer<Probe, Machine> onProbe = (probe, machine) -> {};
   BiConsumer<SimulatedDisk.Operation, String> onFileOperation = (operation, path) -> {};
+  /** Of all processes; see {@link SimulatedProcess#preemptEvery}. */
+  int preemptionInterval;
+  /** True while the operator must leave the regions alone. */
+  boolean isResting;
+  private final Topology topology;
   /** Completes when all clients are to begin an operation at once. */
   private CompletableFuture<Void> burst = new CompletableFuture<>();
   private final List<Machine> byHost = new ArrayList<>();
@@ -47,21 +53,62 @@ final class Cluster {
     this.world = world;
     this.settings = settings;
     this.tally = tally;
+    preemptionInterval = settings.preemptionInterval;
     world.network.delayNanos = settings.networkNanos;
     world.network.jitterNanos = world.oneIn(2) ? 0 : 20 * settings.networkNanos;
-    versions = new Versions(world, settings);
+    versions = new Versions(world, settings, () -> tally.probes[Probe.EXPIRY_SEEN.ordinal()]++);
     world.network.observer = new Rollbacks(world, versions)::onRequest;
     raft = new RaftInvariants(world, (probe, host) -> reach(probe, machine(host)));
     for (int i = 0; i < settings.stores; i++) stores.add(add(Machine.Role.STORE));
-    for (int i = 0; i < CLIENTS; i++) add(Machine.Role.CLIENT);
+    for (int i = 0; i < CLIENTS; i++) clients.add(add(Machine.Role.CLIENT));
     String tso = settings.hasTimestampProcess ? address(add(Machine.Role.TIMESTAMPS)) : null;
-    standby = settings.focus == Focus.STANDBY ? add(Machine.Role.STANDBY) : null;
+    standby = settings.hasStandby ? add(Machine.Role.STANDBY) : null;
     exposed.addAll(byHost);
     operator = add(Machine.Role.CLIENT);
     auditor = add(Machine.Role.CLIENT);
-    topology = new Topology(8, tso == null ? null : new Topology.Tso(tso, tso), stores.stream()
-        .map(store -> new Topology.Store(store.host, address(store), address(store), address(store), address(store)))
-        .toList(), initialRegions());
+    topology = new Topology(8, tso == null ? null : new Topology.Tso(tso, tso),
+        stores.stream().map(Cluster::describe).toList(), initialRegions());
+  }
+
+  private static Topology.Store describe(Machine store) {
+    return new Topology.Store(store.host, address(store), address(store), address(store), address(store));
+  }
+
+  /** Returns the config file of a machine. A store that joins later is listed only in its own. */
+  Topology topologyOf(Machine machine) {
+    if (machine.role != Machine.Role.STORE || machine.host <= settings.stores) return topology;
+    var listed = new ArrayList<>(topology.stores());
+    listed.add(describe(machine));
+    return new Topology(topology.maxRetries(), topology.tso(), listed, topology.regions());
+  }
+
+  /** Returns true if another store may join. */
+  boolean canGrow() {
+    return byHost.size() + 1 < SimulatedNetwork.MAX_HOSTS && stores.size() <= settings.stores;
+  }
+
+  /** Starts a new store with an empty disk. */
+  void addStore() {
+    Machine added = add(Machine.Role.STORE);
+    stores.add(added);
+    exposed.add(added);
+    tally.probes[Probe.STORE_ADDED.ordinal()]++;
+    added.startIfDue();
+  }
+
+  /** Ends a store that was removed, for good. */
+  void retire(Machine store) {
+    if (!stores.remove(store)) return;
+    exposed.remove(store);
+    tally.probes[Probe.STORE_REMOVED.ordinal()]++;
+    world.note(store, "is retired");
+    store.keepDown();
+    store.kill();
+  }
+
+  void preemptEvery(int interval) {
+    preemptionInterval = interval;
+    for (Machine machine : byHost) machine.process.preemptEvery(interval);
   }
 
   private Machine add(Machine.Role role) {

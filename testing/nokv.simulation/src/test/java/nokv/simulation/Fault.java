@@ -35,6 +35,12 @@ enum Fault {
     target.kill();
     target.startIfDue();
   })),
+  /** Abandons the transactions of a client, wherever the fault has struck. */
+  KILL_OF_CLIENT((cluster, target, nanos) -> {
+    Machine client = target.role == Machine.Role.CLIENT ? target : cluster.any(cluster.clients);
+    client.kill();
+    return client.keepDown();
+  }),
   STOP((cluster, target, nanos) -> {
     target.stop();
     return target.keepDown();
@@ -52,6 +58,15 @@ enum Fault {
   })),
   CLOCK_STEP((cluster, target, nanos) -> passing(() -> target.clock
       .stepWallClock((cluster.world.oneIn(2) ? 1 : -1) * cluster.world.between(100 * MILLI, 5 * 3600 * SECOND)))),
+  /** No process remembers the time, and all clocks are behind it. */
+  RESTART_OF_ALL_IN_THE_PAST((cluster, target, nanos) -> passing(() -> {
+    long step = cluster.world.between(SECOND, 5 * 3600 * SECOND);
+    for (Machine each : cluster.exposed) {
+      each.kill();
+      each.clock.stepWallClock(-step);
+      each.startIfDue();
+    }
+  })),
 
   // The network
   ISOLATION((cluster, target, nanos) -> cut(between(cluster, List.of(target), true, true))),
@@ -114,6 +129,12 @@ enum Fault {
   STALLED_DISK((cluster, target, nanos) -> target.disk.stall()),
   FULL_DISK((cluster, target, nanos) -> fill(cluster, List.of(target))),
   FULL_DISKS_OF_ALL((cluster, target, nanos) -> fill(cluster, cluster.stores)),
+  /** Compactions do not fit. */
+  SMALL_DISK((cluster, target, nanos) -> {
+    target.disk.shrink();
+    return target.disk::free;
+  }),
+  FAILED_READ((cluster, target, nanos) -> ioError(cluster, target, nanos, Operation.READ)),
   FAILED_SYNC((cluster, target, nanos) -> ioError(cluster, target, nanos, Operation.SYNC)),
   /** Of any other operation, too. A write is torn. */
   FAILED_WRITE((cluster, target, nanos) -> ioError(cluster, target, nanos, null)),
@@ -143,6 +164,16 @@ enum Fault {
     cluster.world.note(target, "FAULT " + this + " for " + nanos / MILLI + " ms");
     cluster.tally.faults[ordinal()]++;
     return start.begin(cluster, target, nanos);
+  }
+
+  /** Returns true if it makes other stores ill than its target. */
+  boolean hitsAll() {
+    return switch (this) {
+      case POWER_CUT_OF_ALL, RESTART_OF_ALL_IN_THE_PAST, PARTITION, NO_LINKS_BETWEEN_STORES, LOST_MESSAGES,
+          REORDERED_MESSAGES, LATE_APPENDS, SLOW_DISKS_OF_ALL, FULL_DISKS_OF_ALL, SWAPPED_DISKS ->
+        true;
+      default -> false;
+    };
   }
 
   private static Runnable passing(Runnable fault) {

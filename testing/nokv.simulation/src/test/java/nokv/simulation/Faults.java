@@ -18,6 +18,8 @@ final class Faults {
   private static final long NOT_AIMED = Long.MAX_VALUE;
   /** The longest time until a fault aims at the same probe again. */
   private static final long AIM_INTERVAL_NANOS = 15 * SECOND;
+  /** A merge has about fifteen steps on three stores, and each should be hit. */
+  private static final int STEPS_PER_INTERRUPTION = 12;
   /** Every history may aim these, because they leave the product no time to finish what it has begun. */
   private static final List<Fault> SUDDEN = List.of(Fault.POWER_CUT, Fault.POWER_CUT_IN_WRITE, Fault.POWER_CUT_IN_WRITE,
       Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_UNDER_LOAD, Fault.PAUSE, Fault.STALLED_DISK, Fault.RESTART);
@@ -39,7 +41,10 @@ final class Faults {
   private long nextBurst;
   /** The last machine that has reached the target of the focus. */
   private Machine focused;
+  private long nextInterruption;
+  /** True after the load, and during a {@link #lull}. */
   private boolean stopped;
+  private boolean ended;
   private int active;
 
   Faults(Cluster cluster, Trials trials) {
@@ -58,7 +63,7 @@ final class Faults {
       if (!probe.isFrequent() && world.oneIn(8)) delaying.add(probe);
       if (!probe.isFrequent() && world.oneIn(3)) bursting.add(probe);
     }
-    world.network.lateRequests = settings.lateRequests;
+    setStopped(false);
     cluster.onProbe = this::onProbe;
     cluster.onFileOperation = (operation, path) -> {
       Machine machine = cluster.running();
@@ -66,13 +71,28 @@ final class Faults {
     };
     scheduleBurst();
     scheduleNext();
-    if (!settings.focus.faults.isEmpty()) scheduleFocused();
+    if (!settings.pursuers.isEmpty()) scheduleFocused();
   }
 
   /** Begins no further faults. */
   void stop() {
-    stopped = true;
-    world.network.lateRequests = 0;
+    ended = true;
+    setStopped(true);
+  }
+
+  /** Begins no faults until a wait is over. */
+  void lull(Runnable wait) {
+    setStopped(true);
+    wait.run();
+    setStopped(false);
+  }
+
+  private void setStopped(boolean stop) {
+    stopped = stop;
+    world.network.lateRequests = stop ? 0 : settings.lateRequests;
+    world.network.lateHandOvers = stop ? 0 : settings.lateHandOvers;
+    world.network.lostAnswers = stop ? 0 : settings.lostAnswers;
+    cluster.preemptEvery(stop ? 0 : settings.preemptionInterval);
   }
 
   boolean haveEnded() {
@@ -87,13 +107,13 @@ final class Faults {
   private void scheduleBurst() {
     world.after(world.random.nextLong(6 * settings.thinkNanos), () -> {
       cluster.burst();
-      if (!stopped) scheduleBurst();
+      if (!ended) scheduleBurst();
     });
   }
 
   private void scheduleNext() {
     world.after(world.random.nextLong(2 * settings.faultIntervalNanos), () -> {
-      if (stopped) return;
+      if (ended) return;
       Machine target = cluster.any(world.oneIn(5) ? cluster.exposed : cluster.stores);
       inject(cluster.any(settings.faults), cluster.standby != null && world.oneIn(3) ? cluster.standby : target);
       scheduleNext();
@@ -103,9 +123,9 @@ final class Faults {
   /** These faults outlast an election, and leave time between them for the mechanism to run. */
   private void scheduleFocused() {
     world.after(settings.between(300 * MILLI, 2 * SECOND), () -> {
-      if (stopped) return;
+      if (ended) return;
       long nanos = settings.between(2 * SECOND, 5 * SECOND);
-      inject(cluster.any(settings.focus.faults), focused, nanos);
+      inject(cluster.any(settings.pursuers), focused, nanos);
       world.after(nanos, this::scheduleFocused);
     });
   }
@@ -118,13 +138,24 @@ final class Faults {
     }
     if (!probe.isFrequent() && world.now() >= noticedFrom[probe.ordinal()]) notice(probe, where);
     if (!cluster.exposed.contains(where)) return;
-    if (probe == settings.focus.target) focused = where;
+    if (probe == settings.pursued) focused = where;
+    if (settings.steps.contains(probe) && world.now() >= nextInterruption && world.oneIn(STEPS_PER_INTERRUPTION)) {
+      interrupt(probe, where);
+    }
     // The others go on while a store replays its log, which usually takes no time.
     if (probe == Probe.STORE_STARTS && world.oneIn(3)) inject(Fault.STALLED_THREADS, where);
     boolean isRare = RARE.contains(probe) && cluster.tally.count(probe) <= 2;
     if (isRare) trials.insistOn(where);
     if (isRare && world.oneIn(2)) crash(where);
     else if (world.now() >= aimedFrom[probe.ordinal()]) aim(probe, where);
+  }
+
+  /** Most of these faults end before the next, so that the regions keep their majorities and go on changing. */
+  private void interrupt(Probe step, Machine where) {
+    long nanos = world.between(settings.electionNanos / 20, 6 * settings.electionNanos);
+    nextInterruption = world.now() + world.random.nextLong(3 * nanos);
+    world.note(where, "is interrupted in " + step);
+    inject(cluster.any(settings.interruptions), world.oneIn(2) ? where : cluster.any(cluster.stores), nanos);
   }
 
   private void crash(Machine where) {
@@ -156,12 +187,15 @@ final class Faults {
   private void inject(Fault fault, Machine target, long nanos) {
     if (stopped) return;
     active++;
+    List<Machine> ill = fault.hitsAll() ? List.copyOf(cluster.stores) : List.of(target);
+    ill.forEach(machine -> machine.faults++);
     Runnable end = fault.begin(cluster, target, nanos);
     world.after(nanos, () -> {
       world.note(target, "end of " + fault);
       end.run();
       // A process that returns believes what was true before the fault, but only for a moment.
       if (!stopped && world.oneIn(2)) cluster.burst();
+      ill.forEach(machine -> machine.faults--);
       active--;
     });
   }

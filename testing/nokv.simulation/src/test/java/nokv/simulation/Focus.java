@@ -1,91 +1,183 @@
 package nokv.simulation;
 
+import static nokv.simulation.world.World.MILLI;
+import static nokv.simulation.world.World.SECOND;
+
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import nokv.simulation.Client.Operation;
 import nokv.simulation.Operator.Change;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The mechanism on which a seed concentrates. Its states need several rare events in a row, which independent draws
- * almost never combine. Its operations and changes are added to those that the seed has drawn, and it gets only few of
- * the expensive checks that concern other mechanisms.
+ * almost never combine. A focus changes the {@link Settings} that the seed has drawn; no other class asks for it.
  */
 enum Focus {
-  NONE(List.of(), null, List.of(), List.of()),
+  NONE(2, settings -> {
+    settings.trials = Settings.MANY_TRIALS;
+    settings.illnesses = 1;
+  }),
+  /** Each change of the regions follows the last at once, and stores leave at its steps. */
+  STORM(6, settings -> {
+    storm(settings);
+    settings.favourChanges(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.TRANSFER);
+    if (settings.oneIn(2)) settings.favourChanges(Change.MERGE, Change.SPLIT, Change.MOVE_PEER, Change.REMOVE_PEER);
+  }),
+  /** The same for peers and whole stores. */
+  STORM_OF_STORES(4, settings -> {
+    storm(settings);
+    settings.stores = settings.oneOf(4, 4, 5);
+    settings.favourChanges(Change.MOVE_PEER, Change.MOVE_PEER, Change.ADD_PEER, Change.REMOVE_PEER, Change.TRANSFER,
+        Change.SPLIT, Change.MERGE, Change.MERGE, Change.DRAIN_STORE, Change.REMOVE_STORE, Change.ADD_STORE);
+  }),
   /** Leaders fall behind a short log. */
-  SNAPSHOTS(List.of(Fault.ISOLATION_UNDER_LOAD, Fault.ISOLATION_UNDER_LOAD, Fault.KILL), Probe.LEADER_ELECTED,
-      List.of(Operation.PUT, Operation.PIPELINE), List.of()),
-  /** Stores miss splits, merges and moves. */
-  REGIONS(List.of(Fault.ISOLATION, Fault.KILL, Fault.POWER_CUT), Probe.REGION_SPLIT, List.of(),
-      List.of(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.MOVE_PEER)),
-  /** Transactions over several regions outlast their locks, and then go on. */
-  LOCKS(List.of(), null, List.of(Operation.TRANSACTION, Operation.BATCH, Operation.READ_TOGETHER), List.of()),
+  SNAPSHOTS(2, settings -> {
+    settings.shortenLog();
+    settings.spaceOutFaults();
+    settings.drawLoad(18 * SECOND, 40 * SECOND, 100, 400);
+    settings.pursue(Probe.LEADER_ELECTED, Fault.ISOLATION_UNDER_LOAD, Fault.ISOLATION_UNDER_LOAD, Fault.KILL);
+    settings.favourOperations(Operation.PUT, Operation.PIPELINE);
+    settings.trials = Settings.MANY_TRIALS;
+  }),
+  /** Stores miss many splits, merges and moves. */
+  REGIONS(1, settings -> {
+    if (settings.oneIn(2)) settings.shortenLog();
+    settings.spaceOutFaults();
+    settings.changeIntervalNanos = settings.draw(150 * MILLI, 400 * MILLI);
+    settings.pursue(Probe.REGION_SPLIT, Fault.ISOLATION, Fault.KILL, Fault.POWER_CUT);
+    settings.favourChanges(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.MOVE_PEER);
+    settings.trials = Settings.MANY_TRIALS;
+    settings.illnesses = 1;
+  }),
+  /** Transactions over several regions outlast their locks, and then go on, or are abandoned. */
+  LOCKS(2, settings -> {
+    // The lifetime of a lock is fixed, and a request must be able to outlast it.
+    settings.haste = 1;
+    settings.isPatient = true;
+    settings.regions = settings.oneOf(2, 3);
+    settings.lateRequests = 6;
+    settings.spaceOutFaults();
+    if (settings.oneIn(2)) settings.interrupt(List.of(Probe.KEYS_LOCKED, Probe.PRIMARY_COMMITS), Fault.KILL_OF_CLIENT);
+    settings.favourOperations(Operation.TRANSACTION, Operation.BATCH, Operation.READ_TOGETHER);
+  }),
   /** Readers and writers keep meeting on a few keys, whose leaders keep changing. */
-  CONTENTION(List.of(), null,
-      List.of(Operation.TRANSACTION, Operation.SERIALIZABLE_TRANSACTION, Operation.SNAPSHOT, Operation.READ_TOGETHER),
-      List.of(Change.TRANSFER)),
-  /** The server of timestamps loses its lease without noticing. */
-  TIMESTAMPS(List.of(Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK), Probe.TIMESTAMP_TAKEOVER,
-      List.of(Operation.TIMESTAMP), List.of()),
+  CONTENTION(3, settings -> {
+    contend(settings);
+    settings.longKeys = settings.oneOf(0, 2);
+    settings.lateHandOvers = settings.oneOf(0, 2, 4);
+    settings.favourOperations(Operation.TRANSACTION, Operation.SERIALIZABLE_TRANSACTION, Operation.SNAPSHOT,
+        Operation.READ_TOGETHER);
+    settings.favourChanges(Change.TRANSFER);
+  }),
+  /** Keys expire while they are read and renewed, and while timestamps wait for a disk. */
+  EXPIRY(2, settings -> {
+    contend(settings);
+    settings.expires = true;
+    settings.pursue(Probe.TIMESTAMP_TAKEOVER, Fault.SLOW_DISKS_OF_ALL, Fault.STALLED_DISK, Fault.PAUSE, Fault.KILL);
+    settings.favourOperations(Operation.GET, Operation.GET, Operation.PUT, Operation.RENEW, Operation.SNAPSHOT);
+    settings.favourChanges(Change.TRANSFER);
+  }),
+  /** A client follows a feed through splits and merges. */
+  FEED(1, settings -> {
+    storm(settings);
+    settings.hasFeed = true;
+    settings.drawLoad(10 * SECOND, 20 * SECOND, 60, 200);
+    settings.favourOperations(Operation.PUT, Operation.BATCH, Operation.TRANSACTION);
+    settings.favourChanges(Change.SPLIT, Change.MERGE, Change.MERGE);
+  }),
+  /** The server of timestamps loses its lease without noticing, or starts on a clock that is behind. */
+  TIMESTAMPS(1, settings -> {
+    settings.spaceOutFaults();
+    settings.pursue(Probe.TIMESTAMP_TAKEOVER, Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK,
+        Fault.RESTART_OF_ALL_IN_THE_PAST);
+    settings.favourOperations(Operation.TIMESTAMP);
+    settings.illnesses = 1;
+  }),
   /** Clients go on deleting while no majority has space. */
-  SPACE(List.of(Fault.FULL_DISKS_OF_ALL), null, List.of(Operation.DELETE, Operation.DELETE, Operation.PUT), List.of()),
+  SPACE(1, settings -> {
+    settings.spaceOutFaults();
+    settings.hasReserve = true;
+    settings.pursue(null, Fault.FULL_DISKS_OF_ALL, Fault.FULL_DISKS_OF_ALL, Fault.SMALL_DISK);
+    settings.favourOperations(Operation.DELETE, Operation.DELETE, Operation.PUT);
+  }),
   /** After a short load, one store after the other stays ill. */
-  LIVENESS,
+  LIVENESS(2, settings -> {
+    settings.shortenLog();
+    settings.drawLoad(SECOND, 3 * SECOND, 10, 10);// Only such reads wait for a stalled disk.
+    settings.coldReads = settings.oneOf(1, 2, 10);
+    settings.illnesses = 12;
+  }),
   /** Three stores and a gateway have Redis fronts. */
-  REDIS,
+  REDIS(1, Focus::addRedis),
   /** A single node follows the cluster. */
-  STANDBY,
+  STANDBY(1, settings -> settings.hasStandby = true),
   /** A single node runs instead of a cluster. */
-  NODE,
-  NODE_WITH_REDIS;
+  NODE(10, settings -> settings.isOnNode = true),
+  NODE_WITH_REDIS(2, settings -> {
+    settings.isOnNode = true;
+    addRedis(settings);
+  });
 
-  /** Consecutive seeds take turns, so that even a short run has each focus. The cheaper ones have more turns. */
-  private static final List<Focus> TURNS = List.of(
-      REDIS, CONTENTION, NONE, NODE, LIVENESS, NODE, REGIONS, NODE, LOCKS, NODE,
-      SNAPSHOTS, CONTENTION, TIMESTAMPS, NODE_WITH_REDIS, LIVENESS, NODE, REGIONS, NODE, LOCKS, NODE,
-      STANDBY, CONTENTION, NONE, NODE_WITH_REDIS, LIVENESS, NODE, SNAPSHOTS, NODE, LOCKS, NODE, LIVENESS, NODE,
-      SPACE);
+  private record Turn(double place, Focus focus) {}
 
-  /** One of these after the other strikes the machine that has last reached the target. */
-  final List<Fault> faults;
-  final @Nullable Probe target;
-  final List<Operation> operations;
-  final List<Change> changes;
+  /** Consecutive seeds take these turns. Those of a focus are spread evenly, so that even a short run has each. */
+  private static final List<Focus> TURNS = Arrays.stream(values())
+      .flatMap(focus -> IntStream.range(0, focus.turns)
+          .mapToObj(turn -> new Turn((turn + (double) focus.ordinal() / values().length) / focus.turns, focus)))
+      .sorted(Comparator.comparingDouble(Turn::place)).map(Turn::focus).toList();
 
-  Focus() {
-    this(List.of(), null, List.of(), List.of());
-  }
+  private final int turns;
+  @SuppressWarnings("ImmutableEnumChecker") // None has a state.
+  final Consumer<Settings> adjustment;
 
-  Focus(List<Fault> faults, @Nullable Probe target, List<Operation> operations, List<Change> changes) {
-    this.faults = faults;
-    this.target = target;
-    this.operations = operations;
-    this.changes = changes;
+  /** @param turns how many seeds of a round it gets; the cheaper ones get more */
+  Focus(int turns, Consumer<Settings> adjustment) {
+    this.turns = turns;
+    this.adjustment = adjustment;
   }
 
   static Focus of(long seed) {
     return TURNS.get((int) (seed % TURNS.size()));
   }
 
-  boolean isOnNode() {
-    return this == NODE || this == NODE_WITH_REDIS;
+  /** Returns its name on the command line. */
+  @Override
+  public String toString() {
+    return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  boolean hasRedis() {
-    return this == REDIS || this == NODE_WITH_REDIS;
+  private static void storm(Settings settings) {
+    settings.stormThreads = settings.oneOf(1, 2, 2, 3);
+    settings.haste = settings.oneOf(2, 4, 4);
+    settings.stores = settings.oneOf(3, 3, 4);
+    settings.furtherRegions = settings.oneOf(1, 2, 3);
+    if (settings.oneIn(2)) settings.shortenLog();
+    settings.spaceOutFaults();
+    settings.drawLoad(15 * SECOND, 30 * SECOND, 20, 100);
+    settings.lostAnswers = settings.oneOf(0, 3, 10);
+    settings.trials = settings.oneOf(6, 20);
+    settings.interrupt(
+        List.of(Probe.SPLIT_PROPOSED, Probe.REGION_SPLIT, Probe.MERGE_BEGINS, Probe.MERGE_STEP, Probe.MERGE_COMMITS,
+            Probe.PEERS_CHANGED, Probe.PEER_ERASED, Probe.SNAPSHOT_INSTALLING, Probe.LEADERSHIP_HANDED_OVER),
+        Fault.KILL, Fault.RESTART, Fault.POWER_CUT, Fault.ISOLATION_FROM_STORES, Fault.ISOLATION_FROM_STORES,
+        Fault.STEP_DOWN, Fault.STEP_DOWN, Fault.HELD_APPENDS, Fault.STALLED_DISK);
+    if (settings.oneIn(2)) settings.favourOperations(Operation.PUT, Operation.DELETE_RANGE);
   }
 
-  /** Returns the usual number of {@link Trials} in a history. */
-  int trials() {
-    return this == NONE || this == SNAPSHOTS || this == REGIONS ? 45 : 6;
+  private static void contend(Settings settings) {
+    settings.keys = (int) settings.draw(6, 12);
+    settings.valueBytes = (int) settings.draw(64, 128);
+    settings.spaceOutFaults();
+    settings.drawLoad(6 * SECOND, 10 * SECOND, 300, 400);
+    settings.changeIntervalNanos = settings.draw(150 * MILLI, 400 * MILLI);
   }
 
-  /** Returns how often {@link Liveness} makes a store ill. */
-  int illnesses() {
-    return switch (this) {
-      case LIVENESS -> 12;
-      case NONE, REGIONS, TIMESTAMPS -> 1;
-      default -> 0;
-    };
+  private static void addRedis(Settings settings) {
+    settings.hasRedis = true;
+    settings.drawDenseLoad();
   }
 }

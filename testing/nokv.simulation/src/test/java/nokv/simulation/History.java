@@ -26,16 +26,16 @@ abstract sealed class History permits HistoryOfCluster, HistoryOfNode {
   /** Directs the history. No fault hits it. */
   final SimulatedProcess outside;
 
-  History(World world, Focus focus) {
+  History(World world, Settings settings) {
     this.world = world;
-    settings = new Settings(world, focus);
+    this.settings = settings;
     outside = new SimulatedProcess(world, "history", 0, new SimulatedClock(world, 1));
   }
 
-  static History of(long seed, Trace trace) {
+  static History of(long seed, Focus focus, Trace trace) {
     var world = new World(seed, trace);
-    Focus focus = Focus.of(seed);
-    return focus.isOnNode() ? new HistoryOfNode(world, focus) : new HistoryOfCluster(world, focus);
+    var settings = new Settings(world, focus);
+    return settings.isOnNode ? new HistoryOfNode(world, settings) : new HistoryOfCluster(world, settings);
   }
 
   /** @throws AssertionError the first violation */

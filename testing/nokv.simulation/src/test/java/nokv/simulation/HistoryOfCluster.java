@@ -21,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  *
  * 1. The seed draws the Settings. All processes start.
  * 2. Clients and the Operator work while Faults strike. RaftInvariants and Versions check every step, and Replicas
- *    looks into the engines now and then. Trials check what a power cut would leave.
- * 3. The faults end. Every request of a living client must get its answer.
- * 4. Liveness: the cluster must serve with all stores and, if the Focus asks for it, beside one that stays ill.
+ *    looks into the engines now and then. Trials check what a power cut would leave. Progress holds the faults back
+ *    while a region of healthy stores seems to be stuck.
+ * 3. The faults end. Every request of a living client or of the operator must get its answer.
+ * 4. Liveness: the cluster must serve with all stores and, if the Settings ask for it, beside one that stays ill.
  * 5. The replicas must become equal, and no commit may be incomplete.
  */
 
@@ -38,15 +39,18 @@ final class HistoryOfCluster extends History {
   private final List<SimulatedProcess> working = new ArrayList<>();
   private final @Nullable RedisClients redis;
   private final LeaseHolders timestampServers = new LeaseHolders();
+  private final @Nullable FeedReader feed;
+  private @Nullable Operator operator;
   private boolean loadEnded;
 
-  HistoryOfCluster(World world, Focus focus) {
-    super(world, focus);
+  HistoryOfCluster(World world, Settings settings) {
+    super(world, settings);
     cluster = new Cluster(world, settings, tally);
     replicas = new Replicas(cluster);
     // Three stores, and the first client as a gateway.
     List<Integer> fronts = List.of(1, 2, 3, settings.stores + 1);
-    redis = focus.hasRedis() ? new RedisClients(outside, tally, fronts, 300 * MILLI) : null;
+    redis = settings.hasRedis ? new RedisClients(outside, tally, fronts, 300 * MILLI) : null;
+    feed = settings.hasFeed ? new FeedReader(cluster) : null;
     faults = new Faults(cluster, new Trials(cluster, replicas));
     world.watcher = this::onCall;
     cluster.onStarted = this::onStarted;
@@ -67,19 +71,23 @@ final class HistoryOfCluster extends History {
   private void direct() {
     if (!world.oneIn(8)) await(() -> tally.operations > 0 ? null : "a new cluster serves no request");
     faults.start();
-    for (long end = world.now() + settings.loadNanos; world.now() < end; replicas.check()) {
-      Fiber.sleep(world.random.nextLong(2 * settings.loadNanos / REPLICA_CHECKS));
+    var progress = new Progress(cluster, faults);
+    long replicaCheck = world.now();
+    for (long end = world.now() + settings.loadNanos; world.now() < end; progress.check()) {
+      Fiber.sleep(world.random.nextLong(Math.min(settings.electionNanos, settings.loadNanos / REPLICA_CHECKS)));
+      if (world.now() < replicaCheck) continue;
+      replicas.check();
+      replicaCheck = world.now() + world.random.nextLong(2 * settings.loadNanos / REPLICA_CHECKS);
     }
     faults.stop();
-    cluster.operator.keepDown();
-    cluster.operator.kill();
     loadEnded = true;
-    cluster.all().forEach(machine -> machine.process.preemptEvery(0));
+    if (operator != null) operator.stop();
     world.note("history", "the faults end");
     await(() -> faults.haveEnded() && cluster.exposed.stream().allMatch(each -> each.isUp() && !each.damaged)
         && cluster.auditor.isUp() ? null : "a process does not start");
     await(() -> working.stream().filter(SimulatedProcess::isAlive).findFirst()
         .map(process -> "a client of " + process + " gets no answer" + process.describeThreads()).orElse(null));
+    await(() -> operator == null ? null : operator.unanswered());
     if (redis != null) finish(redis);
     cluster.auditor.process.start(Fiber.Kind.PLATFORM, this::audit);
   }
@@ -88,6 +96,7 @@ final class HistoryOfCluster extends History {
     new Liveness(cluster).check();
     await(() -> cluster.raft.disagreement(Cluster.storesOf(cluster.stores)));
     if (cluster.standby != null) awaitStandby(cluster.standby);
+    if (feed != null) feed.awaitEnd(this);
     cluster.versions.checkCommits();
     replicas.check();
     replicas.checkLeftovers();
@@ -116,13 +125,14 @@ final class HistoryOfCluster extends History {
   }
 
   private void onStarted(Machine machine) {
-    if (loadEnded) machine.process.preemptEvery(0);
     if (redis != null) machine.hasFront = redis.onStarted(machine.process, machine.node);
     if (machine == cluster.auditor) return;
     if (machine == cluster.operator) {
-      machine.process.start(Fiber.Kind.PLATFORM, new Operator(cluster));
+      operator = new Operator(cluster);
+      if (!loadEnded) operator.start();
       return;
     }
+    if (feed != null && machine == cluster.clients.getFirst()) feed.start(machine);
     SimulatedProcess process = machine.process;
     int clients = machine.role == Machine.Role.STORE ? world.random.nextInt(3) : 1 + world.random.nextInt(2);
     for (int i = 0; i < clients; i++) {

@@ -37,7 +37,7 @@ final class HistoryOfNode extends History {
   private static final int PROCESSES = 16;
   private static final List<Fault> FAULTS = List.of(Fault.KILL, Fault.STOP, Fault.POWER_CUT, Fault.POWER_CUT_IN_WRITE,
       Fault.POWER_CUT_IN_WRITE, Fault.POWER_CUT_IN_RECOVERY, Fault.FAILED_SYNC, Fault.FAILED_WRITE, Fault.FULL_DISK,
-      Fault.CLOCK_STEP);
+      Fault.SMALL_DISK, Fault.FAILED_READ, Fault.CLOCK_STEP);
 
   private final SimulatedClock clock = new SimulatedClock(world, 1);
   private final SimulatedDisk disk = new SimulatedDisk(world, settings.syncNanos, settings.coldReads);
@@ -50,10 +50,10 @@ final class HistoryOfNode extends History {
   private List<Ledger.State> backedUp = List.of();
   private Server server;
 
-  HistoryOfNode(World world, Focus focus) {
-    super(world, focus);
+  HistoryOfNode(World world, Settings settings) {
+    super(world, settings);
     world.network.delayNanos = stepNanos / 4;
-    redis = focus.hasRedis() ? new RedisClients(outside, tally, List.of(HOST, HOST, HOST), 8 * stepNanos) : null;
+    redis = settings.hasRedis ? new RedisClients(outside, tally, List.of(HOST, HOST, HOST), 8 * stepNanos) : null;
     world.watcher = (site, process, receiver, argument) -> tally.probes[site]++;
   }
 
@@ -111,7 +111,9 @@ final class HistoryOfNode extends History {
       case POWER_CUT_IN_RECOVERY -> interrupt(null, 30, () -> end(world.oneIn(2)));
       case FAILED_SYNC -> interrupt(Operation.SYNC, 10, () -> server.mayFail = true);
       case FAILED_WRITE -> interrupt(null, 30, () -> server.mayFail = true);
+      case FAILED_READ -> interrupt(Operation.READ, 10, () -> server.mayFail = true);
       case FULL_DISK -> fillDisk();
+      case SMALL_DISK -> shrinkDisk();
       case CLOCK_STEP -> clock.stepWallClock((world.oneIn(2) ? 1 : -1) * world.between(MILLI, 3_600_000 * MILLI));
       default -> {}
     }
@@ -127,10 +129,27 @@ final class HistoryOfNode extends History {
   }
 
   private void fillDisk() {
-    server.lacksSpace = true;
     if (world.oneIn(2)) disk.fill();
     else disk.limit(world.between(4 << 10, 256 << 10));
-    work();
+    workWithLittleSpace(1);
+  }
+
+  private void shrinkDisk() {
+    disk.shrink();
+    workWithLittleSpace(8);
+  }
+
+  /** The node must also start on such a disk, and have its data. */
+  private void workWithLittleSpace(int rounds) {
+    server.lacksSpace = true;
+    for (int i = 0; i < rounds; i++) work();
+    if (world.oneIn(2)) {
+      end(world.oneIn(2));
+      server = new Server();
+      server.lacksSpace = true;
+      await(() -> server.hasStarted ? null : "the node does not start on a full disk", stepNanos);
+      work();
+    }
     disk.free();
     if (world.oneIn(2)) awaitWrites();
   }
@@ -169,6 +188,7 @@ final class HistoryOfNode extends History {
     /** True after an I/O error, after which it may fail in any way but a wrong answer. */
     boolean mayFail;
     boolean lacksSpace;
+    boolean hasStarted;
     boolean hasStopped;
     long commits;
     private boolean stops;
@@ -182,7 +202,7 @@ final class HistoryOfNode extends History {
     }
 
     private void onError(String text, @Nullable Throwable cause) {
-      if (cause == null || mayFail || lacksSpace && Causes.isLackOfSpace(cause)
+      if (mayFail || lacksSpace && Causes.isLackOfSpace(text, cause)
           || stops && Causes.include(cause, ClosedException.class)) {
         return;
       }
@@ -194,6 +214,7 @@ final class HistoryOfNode extends History {
       KvStore store = node.store();
       check(store, known());
       ledgers.forEach(Ledger::forgetUnknown);
+      hasStarted = true;
       if (redis != null) redis.onStarted(process, node);
       for (Ledger ledger : ledgers) {
         repeat(1, () -> {

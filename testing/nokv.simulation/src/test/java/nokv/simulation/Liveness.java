@@ -19,10 +19,10 @@ import nokv.simulation.world.World;
  * idea is that of TigerBeetle's simulator. Runs in the process of the auditor.
  */
 final class Liveness {
-  /** Enough for a stalled leader to step down, and for elections among stores that were slow. */
-  private static final long BOUND_NANOS = 60 * SECOND;
   /** The longest time for which the passing fault holds appends. */
   private static final long LATE_APPENDS_NANOS = 7 * SECOND;
+  /** A snapshot whose sender stalls keeps its place at the receiver for this long, whatever the timeouts are. */
+  private static final long STALLED_SNAPSHOT_NANOS = 30 * SECOND;
   /** Enough to exceed a short log. */
   private static final int MISSED_WRITES = 5;
   private static final List<Fault> OF_LINKS = List.of(Fault.KILL, Fault.ISOLATION, Fault.NO_SENDING, Fault.NO_RECEIVING,
@@ -32,21 +32,26 @@ final class Liveness {
   private final Cluster cluster;
   private final World world;
   private final Client client;
+  /** Enough for a stalled leader to step down, and for elections among stores that were slow. */
+  private final long boundNanos;
+  private final long boundBesideIllNanos;
 
   Liveness(Cluster cluster) {
     this.cluster = cluster;
     world = cluster.world;
     client = new Client(cluster, cluster.auditor);
+    boundNanos = cluster.settings.progressNanos();
+    boundBesideIllNanos = boundNanos + STALLED_SNAPSHOT_NANOS;
   }
 
   void check() {
     writeEachRegion(null);
-    for (int i = 0; i < cluster.settings.focus.illnesses(); i++) {
+    for (int i = 0; i < cluster.settings.illnesses; i++) {
       checkBeside(world.oneIn(3) ? cluster.any(cluster.stores) : anyLeader(cluster.stores));
     }
     Machine any = cluster.any(cluster.stores);
-    if (cluster.settings.isPatient && cluster.settings.focus.illnesses() > 0 && world.oneIn(3)) {
-      Runnable cure = Fault.SLOW_DISKS_OF_ALL.begin(cluster, any, BOUND_NANOS);
+    if (cluster.settings.isPatient && cluster.settings.illnesses > 0 && world.oneIn(3)) {
+      Runnable cure = Fault.SLOW_DISKS_OF_ALL.begin(cluster, any, boundNanos);
       forEachRegion(null, client::putOrFindLater);
       cure.run();
       cluster.reach(Probe.SERVES_WITH_SLOW_DISKS, any);
@@ -86,7 +91,7 @@ final class Liveness {
       awaitSnapshot();
     }
     List<Runnable> cures = drawIllness(catchesUp && !world.oneIn(4)).stream()
-        .map(fault -> fault.begin(cluster, ill, 2 * BOUND_NANOS)).toList();
+        .map(fault -> fault.begin(cluster, ill, 2 * boundBesideIllNanos)).toList();
     comeBack.run();
     if (writeEachRegion(healthy)) {
       cluster.reach(Probe.SERVES_BESIDE_ILL_STORE, ill);
@@ -103,7 +108,7 @@ final class Liveness {
   /** Lets a store miss so many writes that it needs snapshots. Returns what brings it back. */
   private Runnable leaveBehind(Machine lagging) {
     List<Machine> others = cluster.stores.stream().filter(store -> store != lagging).toList();
-    Runnable cure = Fault.ISOLATION.begin(cluster, lagging, 2 * BOUND_NANOS);
+    Runnable cure = Fault.ISOLATION.begin(cluster, lagging, 2 * boundNanos);
     for (int i = 0; i < MISSED_WRITES && writeEachRegion(others); i++) {
       Fiber.sleep(cluster.settings.shorten(SECOND / 10));
     }
@@ -131,14 +136,15 @@ final class Liveness {
   }
 
   private boolean succeed(String what, List<Machine> healthy, Runnable work) {
-    long limit = world.now() + BOUND_NANOS;
+    long bound = healthy == null ? boundNanos : boundBesideIllNanos;
+    long limit = world.now() + bound;
     var watchdog = world.after(History.PATIENCE_NANOS, () -> world.fail(what + " gets no answer"));
     try {
       while (client.attempt(what, work) instanceof NoKVException error) {
         if (healthy != null && !cluster.raft.haveMajorities(Cluster.storesOf(healthy))) return false;
         if (world.now() > limit) {
           world.fail(
-              what + " fails for " + BOUND_NANOS / SECOND + " s with " + (healthy == null ? "all stores" : healthy)
+              what + " fails for " + bound / SECOND + " s with " + (healthy == null ? "all stores" : healthy)
                   + " healthy: " + error + cluster.raft.describe(Cluster.storesOf(cluster.stores)));
         }
         Fiber.sleep(100 * MILLI);

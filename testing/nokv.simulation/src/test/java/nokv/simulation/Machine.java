@@ -63,6 +63,10 @@ final class Machine {
   boolean damaged;
   boolean hasForeignDisk;
   boolean hasFront;
+  /** True once the operator has asked for the removal of this store. */
+  boolean isLeaving;
+  /** The number of faults that strike it at present. */
+  int faults;
   private final Cluster cluster;
   private final World world;
   private @Nullable AutoCloseable running;
@@ -90,6 +94,10 @@ final class Machine {
     return running != null && !stopping;
   }
 
+  boolean isHealthy() {
+    return isUp() && faults == 0 && !damaged;
+  }
+
   boolean isStopping() {
     return stopping;
   }
@@ -103,7 +111,7 @@ final class Machine {
   void startIfDue() {
     if (outages > 0 || (process != null && process.isAlive())) return;
     process = new SimulatedProcess(world, toString(), host, clock);
-    process.preemptEvery(cluster.settings.preemptionInterval);
+    process.preemptEvery(cluster.preemptionInterval);
     process.onUncaught = error -> onError("a task has thrown " + error, error);
     process.onError = this::onError;
     world.note(this, "starts");
@@ -111,7 +119,7 @@ final class Machine {
   }
 
   private NodeConfig drawConfig() {
-    return new NodeConfig("the simulation", "data", SELECTED, cluster.topology,
+    return new NodeConfig("the simulation", "data", SELECTED, cluster.topologyOf(this),
         cluster.settings.drawBlocks(this == cluster.auditor), role == Role.STORE ? Long.valueOf(host) : null, false);
   }
 
@@ -141,22 +149,40 @@ final class Machine {
       onStartFailed(e);
       return;
     }
-    node.failure().thenAccept(reason -> world.fail(this + " shuts down: " + reason.getMessage(), reason));
+    disk.hasStore = true;
+    node.failure().thenAccept(reason -> {
+      if (isRemoval(reason)) world.after(0, () -> cluster.retire(this));
+      else world.fail(this + " shuts down: " + reason.getMessage(), reason);
+    });
     cluster.onStarted.accept(this);
   }
 
   private void onStartFailed(NoKVException error) {
+    if (isRemoval(error)) {
+      cluster.retire(this);
+      return;
+    }
     boolean refused = hasForeignDisk && error instanceof ConfigException;
-    boolean lacksSpace = Causes.isLackOfSpace(error);
+    // Only a new store may need space to start.
+    boolean lacksSpace = !disk.hasStore && Causes.isLackOfSpace(error);
     if (!refused && !damaged && !lacksSpace) world.fail(this + " does not start: " + error.getMessage(), error);
     world.note(this, "does not start: " + error.getMessage());
     world.after(SECOND / 2, keepDown());
     kill();
   }
 
-  /** Without a cause, an error describes the cluster, such as a lost majority. */
+  private boolean isRemoval(Throwable reason) {
+    return isLeaving && String.valueOf(reason.getMessage()).contains("was removed");
+  }
+
+  /** Returns true for the error that faults of other stores can cause. */
+  static boolean isLackOfLeader(String text) {
+    return text.contains("finds no leader");
+  }
+
   private void onError(String text, @Nullable Throwable cause) {
-    if (cause == null || damaged || (stopping && Causes.include(cause, ClosedException.class))) return;
+    if (damaged || (stopping && Causes.include(cause, ClosedException.class))) return;
+    if (cause == null && (isLackOfLeader(text) || disk.wasLimited() && Causes.isLackOfSpace(text, null))) return;
     world.fail(this + " reports an error although no file operation has failed: " + text, cause);
   }
 

@@ -56,6 +56,10 @@ public enum Probe {
   RANGE_OCCUPIED("raftstore.store.PeerRegistry#isLeftoverOfMerge"),
   PEER_ERASED("raftstore.store.PeerRegistry#erase"),
   PLACEMENT_ACTS("raftstore.placement.OperatorScheduler#execute"),
+  STORE_ADDED,
+  STORE_REMOVED,
+  CHANGE_CONFIRMED,
+  PROGRESS_AWAITED,
   SNAPSHOT_SENT("raftstore.net.GrpcNetwork#sendSnapshot"),
   SNAPSHOT_BROKEN("raftstore.store.SnapshotReceiver#suspend"),
   SNAPSHOT_INSTALLING("raftstore.store.snapshot.SnapshotInstaller#install"),
@@ -82,6 +86,10 @@ public enum Probe {
   SNAPSHOT_TOO_OLD,
   SNAPSHOT_OUTLIVES_LEASE,
   OUTCOME_UNKNOWN,
+  EXPIRY_SEEN,
+  RENEWAL_COMMITTED,
+  FEED_RESOLVED,
+  FEED_RESUMED,
 
   // Timestamps
   TIMESTAMP_LEASE_BEGINS("tso.TimestampServer#startLease"),
@@ -94,6 +102,7 @@ public enum Probe {
   // The engine and its disk
   FLUSH("engine.lsm.Flusher#run"),
   COMPACTION("engine.lsm.Compactor#replace"),
+  COMPACTION_GIVEN_UP("engine.lsm.CompactionRoom#onGivenUp"),
   TABLE_PURGED("engine.lsm.Compactor#purge"),
   WAL_ROTATES("engine.lsm.wal.Wal#rotate"),
   WAL_SEGMENT_RECYCLED("engine.lsm.wal.Wal#addSpare"),

@@ -199,7 +199,8 @@ final class Replicas {
               .map(state -> RegionState.range(state.region())).toList();
           scan(engine, pin, KeyRange.ALL, Timestamp.MAX, cursor -> {
             if (owned.stream().anyMatch(range -> range.contains(cursor.key()))) return;
-            cluster.world.fail(machine + " keeps " + cluster.versions.key(cursor.key()) + " outside of its regions");
+            cluster.world.fail(machine + " keeps " + cluster.versions.key(cursor.key()) + " outside of its regions"
+                + cluster.raft.describe(Cluster.storesOf(cluster.stores)));
           });
         }
       });

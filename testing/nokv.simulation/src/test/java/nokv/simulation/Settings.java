@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import nokv.simulation.world.World;
 import nokv.spi.NodeConfig;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a seed draws before its history begins. The limits are tiny, so that seconds of load reach what takes a real
@@ -17,40 +18,76 @@ import nokv.spi.NodeConfig;
  * what another prepares (swarm testing: Groce et al., ISSTA 2012).
  */
 final class Settings {
+  static final int MANY_TRIALS = 45;
+  private static final int LONGEST_TICK_MILLIS = 70;
+  private static final int MOST_ELECTION_TICKS = 24;
+
   private final World world;
-  /** Divides the timeouts and the times of faults. Clients retry at fixed intervals, so short outages cost less. */
-  private final int haste;
   final Focus focus;
-  final int stores;
-  final int regions;
-  /** The operator splits no further. */
-  final int maxRegions;
-  final int keys;
-  /** One key in so many is too long for the primary's lock, so that its commits take two phases; 0 = none. */
-  final int longKeys;
-  final int valueBytes;
-  /** True if a follower needs a snapshot after a few writes. */
-  final boolean hasShortLog;
+  /** Divides the timeouts and the times of faults. Clients retry at fixed intervals, so short outages cost less. */
+  int haste;
+
+  // The form
+  boolean isOnNode;
+  boolean hasRedis;
+  boolean hasStandby;
   final boolean hasTimestampProcess;
-  final long loadNanos;
-  final long thinkNanos;
-  final long faultIntervalNanos;
-  final long longestFaultNanos;
-  final long changeIntervalNanos;
-  final long syncNanos;
-  final long networkNanos;
+  int stores;
+  int regions;
+  /** The operator splits off no more. */
+  int furtherRegions;
+  /** True if a follower needs a snapshot after a few writes. */
+  boolean hasShortLog;
+  boolean hasReserve;
+  /** False if requests end before a slow sync does. */
+  boolean isPatient;
   final long clientLeaseNanos;
-  /** These four are 0 if they do not happen. */
-  final int lateRequests;
-  final int coldReads;
-  final int preemptionInterval;
-  final double drift;
-  /** Each list has its members as often as their weights say. */
-  final List<Fault> faults;
+  /** The longest election timeout that a store may have. */
+  long electionNanos;
+
+  // The load. Each list has its members as often as their weights say.
+  int keys;
+  /** One key in so many is too long for the primary's lock, so that its commits take two phases; 0 = none. */
+  int longKeys;
+  int valueBytes;
+  /** True if most values have a short life. */
+  boolean expires;
+  boolean hasFeed;
+  long loadNanos;
+  long thinkNanos;
+  long changeIntervalNanos;
+  /** Threads of the operator that begin each change as soon as the last has ended; 0 = it keeps the interval. */
+  int stormThreads;
   final List<Client.Operation> operations;
   final List<Operator.Change> changes;
-  /** False if requests end before a slow sync does. */
-  final boolean isPatient;
+
+  // The faults
+  final List<Fault> faults;
+  long faultIntervalNanos;
+  final long longestFaultNanos;
+  /** One of these after the other strikes the machine that has last reached {@link #pursued}. */
+  List<Fault> pursuers = List.of();
+  @Nullable
+  Probe pursued;
+  /** One of these strikes at many of the {@link #steps}, and leaves it no time to end. */
+  List<Fault> interruptions = List.of();
+  List<Probe> steps = List.of();
+  final long syncNanos;
+  final long networkNanos;
+  /** These happen once in so many times; 0 = never. */
+  int lateRequests;
+  int lateHandOvers;
+  int lostAnswers;
+  int coldReads;
+  final int preemptionInterval;
+  final double drift;
+
+  // The expensive checks
+  /** The usual number of {@link Trials}. */
+  int trials = 6;
+  /** How often {@link Liveness} makes a store ill. */
+  int illnesses;
+
   /** True if each start of a process draws other timeouts and modes. */
   private final boolean optionsDiffer;
   /** How long a single node keeps old versions, which incremental backups need. */
@@ -60,68 +97,131 @@ final class Settings {
   Settings(World world, Focus focus) {
     this.world = world;
     this.focus = focus;
-    boolean hasRedis = focus.hasRedis();
-    boolean onLocks = focus == Focus.LOCKS;
-    boolean contends = focus == Focus.CONTENTION;
-    boolean onSnapshots = focus == Focus.SNAPSHOTS;
-    boolean isPlain = focus.operations.isEmpty() && focus.changes.isEmpty();
-    hasShortLog = onSnapshots || focus == Focus.LIVENESS || focus == Focus.REGIONS && world.oneIn(2);
+    haste = oneOf(1, 2, 4, 4, 4);
+    hasTimestampProcess = oneIn(4);
     stores = oneOf(3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 7);
-    regions = onLocks ? oneOf(2, 3) : oneOf(1, 2, 3, 4);
-    maxRegions = regions + oneOf(1, 2, 2, 8);
-    keys = (int) world.between(6, contends ? 12 : 60);
-    longKeys = contends ? oneOf(0, 2) : oneOf(0, 0, 0, 0, 4, 8);
-    valueBytes = (int) world.between(hasShortLog ? 8 << 10 : 64, contends ? 128 : 16 << 10);
-    hasTimestampProcess = world.oneIn(4);
-    // The lifetime of a lock is fixed, and a request must be able to outlast it.
-    haste = onLocks ? 1 : oneOf(1, 2, 4, 4, 4);
-    // Some seeds spread few operations over many faults.
-    boolean isSparse = !hasRedis && !onSnapshots && !contends && world.oneIn(2);
-    boolean isLong = isSparse || !isPlain && !contends;
-    loadNanos = focus == Focus.LIVENESS
-        ? between(SECOND, 3 * SECOND)
-        : isLong ? between(18 * SECOND, 40 * SECOND) : between(6 * SECOND, (contends ? 10 : 20) * SECOND);
-    thinkNanos = loadNanos / (focus == Focus.LIVENESS
-        ? 10
-        : isSparse ? world.between(30, 150) : world.between(contends ? 300 : 100, 400));
-    faultIntervalNanos = isPlain
-        ? between(300 * MILLI, isSparse ? SECOND : 3 * SECOND)
-        : between(2 * SECOND, 8 * SECOND);
+    regions = oneOf(1, 2, 3, 4);
+    furtherRegions = oneOf(1, 2, 2, 8);
+    hasReserve = oneIn(2);
+    isPatient = oneIn(2);
+    optionsDiffer = oneIn(3);
+    keptVersions = oneOf("0s", "100ms", "1m");
+    keys = (int) draw(6, 60);
+    longKeys = oneOf(0, 0, 0, 0, 4, 8);
+    valueBytes = (int) draw(64, 16 << 10);
+    if (oneIn(2)) drawSparseLoad();
+    else drawDenseLoad();
+    changeIntervalNanos = draw(150 * MILLI, 2 * SECOND);
+    operations = subset(Client.Operation.values(), 2);
+    operations.add(oneOf(Client.Operation.PUT, Client.Operation.TRANSACTION));
+    changes = oneIn(5) ? new ArrayList<>() : subset(Operator.Change.values(), 2);
+    changes.removeIf(Operator.Change::concernsStore);
+    // Merges need regions, and splits alone soon have no key left.
+    if (oneIn(2)) for (int i = 0; i < 4; i++) changes.addAll(List.of(Operator.Change.SPLIT, Operator.Change.MERGE));
+    faults = subset(Fault.values(), oneOf(2, 4, 8));
+    syncNanos = oneIn(8) ? 0 : draw(100 * MICRO, 20 * MILLI);
+    lateRequests = oneOf(0, 0, 10, 50);
+    lateHandOvers = oneOf(0, 0, 4);
+    lostAnswers = oneOf(0, 0, 0, 0, 3, 10);
+    coldReads = oneOf(0, 0, 2, 10);
+    preemptionInterval = oneOf(0, 0, 200, 2000);
+    drift = oneOf(0.0, 0.001, 0.05);
+
+    focus.adjustment.accept(this);
+
+    loadNanos /= haste;
+    thinkNanos /= haste;
+    changeIntervalNanos /= haste;
+    faultIntervalNanos /= haste;
     longestFaultNanos = between(SECOND, 5 * SECOND);
-    changeIntervalNanos = between(150 * MILLI, focus == Focus.REGIONS || contends ? 400 * MILLI : 2 * SECOND);
-    syncNanos = world.oneIn(8) ? 0 : between(100 * MICRO, 20 * MILLI);
     networkNanos = between(100 * MICRO, 5 * MILLI);
     // The checker of Redis replies accepts no error for a snapshot that is too old.
     clientLeaseNanos = (hasRedis ? 60_000 : between(500, 3000)) * MILLI;
-    lateRequests = onLocks ? 6 : oneOf(0, 0, 10, 50);
-    // Only such reads wait for a stalled disk.
-    coldReads = focus == Focus.LIVENESS ? oneOf(1, 2, 10) : oneOf(0, 0, 2, 10);
-    preemptionInterval = oneOf(0, 0, 200, 2000);
-    drift = oneOf(0.0, 0.001, 0.05);
-    faults = subset(Fault.values(), oneOf(2, 4, 8));
-    // A step back could hide a suspension from both clocks, which the product does not promise to survive.
-    if (faults.contains(Fault.SUSPENSION) || hasRedis)
-      faults.replaceAll(each -> each == Fault.CLOCK_STEP ? Fault.PAUSE : each);
-    operations = subset(Client.Operation.values(), 2);
-    operations.add(oneOf(Client.Operation.PUT, Client.Operation.TRANSACTION));
-    changes = world.oneIn(5) ? new ArrayList<>() : subset(Operator.Change.values(), 2);
-    // Merges need regions, and splits alone soon have no key left.
-    if (world.oneIn(2))
-      for (int i = 0; i < 4; i++) changes.addAll(List.of(Operator.Change.SPLIT, Operator.Change.MERGE));
-    favour(operations, focus.operations);
-    favour(changes, focus.changes);
-    // Without a peer that has lost its disk and one that is removed, a region has no majority.
-    if (faults.contains(Fault.LOST_DISK)) changes.removeIf(Operator.Change::removesPeer);
-    optionsDiffer = world.oneIn(3);
-    isPatient = onLocks || world.oneIn(2);
-    keptVersions = oneOf("0s", "100ms", "1m");
+    removeContradictions();
     drawLimits();
+    electionNanos = shorten(MILLI * LONGEST_TICK_MILLIS * MOST_ELECTION_TICKS);
     drawModes(options);
+  }
+
+  private void removeContradictions() {
+    // A step back could hide a suspension from both clocks, which the product does not promise to survive.
+    if (faults.contains(Fault.SUSPENSION) || hasRedis) {
+      faults.replaceAll(each -> each == Fault.CLOCK_STEP ? Fault.PAUSE : each);
+    }
+    if (hasRedis) faults.replaceAll(each -> each == Fault.RESTART_OF_ALL_IN_THE_PAST ? Fault.POWER_CUT_OF_ALL : each);
+    // Without a peer that has lost its disk and one that is removed, a region has no majority.
+    if (stormThreads > 0) faults.replaceAll(each -> each == Fault.LOST_DISK ? Fault.KILL : each);
+    if (faults.contains(Fault.LOST_DISK)) changes.removeIf(Operator.Change::removesPeer);
+    // A restored store judges expiry by a clock of its own.
+    if (expires) operations.removeIf(Client.Operation.BACKUP::equals);
+  }
+
+  // For a focus. Its times suit the default timeouts, and are shortened afterwards.
+
+  /** Draws the length of the load, and how many operations a client has time for. */
+  void drawLoad(long leastNanos, long mostNanos, int leastOperations, int mostOperations) {
+    loadNanos = draw(leastNanos, mostNanos);
+    thinkNanos = loadNanos / draw(leastOperations, mostOperations);
+  }
+
+  /** Spreads few operations over many faults. */
+  private void drawSparseLoad() {
+    drawLoad(18 * SECOND, 40 * SECOND, 30, 150);
+    faultIntervalNanos = draw(300 * MILLI, SECOND);
+  }
+
+  void drawDenseLoad() {
+    drawLoad(6 * SECOND, 20 * SECOND, 100, 400);
+    faultIntervalNanos = draw(300 * MILLI, 3 * SECOND);
+  }
+
+  /** Leaves a mechanism time to run between the random faults, during a long load. */
+  void spaceOutFaults() {
+    drawLoad(18 * SECOND, 40 * SECOND, 30, 400);
+    faultIntervalNanos = draw(2 * SECOND, 8 * SECOND);
+  }
+
+  void shortenLog() {
+    hasShortLog = true;
+    valueBytes = (int) draw(8 << 10, 16 << 10);
+  }
+
+  /** @param probe null = the faults strike the first store */
+  void pursue(@Nullable Probe probe, Fault... with) {
+    pursued = probe;
+    pursuers = List.of(with);
+  }
+
+  void interrupt(List<Probe> probes, Fault... with) {
+    steps = probes;
+    interruptions = List.of(with);
+  }
+
+  void favourOperations(Client.Operation... favoured) {
+    favour(operations, List.of(favoured));
+  }
+
+  void favourChanges(Operator.Change... favoured) {
+    favour(changes, List.of(favoured));
+  }
+
+  boolean oneIn(int cases) {
+    return world.oneIn(cases);
+  }
+
+  /** See {@link World#between}. */
+  long draw(long least, long most) {
+    return world.between(least, most);
   }
 
   /** Adapts a time that suits the default timeouts to those of this seed. */
   long shorten(long time) {
     return time / haste;
+  }
+
+  /** Returns the time in which healthy stores must finish any work. Some waits of the product have a fixed length. */
+  long progressNanos() {
+    return 15 * SECOND + 60 * electionNanos;
   }
 
   /** Draws a time, and shortens it. */
@@ -134,7 +234,7 @@ final class Settings {
   }
 
   @SafeVarargs
-  private <T> T oneOf(T... choices) {
+  final <T> T oneOf(T... choices) {
     return choices[world.random.nextInt(choices.length)];
   }
 
@@ -151,7 +251,7 @@ final class Settings {
 
   /** Adds members until they are at least two thirds of the list. */
   private static <T> void favour(List<T> drawn, List<T> favoured) {
-    for (int size = 3 * drawn.size() + 1; !favoured.isEmpty() && drawn.size() < size;) drawn.addAll(favoured);
+    for (int size = 3 * drawn.size() + 1; drawn.size() < size;) drawn.addAll(favoured);
   }
 
   private void drawLimits() {
@@ -184,7 +284,7 @@ final class Settings {
     options.put("engine.table_size", size(8 << 10, 128 << 10));
     options.put("engine.wal_segment_size", size(4 << 10, hasShortLog ? 8 << 10 : 128 << 10));
     options.put("engine.manifest_size", size(1 << 10, 64 << 10));
-    options.put("engine.reserve_size", focus == Focus.SPACE ? "64KiB" : oneOf("0", "64KiB"));
+    options.put("engine.reserve_size", hasReserve ? "64KiB" : "0");
     options.put("vlog.threshold", size(64, 64 << 10));
     options.put("vlog.segment_size", "64KiB");
   }
@@ -200,8 +300,11 @@ final class Settings {
 
   /** Draws the options that an operator may change process by process. */
   private void drawModes(Map<String, String> into) {
-    into.put("raft.tick", millis(32, 50, 70));
-    into.put("raft.election_ticks", oneOf("10", "12", "12", "24"));
+    int tickMillis = oneOf(32, 50, LONGEST_TICK_MILLIS) / haste;
+    int electionTicks = oneOf(10, 12, 12, MOST_ELECTION_TICKS);
+    if (!optionsDiffer) electionNanos = MILLI * tickMillis * electionTicks;
+    into.put("raft.tick", tickMillis + "ms");
+    into.put("raft.election_ticks", String.valueOf(electionTicks));
     into.put("raft.leaders", oneOf("spread", "together"));
     into.put("raft.reads", oneOf("lease", "lease", "lease", "majority"));
     into.put("tso.lease", millis(400, 1000, 1000, 2000));
@@ -241,7 +344,8 @@ final class Settings {
         + valueBytes
         + " bytes, syncs of "
         + syncNanos / MICRO + " µs, drift " + drift + (preemptionInterval == 0 ? "" : ", preemption")
-        + (optionsDiffer ? ", options differ" : "") + "\n" + faults.stream().distinct().toList() + " "
+        + (optionsDiffer ? ", options differ" : "") + (lostAnswers == 0 ? "" : ", lost answers") + "\n"
+        + faults.stream().distinct().toList() + " "
         + changes.stream().distinct().toList() + " " + operations.stream().distinct().toList() + "\n" + options;
   }
 }

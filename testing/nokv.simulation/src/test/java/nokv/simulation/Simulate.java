@@ -2,12 +2,13 @@ package nokv.simulation;
 
 import java.io.PrintStream;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import nokv.simulation.world.RewritingLoader;
 
 /** The command that runs the simulation. Exits with 1 after a failure, and with 2 for a wrong command line. */
 public final class Simulate {
-  private static final ClassLoader LOADER = new RewritingLoader(Probe.methods());
+  private static final ClassLoader LOADER = new RewritingLoader(Probe.methods(), Map.of());
 
   private Simulate() {}
 
@@ -24,7 +25,11 @@ public final class Simulate {
 
   /** Returns true if all histories have passed. */
   static boolean run(List<String> words, PrintStream out) throws ReflectiveOperationException {
-    var campaign = LOADER.loadClass(Campaign.class.getName()).getConstructor(List.class, PrintStream.class);
+    return run(LOADER, words, out);
+  }
+
+  static boolean run(ClassLoader loader, List<String> words, PrintStream out) throws ReflectiveOperationException {
+    var campaign = loader.loadClass(Campaign.class.getName()).getConstructor(List.class, PrintStream.class);
     return ((BooleanSupplier) campaign.newInstance(words, out)).getAsBoolean();
   }
 }

@@ -11,6 +11,8 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import nokv.simulation.world.RewritingLoader;
 import nokv.testkit.LongRun;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,7 +32,7 @@ class SimulationTest {
   /** A cluster and a single node. */
   @Test
   void guaranteesHoldUnderFaults() throws ReflectiveOperationException {
-    run("--seed 2 --seeds 2 --threads 1");
+    run("--seed 2 --seeds 2 --focus storm,node --threads 1");
   }
 
   /** Only thousands of histories are sure to reach the rarest probe. */
@@ -68,8 +70,16 @@ class SimulationTest {
     }
   }
 
+  @Test
+  void aProbeOfAMissingMethodIsRefused() {
+    for (String site : List.of("nokv.raftstore.raft.RaftNode#renamed", "nokv.raftstore.Moved#campaign")) {
+      var error = assertThrows(IllegalArgumentException.class, () -> new RewritingLoader(List.of(site), Map.of()));
+      assertTrue(error.getMessage().contains(site), error.getMessage());
+    }
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"--seed", "--seed -1", "--seeds 0", "--seconds 1m", "--fast"})
+  @ValueSource(strings = {"--seed", "--seed -1", "--seeds 0", "--seconds 1m", "--fast", "--focus", "--focus storm,"})
   void aWrongCommandLineIsRefused(String arguments) {
     assertThrows(IllegalArgumentException.class, () -> Arguments.parse(List.of(arguments.split(" "))));
   }

@@ -12,6 +12,7 @@ import nokv.simulation.world.Fiber;
 import nokv.simulation.world.SimulatedClock;
 import nokv.simulation.world.SimulatedDisk;
 import nokv.simulation.world.SimulatedDisk.Operation;
+import nokv.simulation.world.SimulatedNetwork;
 import nokv.simulation.world.SimulatedProcess;
 import nokv.simulation.world.Trace;
 import nokv.simulation.world.World;
@@ -47,7 +48,7 @@ final class Trials {
     this.cluster = cluster;
     this.replicas = replicas;
     world = cluster.world;
-    aimed = new int[cluster.stores.size() + 1];
+    aimed = new int[SimulatedNetwork.MAX_HOSTS];
   }
 
   void aimAt(Machine machine) {
@@ -72,7 +73,7 @@ final class Trials {
 
   /** @param reserved trials that must remain for others */
   private boolean schedule(Machine machine, int reserved) {
-    long interval = cluster.settings.loadNanos / cluster.settings.focus.trials();
+    long interval = cluster.settings.loadNanos / cluster.settings.trials;
     spentUntil = Math.max(spentUntil, world.now() - MAX_SAVED * interval);
     if (spentUntil + (1 + reserved) * interval > world.now()) return false;
     spentUntil += interval;
@@ -137,7 +138,7 @@ final class Trials {
       var started = new SimulatedProcess(alone, "it", machine.host, new SimulatedClock(alone, 1));
       process = started;
       started.onError = (text, cause) -> {
-        if (cause != null) alone.fail(text, cause);
+        if (cause != null || !Machine.isLackOfLeader(text)) alone.fail(text, cause);
       };
       started.start(Fiber.Kind.PLATFORM, () -> {
         try {

@@ -13,6 +13,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import nokv.api.ColumnFamily;
 import nokv.api.KeyRange;
+import nokv.api.Timestamp;
 import nokv.raftstore.store.region.RegionState;
 import nokv.simulation.world.World;
 import nokv.spi.EngineBatch;
@@ -31,7 +32,9 @@ import org.jspecify.annotations.Nullable;
  * - A read at a timestamp returns the last version at or below it, and no version appears there afterwards.
  * - No version of a key lies between the start and the commit of a transaction that writes it. For a serializable
  *   transaction the same holds for the keys that it has read.
- * - Timestamps, versions and reads without a timestamp follow real time.
+ * - Timestamps, versions and reads without a timestamp follow real time. A read that finds a value expired counts as
+ *   a read at its expiry, so no later timestamp or commit may be before that.
+ * - A range delete takes effect at most once at each key.
  * - In the end, a commit that was acknowledged or applied anywhere has all its versions.
  */
 
@@ -45,12 +48,13 @@ final class Versions {
     final byte[] bytes;
     private final String name;
     /** Begins with a deletion at 0. */
-    private final TreeMap<Long, Version> versions = new TreeMap<>(Map.of(0L, new Version(0, null, null)));
-    /** The greatest version that a client has seen. */
+    private final TreeMap<Long, Version> versions = new TreeMap<>(Map.of(0L, new Version(0, null, 0, null)));
+    /** The greatest version or expiry that a client has seen. */
     private long seen;
     /** Deletes outside of transactions, which cannot be told apart: those sent and not refused, minus those applied. */
     private int openDeletes;
-    private boolean inDeletedRange;
+    /** The same for range deletes, of which a part may take effect after any error. */
+    private int openRangeDeletes;
 
     private Key(String name, int length) {
       this.name = name;
@@ -74,6 +78,8 @@ final class Versions {
   private static final class Version {
     final long number;
     final byte @Nullable [] value;
+    /** 0 = none. */
+    final long expiryMillis;
     final @Nullable Commit commit;
     /** The greatest timestamp at which a read has returned it. */
     long readAt;
@@ -81,10 +87,15 @@ final class Versions {
     @Nullable
     RegionState appliedBy;
 
-    Version(long number, byte @Nullable [] value, @Nullable Commit commit) {
+    Version(long number, byte @Nullable [] value, long expiryMillis, @Nullable Commit commit) {
       this.number = number;
       this.value = value;
+      this.expiryMillis = expiryMillis;
       this.commit = commit;
+    }
+
+    byte @Nullable [] valueAt(long timestamp) {
+      return Timestamp.expired(expiryMillis, timestamp) ? null : value;
     }
 
     boolean isIn(RegionState replica) {
@@ -96,7 +107,7 @@ final class Versions {
 
     @Override
     public String toString() {
-      return describe(value) + " of version " + number;
+      return describe(value) + " of version " + number + (expiryMillis == 0 ? "" : " until " + expiryMillis);
     }
   }
 
@@ -106,6 +117,10 @@ final class Versions {
     final Map<Key, byte @Nullable []> writes = new LinkedHashMap<>();
     /** Those that must not change until the commit. */
     final List<Key> validatedReads = new ArrayList<>();
+    /** Of all its values; 0 = none. */
+    long expiryMillis;
+    /** The expiry that it renews, and must precede; 0 = none. */
+    long deadlineMillis;
     /** 0 = outside of a transaction. */
     private final long start;
     /** Its version is above this one. */
@@ -127,6 +142,7 @@ final class Versions {
 
   final List<Key> keys = new ArrayList<>();
   private final World world;
+  private final Runnable onExpirySeen;
   private final Map<ByteBuffer, Key> byBytes = new HashMap<>();
   private final List<Commit> commits = new ArrayList<>();
   private final Map<Long, Commit> byValue = new HashMap<>();
@@ -141,8 +157,9 @@ final class Versions {
   private long present;
   private long newestApplied;
 
-  Versions(World world, Settings settings) {
+  Versions(World world, Settings settings, Runnable onExpirySeen) {
     this.world = world;
+    this.onExpirySeen = onExpirySeen;
     // Over the whole alphabet, so that the registers of placement and timestamps lie among them.
     for (int i = 0; i < settings.keys; i++) {
       int place = i * 26 * 10 / settings.keys;
@@ -226,7 +243,7 @@ final class Versions {
 
   /** A range is deleted region by region, so after any error a part of it may be gone. */
   void onDeletingRange(List<Key> range) {
-    for (Key key : range) key.inDeletedRange = true;
+    for (Key key : range) key.openRangeDeletes++;
   }
 
   void onRangeDeleted(List<Key> range, Past before) {
@@ -243,6 +260,9 @@ final class Versions {
       world.fail(commit + " has the versions " + commit.version + " and " + version);
     }
     if (version <= commit.floor) world.fail(commit + " has version " + version + ", but began after " + commit.floor);
+    if (Timestamp.expired(commit.deadlineMillis, version)) {
+      world.fail(commit + " has version " + version + ", but renews an entry that ended at " + commit.deadlineMillis);
+    }
     commit.version = version;
   }
 
@@ -265,8 +285,9 @@ final class Versions {
       long number = batch.versionOf(entry);
       newestApplied = Math.max(newestApplied, number);
       switch (entry.kind()) {
-        case PUT -> onApplied(entry, new Version(number, entry.value(), byValue.get(id(entry.value()))));
-        case DELETE -> onApplied(entry, new Version(number, null, byStart.get(entry.startTimestamp())));
+        case PUT ->
+          onApplied(entry, new Version(number, entry.value(), entry.expiryMillis(), byValue.get(id(entry.value()))));
+        case DELETE -> onApplied(entry, new Version(number, null, 0, byStart.get(entry.startTimestamp())));
         case DELETE_RANGE ->
           onRangeApplied(new KeyRange(entry.key(), entry.value().length == 0 ? null : entry.value()), number, batch);
         case LOCK_ONLY, ROLLBACK -> {}
@@ -286,9 +307,9 @@ final class Versions {
 
   private void onRangeApplied(KeyRange range, long number, EngineBatch batch) {
     for (Key key : keys) {
-      var deletion = new Version(number, null, null);
+      var deletion = new Version(number, null, 0, null);
       if (!range.contains(key.bytes) || puts(batch, key, number) || isKnown(key, deletion)) continue;
-      if (!key.inDeletedRange) world.fail(key + " is deleted with a range that no client has deleted");
+      if (--key.openRangeDeletes < 0) world.fail(key + " is deleted with a range more often than clients have asked");
       add(key, deletion);
     }
   }
@@ -305,6 +326,7 @@ final class Versions {
     if (key == null || isKnown(key, version)) return;
     boolean sent = version.commit instanceof Commit commit
         ? commit.writes.containsKey(key) && Arrays.equals(commit.writes.get(key), version.value)
+            && (version.value == null || version.expiryMillis == commit.expiryMillis)
         : version.value == null && --key.openDeletes >= 0;
     if (!sent) world.fail(key + " gets " + version + ", which no client has sent or which was refused");
     if (version.commit != null) setVersion(version.commit, version.number);
@@ -319,7 +341,7 @@ final class Versions {
 
   private void add(Key key, Version version) {
     Version before = key.at(version.number);
-    if (before.value == null && version.value == null) {
+    if (before.valueAt(version.number) == null && version.value == null) {
       version.readAt = before.readAt;
     } else if (before.readAt >= version.number) {
       world.fail(key + " gets " + version + ", but a read at " + before.readAt + " has returned " + before);
@@ -339,28 +361,51 @@ final class Versions {
   }
 
   private static boolean changes(Key key, Version version) {
-    return version.value != null || version.commit != null || key.at(version.number - 1).value != null;
+    return version.value != null || version.commit != null || removes(key, version);
+  }
+
+  private static boolean removes(Key key, Version deletion) {
+    return key.at(deletion.number - 1).valueAt(deletion.number) != null;
   }
 
   // Reads
 
   void onRead(Key key, long timestamp, byte @Nullable [] value) {
     Version expected = key.at(timestamp);
-    if (!Arrays.equals(expected.value, value)) {
+    if (!Arrays.equals(expected.valueAt(timestamp), value)) {
       world.fail("a read of " + key + " at " + timestamp + " returns " + describe(value) + ", expected " + expected);
     }
     expected.readAt = Math.max(expected.readAt, timestamp);
-    see(key, expected.number);
+    see(key, value == null ? nextAbsence(key, expected.number) : expected.number);
   }
 
   /** @param seen of the key when the read began */
   void onNewestRead(Key key, long seen, byte @Nullable [] value) {
-    Version found = value == null ? nextDeletion(key, seen) : find(key, value);
-    if (found == null || found.number < seen) {
-      world.fail("a read of " + key + " returns " + describe(value) + ", but version " + seen + " was seen before it");
-    } else {
-      see(key, found.number);
+    long timestamp = firstWith(key, value, seen);
+    if (timestamp < 0) {
+      world.fail("a read of " + key + " returns " + describe(value) + ", after one at " + seen + " of " + key.at(seen));
     }
+    see(key, timestamp);
+  }
+
+  /** Returns the first timestamp from another on at which a key has a value, or -1. */
+  private long firstWith(Key key, byte @Nullable [] value, long from) {
+    if (value == null) return nextAbsence(key, from);
+    if (!(find(key, value) instanceof Version found)) return -1;
+    long timestamp = Math.max(from, found.number);
+    return Arrays.equals(key.at(timestamp).valueAt(timestamp), value) ? timestamp : -1;
+  }
+
+  /** Returns the first timestamp from another on at which a key is deleted or has expired, or -1. */
+  private long nextAbsence(Key key, long from) {
+    for (Version version : key.versions.tailMap(key.at(from).number).values()) {
+      if (version.value != null && version.expiryMillis == 0) continue;
+      long timestamp = Math.max(Math.max(from, version.number), Timestamp.of(version.expiryMillis, 0));
+      if (key.at(timestamp).number != version.number) continue;
+      if (version.value != null) onExpirySeen.run();
+      return timestamp;
+    }
+    return -1;
   }
 
   /** Checks values that were read together at a timestamp that the client does not know. */
@@ -369,11 +414,7 @@ final class Versions {
     for (long checked = -1; checked != timestamp;) {
       checked = timestamp;
       for (var each : found.entrySet()) {
-        Key key = each.getKey();
-        Version version = each.getValue() != null
-            ? find(key, each.getValue())
-            : nextDeletion(key, key.at(timestamp).number);
-        if (version != null) timestamp = Math.max(timestamp, version.number);
+        timestamp = Math.max(timestamp, firstWith(each.getKey(), each.getValue(), timestamp));
       }
     }
     for (var each : found.entrySet()) onRead(each.getKey(), timestamp, each.getValue());
@@ -389,6 +430,12 @@ final class Versions {
     return null;
   }
 
+  /** Returns the versions above one timestamp and up to another that a feed must deliver. */
+  List<Long> changesOf(Key key, long after, long upTo) {
+    return key.versions.subMap(after, false, upTo, true).values().stream().filter(version -> changes(key, version))
+        .map(version -> version.number).toList();
+  }
+
   /** Returns a key of one of the last commits, or null. */
   @Nullable
   Key recentKey() {
@@ -402,8 +449,10 @@ final class Versions {
   String difference(Key key, RegionState replica, byte @Nullable [] value) {
     Version least = key.versions.descendingMap().values().stream().filter(version -> version.isIn(replica)).findFirst()
         .orElse(key.at(0));
-    Version found = value == null ? nextDeletion(key, least.number) : find(key, value);
-    return found != null && found.number >= least.number
+    // The replica is read at the greatest timestamp, at which every expiry has come.
+    boolean isPossible = key.versions.tailMap(least.number).values().stream()
+        .anyMatch(version -> Arrays.equals(version.valueAt(Timestamp.MAX), value));
+    return isPossible
         ? null
         : key + " is " + describe(value) + " at entry " + replica.appliedIndex() + ", which includes " + least;
   }
@@ -417,7 +466,7 @@ final class Versions {
   @Nullable
   String difference(Key key, long timestamp, byte @Nullable [] value) {
     Version expected = key.at(timestamp);
-    return Arrays.equals(expected.value, value)
+    return Arrays.equals(expected.valueAt(timestamp), value)
         ? null
         : key + " at " + timestamp + " is " + describe(value) + ", expected " + expected;
   }
@@ -434,7 +483,7 @@ final class Versions {
       });
       for (Key key : commit.validatedReads) {
         for (Version other : key.versions.subMap(commit.start, false, commit.version, false).values()) {
-          if (other.value == null && key.at(other.number - 1).value == null) continue;
+          if (other.value == null && !removes(key, other)) continue;
           world.fail(commit + " is not serializable: it has read " + key + ", which got " + other + " meanwhile");
         }
       }

@@ -142,8 +142,18 @@ public final class GrpcNetwork implements Network {
             observer.accept(response);
             if (!server.openCalls.remove(broken) || losesCall()) return;
             world.detail(server.transport.process, new Sent(process.host, response));
-            reply(() -> answer.complete(response));
+            if (isWrite() && world.network.losesAnswer()) reply(this::giveUp);
+            else reply(() -> answer.complete(response));
           }));
+    }
+
+    private boolean isWrite() {
+      return switch (request.getCommandCase()) {
+        case PREWRITE, COMMIT, BATCH_ROLLBACK, RESOLVE_LOCK, CHECK_TXN_STATUS, CHECK_SECONDARY_LOCKS, REGISTER,
+            SPLIT_REGION, MERGE_REGION, CHANGE_PEER, TRANSFER_LEADER, CHANGE_STORE ->
+          true;
+        default -> false;
+      };
     }
 
     private Response failed(Throwable error) {
@@ -170,10 +180,16 @@ public final class GrpcNetwork implements Network {
       reportLoss(to);
     } else if (link.holdsAppends() && isAppend(message)) {
       link.hold(() -> carry(to, message));
+    } else if (isHandOver(message) && world.network.delaysHandOver()) {
+      world.after(world.between(50 * MILLI, 4000 * MILLI), () -> carry(to, message));
     } else if (!world.network.loses()) {
       carry(to, message);
       if (world.network.duplicates()) carry(to, message);
     }
+  }
+
+  private static boolean isHandOver(RaftMessage message) {
+    return message.getLastIndex() != 0 && MessageCodec.decode(message.getMessage()) instanceof Message.TimeoutNow;
   }
 
   private static boolean isAppend(RaftMessage message) {

@@ -1,5 +1,6 @@
 package nokv.raftstore.store;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -7,11 +8,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.ObjIntConsumer;
 import java.util.stream.Stream;
+import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.net.MessageCodec;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
@@ -52,6 +53,7 @@ public final class RaftInvariants {
   /** What is known of a region, from all its peers. */
   private static final class Group {
     final Map<Long, Long> leaders = new HashMap<>();
+    final Set<Long> leaderStores = new HashSet<>();
     final Set<Vote> votes = new HashSet<>();
     final Map<Long, Committed> entries = new HashMap<>();
     final Set<Long> removed = new HashSet<>();
@@ -105,6 +107,8 @@ public final class RaftInvariants {
   private final Map<Long, Group> groups = new TreeMap<>();
   private final Map<Long, Long> regionOfPeer = new HashMap<>();
   private final List<Region> epochs = new ArrayList<>();
+  /** See {@link #regions}. */
+  private final List<Region> present = new ArrayList<>();
   private final List<HeldLease> leases = new ArrayList<>();
   private final List<Superseded> superseded = new ArrayList<>();
 
@@ -361,6 +365,7 @@ public final class RaftInvariants {
     long term = peer.node.term();
     if (member.leadsInTerm != term) {
       member.leadsInTerm = term;
+      group.leaderStores.add((long) storeId);
       onVote(peer.region().getId(), peer.peerId, term, peer.peerId);
       if (group.leaders.putIfAbsent(term, peer.peerId) instanceof Long other) {
         fail(peer, "becomes the leader of term " + term + ", which peer " + other + " has led");
@@ -431,9 +436,16 @@ public final class RaftInvariants {
     Region before = group.newest;
     if (before != null && version(region) + confVersion(region) <= version(before) + confVersion(before)) return;
     group.newest = region;
+    present.removeIf(other -> other.getId() == region.getId() || covers(region, other));
+    if (present.stream().noneMatch(other -> covers(other, region))) present.add(region);
+    present.sort(Comparator.comparing(Region::getStartKey, ByteString.unsignedLexicographicalComparator()));
     if (before == null) return;
     peerIds(before).filter(id -> peerIds(region).noneMatch(id::equals)).forEach(group.removed::add);
     if (peerIds(region).anyMatch(group.removed::contains)) fail(peer, "has a removed peer again: " + region);
+  }
+
+  private static boolean covers(Region later, Region earlier) {
+    return version(later) > version(earlier) && RegionState.overlap(later, earlier);
   }
 
   private static Stream<Long> peerIds(Region region) {
@@ -442,11 +454,33 @@ public final class RaftInvariants {
 
   /** Returns the newest state that any store has had of each region, in key order, without merged ones. */
   public List<Region> regions() {
-    List<Region> known = groups.values().stream().map(group -> group.newest).filter(Objects::nonNull).toList();
-    return known.stream()
-        .filter(region -> known.stream()
-            .noneMatch(other -> version(other) > version(region) && RegionState.overlap(other, region)))
-        .sorted(Comparator.comparing(region -> region.getStartKey().toByteArray(), Arrays::compareUnsigned)).toList();
+    return List.copyOf(present);
+  }
+
+  /** Returns true if a region has keys at which another one began in an earlier version. */
+  public boolean hasMerged(Region region) {
+    return epochs.stream().anyMatch(other -> RegionRange.hasMerged(region, other));
+  }
+
+  /** Returns true if a store has been the leader of a region. */
+  public boolean hasLed(long region, long store) {
+    return group(region).leaderStores.contains(store);
+  }
+
+  /** Returns the work that the stores of a region have not finished. A text changes whenever its work advances. */
+  public List<String> unfinished(Region region, List<Store> stores) {
+    var work = new ArrayList<String>();
+    if (region.hasMerge()) work.add("the merge " + region.getMerge().getBegun() + " of region " + region.getId());
+    List<RegionPeer> running = peersOf(region, stores);
+    for (Peer listed : region.getPeersList()) {
+      String name = "peer " + listed.getPeerId() + " of region " + region.getId();
+      RegionPeer peer = running.stream().filter(each -> each.peerId == listed.getPeerId()).findFirst().orElse(null);
+      if (peer == null) work.add("the first snapshot of " + name);
+      else if (peer.node.lastIndex() < group(peer).committed || peer.appliedIndex() < peer.node.committed()) {
+        work.add("the replication to " + name + " after entry " + peer.appliedIndex());
+      } else if (listed.getPromote()) work.add("the promotion of " + name);
+    }
+    return work;
   }
 
   /** Returns the running peers of a region that have its data. */
@@ -506,11 +540,12 @@ public final class RaftInvariants {
     for (Store store : stores) {
       for (RegionPeer peer : store.peers.all()) {
         Region region = peer.region();
-        text.append("\n  region %d v%d/%d on store %d: peer %d, %s, %s, last %d, applied %d, %s%s%s %s".formatted(
-            region.getId(), version(region), confVersion(region), store.peers.storeId, peer.peerId,
-            peer.node.softState(),
-            peer.node.hardState(), peer.node.lastIndex(), peer.appliedIndex(), peer.node.configuration(),
-            region.hasMerge() ? ", merging" : "", peer.ticker.isAsleep() ? ", asleep" : "", store.stats()));
+        text.append(
+            "\n  region %d [%.2s, %.2s) v%d/%d on store %d: peer %d, %s, %s, last %d, applied %d, %s%s%s %s".formatted(
+                region.getId(), region.getStartKey().toStringUtf8(), region.getEndKey().toStringUtf8(), version(region),
+                confVersion(region), store.peers.storeId, peer.peerId, peer.node.softState(),
+                peer.node.hardState(), peer.node.lastIndex(), peer.appliedIndex(), peer.node.configuration(),
+                region.hasMerge() ? ", merging" : "", peer.ticker.isAsleep() ? ", asleep" : "", store.stats()));
       }
     }
     return text.toString();

@@ -33,9 +33,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the product for a simulation, which therefore needs no switch for it. Three things change: monitors and the
- * JDK's waits become {@link SimulatedCalls}; the timestamp client opens a {@link SimulatedChannel}; and watched methods
- * first tell the {@link World.Watcher}.
+ * Loads the product for a simulation, which therefore needs no switch for it. Four things change: monitors and the
+ * JDK's waits become {@link SimulatedCalls}; the timestamp client opens a {@link SimulatedChannel}; watched methods
+ * first tell the {@link World.Watcher}; and a failed assertion ends the history.
  */
 public final class RewritingLoader extends ClassLoader {
   /** The log and Lua's binding must find classes of this loader. */
@@ -46,6 +46,7 @@ public final class RewritingLoader extends ClassLoader {
       "nokv.raftstore.proto.", "nokv.tso.proto.", "nokv.spi.PluginRegistry");
   private static final String OPENS_CHANNEL = "nokv.tso.TsoClient#channel";
   private static final ClassDesc CALLS = ClassDesc.of(SimulatedCalls.class.getName());
+  private static final ClassDesc ASSERTION = ClassDesc.of(AssertionError.class.getName());
   private static final MethodTypeDesc OF_MONITOR = MethodTypeDesc.of(CD_void, CD_Object);
 
   static {
@@ -55,11 +56,21 @@ public final class RewritingLoader extends ClassLoader {
   /** By owner, name and type of a method of the JDK. */
   private final Map<String, DirectMethodHandleDesc> replacements = new HashMap<>();
   private final List<String> watched;
+  private final Map<String, byte[]> replaced;
 
-  /** @param watched methods as {@code package.Class#name}; the watcher gets their places in this list */
-  public RewritingLoader(List<String> watched) {
+  /**
+   * Creates a loader of the classes that another one finds.
+   *
+   * @param watched methods as {@code package.Class#name}, or empty; the watcher gets their places in this list
+   * @param replaced by name, classes that hide those of the product
+   * @throws IllegalArgumentException if the product lacks a watched method
+   */
+  public RewritingLoader(List<String> watched, Map<String, byte[]> replaced) {
     super(RewritingLoader.class.getClassLoader());
     this.watched = watched;
+    this.replaced = replaced;
+    List<String> missing = watched.stream().filter(site -> !site.isEmpty() && !exists(site)).toList();
+    if (!missing.isEmpty()) throw new IllegalArgumentException("the product has no " + missing + "; adapt Probe");
     for (Method method : SimulatedCalls.class.getMethods()) {
       if (!(method.getAnnotation(SimulatedCalls.Replaces.class) instanceof SimulatedCalls.Replaces replaces)) continue;
       var type = MethodType.methodType(method.getReturnType(), method.getParameterTypes()).describeConstable()
@@ -68,6 +79,15 @@ public final class RewritingLoader extends ClassLoader {
       ClassDesc owner = replaces.value().describeConstable().orElseThrow();
       boolean hasReceiver = type.parameterCount() > 0 && type.parameterType(0).equals(owner);
       replacements.put(key(owner, method.getName(), hasReceiver ? type.dropParameterTypes(0, 1) : type), instead);
+    }
+  }
+
+  private boolean exists(String site) {
+    String type = site.substring(0, site.indexOf('#'));
+    try {
+      return ClassFile.of().parse(read(type)).methods().stream().anyMatch(method -> site(type, method).equals(site));
+    } catch (ClassNotFoundException e) {
+      return false;
     }
   }
 
@@ -80,13 +100,14 @@ public final class RewritingLoader extends ClassLoader {
     if (LOADED.stream().noneMatch(name::startsWith)) return super.loadClass(name, resolve);
     synchronized (getClassLoadingLock(name)) {
       if (findLoadedClass(name) instanceof Class<?> loaded) return loaded;
-      byte[] bytes = read(name);
-      if (UNCHANGED.stream().noneMatch(name::startsWith)) bytes = rewrite(name, bytes);
+      byte[] bytes = rewrite(name, read(name));
       return defineClass(name, bytes, 0, bytes.length);
     }
   }
 
-  private byte[] read(String name) throws ClassNotFoundException {
+  /** Returns a class file as it is on the class path, unless it is replaced. */
+  public byte[] read(String name) throws ClassNotFoundException {
+    if (replaced.get(name) instanceof byte[] bytes) return bytes;
     try (var in = getParent().getResourceAsStream(name.replace('.', '/') + ".class")) {
       if (in == null) throw new ClassNotFoundException(name);
       return in.readAllBytes();
@@ -95,7 +116,9 @@ public final class RewritingLoader extends ClassLoader {
     }
   }
 
-  private byte[] rewrite(String name, byte[] bytes) {
+  /** Returns a class file as this loader defines it. */
+  public byte[] rewrite(String name, byte[] bytes) {
+    if (UNCHANGED.stream().anyMatch(name::startsWith)) return bytes;
     ClassModel type = ClassFile.of().parse(bytes);
     List<MethodModel> changed = type.methods().stream().filter(method -> changes(site(name, method), method)).toList();
     if (changed.isEmpty()) return bytes;
@@ -132,9 +155,14 @@ public final class RewritingLoader extends ClassLoader {
     if (locksReceiver(method) || watched.contains(site) || site.equals(OPENS_CHANNEL)) return true;
     if (!(method.code().orElse(null) instanceof CodeModel body)) return false;
     for (CodeElement element : body) {
-      if (element instanceof MonitorInstruction || replacement(element) != null) return true;
+      if (element instanceof MonitorInstruction || replacement(element) != null || failsAssertion(element)) return true;
     }
     return false;
+  }
+
+  private static boolean failsAssertion(CodeElement element) {
+    return element instanceof InvokeInstruction call && call.opcode() == Opcode.INVOKESPECIAL
+        && call.owner().asSymbol().equals(ASSERTION);
   }
 
   /** Returns what replaces a call or a method reference. */
@@ -176,6 +204,7 @@ public final class RewritingLoader extends ClassLoader {
       code.invokestatic(CALLS, monitor.opcode() == Opcode.MONITORENTER ? "enter" : "exit", OF_MONITOR);
     } else if (instead == null) {
       code.with(element);
+      if (failsAssertion(element)) code.dup().invokestatic(CALLS, "onAssertion", MethodTypeDesc.of(CD_void, ASSERTION));
     } else if (element instanceof InvokeDynamicInstruction lambda) {
       ConstantDesc[] arguments = lambda.bootstrapArgs().toArray(ConstantDesc[]::new);
       arguments[1] = instead;

@@ -40,6 +40,13 @@ public final class SimulatedCalls {
     process.stopIfHalted(fiber);
   }
 
+  /** Follows the creation of an {@link AssertionError}, which a future or a damaged process could hide. */
+  public static void onAssertion(AssertionError error) {
+    if (Fiber.current() instanceof Fiber fiber) {
+      fiber.process.world.fail(fiber.process + " breaks an invariant: " + error.getMessage(), error);
+    }
+  }
+
   // Monitors
 
   public static void enter(Object monitor) {

@@ -18,8 +18,10 @@ import org.jspecify.annotations.Nullable;
  * any part of its data. The disk also checks that no file is synced again after a failure, or by an event loop.
  */
 public final class SimulatedDisk {
-  /** The operations that change a disk. */
-  public enum Operation { WRITE, SYNC, RENAME_OR_DELETE, CREATE }
+  /** All but the last change a disk. {@code CREATE} includes links and directories. */
+  public enum Operation {
+    WRITE, SYNC, RENAME_OR_DELETE, CREATE, RESIZE, READ
+  }
 
   private record Write(String path, long position, MemorySegment bytes) {}
 
@@ -34,10 +36,16 @@ public final class SimulatedDisk {
       this.skipped = skipped;
       this.action = action;
     }
+
+    boolean awaits(Operation next) {
+      return operation == null ? next != Operation.READ : operation == next;
+    }
   }
 
   /** Called by a task that is about to change the disk. It may block. */
   public BiConsumer<Operation, String> onOperation = (operation, path) -> {};
+  /** True once a process has started on it. */
+  public boolean hasStore;
   private final World world;
   private final long syncNanos;
   /** One in so many reads misses the page cache; 0 = none. */
@@ -45,6 +53,7 @@ public final class SimulatedDisk {
   private MemVfs files;
   private long slowSyncNanos;
   private int stalls;
+  private boolean wasLimited;
   private @Nullable Trap trap;
   /** Set while {@link #onOperation} runs for it. */
   private @Nullable Write nextWrite;
@@ -105,14 +114,30 @@ public final class SimulatedDisk {
 
   /** Leaves so many bytes free. The space of deleted files can be used again. */
   public void limit(long freeBytes) {
+    files.capacity(usedBytes() + freeBytes);
+    wasLimited = true;
+  }
+
+  /** Leaves room for flushes, but not for a copy of all data. */
+  public void shrink() {
+    limit(world.between(5, 60) * usedBytes() / 100);
+  }
+
+  private long usedBytes() {
     long much = 1L << 40;
     files.capacity(much);
-    files.capacity(much - files.freeBytes("/") + freeBytes);
+    return much - files.freeBytes("/");
   }
 
   /** Fails every operation that needs space. */
   public void fill() {
     files.capacity(0);
+    wasLimited = true;
+  }
+
+  /** Returns true if it has ever had little space. */
+  public boolean wasLimited() {
+    return wasLimited;
   }
 
   public void free() {
@@ -123,7 +148,7 @@ public final class SimulatedDisk {
    * Interrupts a later operation: a write stores a random prefix, any other has no effect. It fails with an I/O error,
    * unless the action has ended its process. Replaces an earlier trap.
    *
-   * @param operation null = any
+   * @param operation null = any that changes the disk
    * @param action receives a description of the operation
    * @return removes the trap
    */
@@ -144,6 +169,18 @@ public final class SimulatedDisk {
       public VfsFile open(String path, Mode mode) {
         if (mode == Mode.CREATE) begin(Operation.CREATE, path);
         return new TimedFile(inner.open(path, mode));
+      }
+
+      @Override
+      public void createDirectories(String directory) {
+        if (!inner.exists(directory)) begin(Operation.CREATE, directory);
+        inner.createDirectories(directory);
+      }
+
+      @Override
+      public void link(String existing, String link) {
+        begin(Operation.CREATE, link);
+        inner.link(existing, link);
       }
 
       @Override
@@ -187,9 +224,12 @@ public final class SimulatedDisk {
     onOperation.accept(operation, path);
     nextWrite = null;
     if (operation != Operation.WRITE) world.detail(fiber.process, operation + " " + path);
-    if (!(trap instanceof Trap set) || (set.operation != null && set.operation != operation) || set.skipped-- > 0) {
-      return;
-    }
+    springTrap(operation, path, onInterrupt);
+  }
+
+  private void springTrap(Operation operation, String path, Runnable onInterrupt) {
+    if (!(trap instanceof Trap set) || !set.awaits(operation) || set.skipped-- > 0) return;
+    Fiber fiber = Fiber.require();
     trap = null;
     try {
       onInterrupt.run();
@@ -207,8 +247,8 @@ public final class SimulatedDisk {
 
   private final class TimedFile extends ForwardingVfs.File {
     private boolean syncFailed;
-    /** True if the next read takes time. */
-    private boolean cold;
+    /** The last answer of {@link #isCached}; null = no reader has asked. */
+    private @Nullable Boolean cached;
 
     TimedFile(VfsFile inner) {
       super(inner);
@@ -216,18 +256,36 @@ public final class SimulatedDisk {
 
     @Override
     public boolean isCached(long position, long length) {
-      cold = coldReads != 0 && world.oneIn(coldReads);
-      return !cold;
+      cached = !missesCache();
+      return cached;
+    }
+
+    private boolean missesCache() {
+      return coldReads != 0 && world.oneIn(coldReads);
     }
 
     @Override
     public int read(long position, MemorySegment target) {
-      if (cold && !Fiber.require().observes) {
-        cold = false;
+      if (Fiber.require().observes) return inner.read(position, target);
+      if (cached == null ? missesCache() && !SimulatedProcess.holdsRealMonitor() : !cached) {
+        if (cached != null) cached = true;
         Fiber.sleep(world.between(50 * MICRO, 5 * MILLI));
         awaitStall();
       }
+      springTrap(Operation.READ, path(), () -> {});
       return inner.read(position, target);
+    }
+
+    @Override
+    public void truncate(long size) {
+      begin(Operation.RESIZE, path());
+      inner.truncate(size);
+    }
+
+    @Override
+    public void allocate(long size) {
+      begin(Operation.RESIZE, path());
+      inner.allocate(size);
     }
 
     @Override

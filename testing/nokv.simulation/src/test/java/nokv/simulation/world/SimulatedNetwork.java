@@ -99,6 +99,10 @@ public final class SimulatedNetwork {
   public long jitterNanos;
   /** One in so many requests of transactions arrives after its caller has given up; 0 = none. */
   public int lateRequests;
+  /** One in so many hand-overs arrives late, often after its leader has given it up; 0 = none. */
+  public int lateHandOvers;
+  /** One in so many writes is executed, but its answer is lost; 0 = none. */
+  public int lostAnswers;
   /** The numbers of faults that lose messages, and that reorder and duplicate them. */
   public int losses;
   public int disorders;
@@ -138,6 +142,16 @@ public final class SimulatedNetwork {
     // A running sender would keep its other locks alive, and repeat the request.
     world.after(MILLI, () -> sender.pause(world.between(3 * SECOND, 5 * SECOND)));
     return world.between(3 * SECOND, 6 * SECOND);
+  }
+
+  /** Decides if the answer to a write is lost. */
+  public boolean losesAnswer() {
+    return lostAnswers != 0 && world.oneIn(lostAnswers);
+  }
+
+  /** Decides if a hand-over is held up. */
+  public boolean delaysHandOver() {
+    return lateHandOvers != 0 && world.oneIn(lateHandOvers);
   }
 
   /** Decides if a message arrives twice. */

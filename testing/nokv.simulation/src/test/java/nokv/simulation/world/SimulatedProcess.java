@@ -186,7 +186,7 @@ public final class SimulatedProcess {
     Fiber.sleep(world.oneIn(200) ? world.between(10 * MILLI, 2 * SECOND) : world.between(10 * MICRO, 5 * MILLI));
   }
 
-  private static boolean holdsRealMonitor() {
+  static boolean holdsRealMonitor() {
     return StackWalker.getInstance()
         .walk(frames -> frames.anyMatch(frame -> frame.getClassName().endsWith(".ConcurrentHashMap")
             || frame.getMethodName().equals("<clinit>")));
