@@ -32,13 +32,13 @@ import org.jspecify.annotations.Nullable;
 final class CallbackStore extends ForwardingKvStore {
   private final Callbacks callbacks;
 
-  /** Wraps the store of a node, together with the layer that keeps the order of its writes. */
+  /** Wraps the store of a node, together with the layers that keep the order of its writes and limit bursts. */
   static KvStore of(KvStore store, Node node) {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
     KvStore ordered = embedded
         ? new TimestampGate(store, node.oracle(), io)
-        : ClientWriteQueue.of(store, io, node.environment().clock());
+        : ClientWriteQueue.of(new ClientReadQueue(store, io), io, node.environment().clock());
     return new CallbackStore(ordered, io);
   }
 
