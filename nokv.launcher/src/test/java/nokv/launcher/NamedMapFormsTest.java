@@ -36,6 +36,7 @@ import nokv.api.NamedMap;
 import nokv.api.NoKV;
 import nokv.api.ReadOnlyException;
 import nokv.api.Snapshot;
+import nokv.api.SnapshotTooOldException;
 import nokv.api.Transaction;
 import nokv.testkit.Await;
 import org.junit.jupiter.api.AfterAll;
@@ -149,6 +150,18 @@ final class NamedMapFormsTest {
       assertEquals(Arrays.asList(1L, null), await(map.in(snapshot).multiGetAsync(List.of("a", "b"))));
       assertThrows(ClosedException.class, () -> IntStream.range(0, 10).forEach(_ -> changes.next()));
       assertThrows(ClosedException.class, () -> map.changes(KeyRange.ALL, 0));
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void aWatchDoesNotResumeInAMapThatWasCreatedAgain(Form form) {
+    var dropped = form.map("a");
+    try (Snapshot snapshot = form.store().snapshot()) {
+      form.store().dropMap(dropped.name());
+      var map = form.store().map(dropped.name(), Codec.TEXT, Codec.LONG);
+      assertThrows(SnapshotTooOldException.class, () -> map.changes(KeyRange.ALL, snapshot.timestamp()));
+      map.changes(KeyRange.ALL, 0).close();
     }
   }
 

@@ -283,6 +283,7 @@ public interface NamedMap<K, V> {
    *     stored entries
    * @param options what the stream returns
    * @return the changes; close the stream
+   * @throws SnapshotTooOldException if the map was dropped and created again since {@code after}
    */
   default ChangeStream changes(KeyRange range, long after, ChangeOption... options) {
     throw lacks("changes");

@@ -71,7 +71,11 @@ public final class MapCatalog {
   }
 
   static @Nullable MapInfo findNewest(KvStore store, String name) {
-    Entry entry = store.getAt(CATALOG, nameKey(name), Timestamp.MAX);
+    return findAt(store, name, Timestamp.MAX);
+  }
+
+  static @Nullable MapInfo findAt(KvStore store, String name, long version) {
+    Entry entry = store.getAt(CATALOG, nameKey(name), version);
     return entry == null ? null : decodeStored(name, entry.value());
   }
 

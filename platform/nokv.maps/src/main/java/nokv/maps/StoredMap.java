@@ -2,6 +2,7 @@ package nokv.maps;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -30,16 +31,18 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.MapChange;
 import nokv.api.MapEntry;
+import nokv.api.MapInfo;
 import nokv.api.NamedMap;
 import nokv.api.NoKVException;
 import nokv.api.ReadOnlyException;
 import nokv.api.Reader;
 import nokv.api.Snapshot;
+import nokv.api.SnapshotTooOldException;
 import nokv.api.Timestamp;
 import nokv.api.Transaction;
 import nokv.api.TypedMap;
-import nokv.spi.txn.Stages;
 import nokv.spi.txn.Limits;
+import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
 /** A {@link NamedMap} in its store, a transaction or a snapshot. */
@@ -297,6 +300,11 @@ final class StoredMap<K, V> implements NamedMap<K, V> {
   @Override
   public ChangeStream changes(KeyRange range, long after, ChangeOption... options) {
     map.checkExists();
+    if (after > 0 && MapCatalog.findAt(map.store, name(), after) instanceof MapInfo then
+        && !Arrays.equals(then.range().start(), map.info.range().start())) {
+      throw new SnapshotTooOldException("map \"" + name() + "\" was dropped and created again after version " + after
+          + "; discard what you have read of it, and begin at 0");
+    }
     return new MapChanges(map, map.store.changes(ColumnFamily.MAPS, map.storedRange(range), after, options));
   }
 
