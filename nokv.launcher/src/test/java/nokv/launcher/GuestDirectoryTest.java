@@ -17,6 +17,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
 import nokv.api.NoKVException;
+import nokv.testkit.Await;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -98,6 +99,13 @@ final class GuestDirectoryTest {
     }
   }
 
+  @Test
+  void aDanglingLinkIsNamed() throws IOException {
+    Path link = Files.createSymbolicLink(root.resolve("data"), root.resolve("unmounted/data"));
+    var error = assertThrows(NoKVException.class, () -> NoKV.open(link));
+    assertTrue(error.getMessage().contains(link + " is a link to no directory"), error.getMessage());
+  }
+
   static final class TildeProgram {
     public static void main(String[] args) throws IOException {
       System.setProperty("user.home", args[0]);
@@ -109,7 +117,15 @@ final class GuestDirectoryTest {
         store.backup(Path.of("~/backup"), 0, _ -> {});
       }
       NoKV.restore(Path.of("~/restored"), List.of(Path.of("~/backup")));
-      NoKV.fromConfig(Files.writeString(Path.of("nokv.conf"), "workdir = \"~/configured\"")).close();
+      Files.writeString(Path.of(args[0], "nokv.conf"), """
+          workdir = "~/configured"
+          plugins.services = [backup-series, metrics]
+          backup_series.directory = "~/series"
+          metrics.csv_dir = "~/csv"
+          """);
+      try (KvStore _ = NoKV.fromConfig(Path.of("~/nokv.conf"))) {
+        Await.until("the first backup", () -> Files.exists(Path.of(args[0], "series", "000001")));
+      }
     }
   }
 
@@ -117,7 +133,7 @@ final class GuestDirectoryTest {
   void aTildeIsTheHomeDirectoryUnlessAnEarlierReleaseHasCreatedThePath() throws Exception {
     Path home = Files.createDirectory(root.resolve("home"));
     Program.run(Program.java(TildeProgram.class, home.toString()).directory(root.toFile())).successfulOutput();
-    for (String name : List.of("data", "checkpoint", "backup", "restored", "configured")) {
+    for (String name : List.of("data", "checkpoint", "backup", "restored", "configured", "series", "csv")) {
       assertTrue(Files.isDirectory(home.resolve(name)), name);
       assertFalse(Files.exists(root.resolve("~/" + name)), name);
     }

@@ -328,7 +328,8 @@ final class TransactTest {
   @Test
   void nestedCallsInOppositeOrderCommitOnASlowDisk() throws Exception {
     KvStore store = own(NoKV.options().directory(directory.resolve("slow")).vfs("fault")
-        .set("fault.rules", List.of(Map.of("op", "sync", "path", "*.wal", "action", "delay", "delay", "100ms"))).open());
+        .set("fault.rules", List.of(Map.of("op", "sync", "path", "*.wal", "action", "delay", "delay", "100ms")))
+        .open());
     inThreads(4, thread -> {
       for (int i = 0; i < 2; i++) {
         store.transact(TransactionOptions.READ_WRITE, Duration.ofSeconds(20), transaction -> {

@@ -34,6 +34,7 @@ import nokv.spi.Vfs;
 import nokv.spi.VfsProvider;
 import nokv.spi.internal.assembly.UnusedOptions;
 import nokv.testkit.ManualClock;
+import nokv.testkit.Program;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -238,6 +239,19 @@ final class UnusedOptionsTest {
     }
     assertFalse(Files.exists(target));
     NoKV.options().vfs("mem").set("encrypted.master_key", KEY).open().close();
+  }
+
+  static final class ClientProgram {
+    public static void main(String[] args) {
+      var options = NoKV.options().members("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3");
+      options.set("txn.max_transaction_size", "1MiB").open().close();
+    }
+  }
+
+  @Test
+  void aClientOfAClusterWarnsOfAnOptionOfTheEmbeddedStore() throws Exception {
+    String output = Program.run(Program.java(ClientProgram.class)).errors();
+    assertTrue(output.contains("set raft.max_transaction_size instead"), output);
   }
 
   @Test

@@ -2,7 +2,8 @@ package nokv.api;
 
 /**
  * The acknowledgement of a write was lost, so the write may or may not have taken effect. NoKV never retries such a
- * write. Read the key to find out.
+ * write. In a cluster, its request may still be under way, so a read that misses the write does not prove that it has
+ * failed. Repeat it only if that is harmless, for example in a transaction that records an ID of the work.
  */
 public final class OutcomeUnknownException extends NoKVException {
   private static final long serialVersionUID = 1L;

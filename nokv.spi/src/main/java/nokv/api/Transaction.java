@@ -116,7 +116,7 @@ public interface Transaction extends Reader, AutoCloseable {
    *
    * @return the commit version; for a read-only or empty transaction, the start timestamp
    * @throws ConflictException if another transaction committed first; nothing was written, run the transaction again
-   * @throws OutcomeUnknownException if a connection or the log failed during commit; read the keys to find out
+   * @throws OutcomeUnknownException if a connection or the log failed during commit, which may still succeed
    */
   long commit();
 

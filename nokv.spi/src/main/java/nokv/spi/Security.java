@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import nokv.api.ConfigException;
+import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.internal.text.TextInput;
 import org.jspecify.annotations.Nullable;
 
@@ -81,7 +82,7 @@ public record Security(@Nullable Path cert, @Nullable Path key, @Nullable Path c
   }
 
   private static @Nullable Path path(Options options, String name) {
-    return options.has(name) ? Path.of(options.text(name)) : null;
+    return options.has(name) ? Path.of(HomeDirectory.expand(options.text(name))) : null;
   }
 
   private static @Nullable String token(String where, Options options) {

@@ -22,6 +22,7 @@ import nokv.api.ClosedException;
 import nokv.api.Timestamp;
 import nokv.api.UnavailableException;
 import nokv.net.grpc.GrpcCredentials;
+import nokv.net.grpc.GrpcFailure;
 import nokv.net.grpc.HostResolver;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;
@@ -419,7 +420,7 @@ final class TsoClient implements Oracle {
 
     @Override
     public void onError(Throwable error) {
-      endReason = String.valueOf(error.getMessage());
+      endReason = GrpcFailure.describe(error);
       onStreamClosed(this, endReason);
     }
 

@@ -114,6 +114,10 @@ public final class OsVfs implements Vfs {
     }
     try {
       Files.createDirectories(resolve(directory));
+    } catch (FileAlreadyExistsException e) {
+      String obstacle = Files.isSymbolicLink(Path.of(e.getFile())) ? "a link to no directory" : "a file";
+      throw new VfsException(VfsException.Cause.EXISTS,
+          "cannot create directory " + directory + ": " + e.getFile() + " is " + obstacle, e);
     } catch (IOException e) {
       throw exception("create directory", directory, e);
     }

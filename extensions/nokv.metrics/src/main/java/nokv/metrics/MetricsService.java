@@ -27,6 +27,7 @@ import nokv.spi.CumulativeGauge;
 import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.OwnMetrics;
+import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -123,7 +124,7 @@ final class MetricsService implements Service {
   }
 
   private void startCsv(String source, Options options) {
-    Path directory = Path.of(options.text("csv_dir"));
+    Path directory = Path.of(HomeDirectory.expand(options.text("csv_dir")));
     try {
       Files.createDirectories(directory);
     } catch (IOException e) {

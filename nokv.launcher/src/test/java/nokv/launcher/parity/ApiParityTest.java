@@ -383,7 +383,8 @@ final class ApiParityTest {
     inEachForm(store -> {
       try (Feed feed = store.feed("idle", OWN, KeyRange.prefix(bytes("idle")))) {
         long start = System.nanoTime();
-        for (int i = 0; i < 10; i++) assertEquals(List.of(), Stages.await(feed.nextAsync(Duration.ofMillis(5))).changes());
+        for (int i = 0; i < 10; i++)
+          assertEquals(List.of(), Stages.await(feed.nextAsync(Duration.ofMillis(5))).changes());
         assertTrue(System.nanoTime() - start < Duration.ofSeconds(5).toNanos(), "each call has waited for a second");
         var waiting = feed.nextAsync(Duration.ofHours(1)).toCompletableFuture();
         store.dropFeed("idle");

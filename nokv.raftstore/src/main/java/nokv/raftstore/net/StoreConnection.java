@@ -25,6 +25,7 @@ import nokv.api.InvalidArgumentException;
 import nokv.api.NoKVException;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.UnavailableException;
+import nokv.net.grpc.GrpcFailure;
 import nokv.raftstore.proto.KvGrpc;
 import nokv.raftstore.proto.RaftFrame;
 import nokv.raftstore.proto.RaftGrpc;
@@ -516,7 +517,8 @@ final class StoreConnection {
     // A store that rejects the credentials does so before it reads any request, so the requests had no effect.
     disconnect(failure, wasReady, failure instanceof ConfigException
         ? failure
-        : new OutcomeUnknownException("the connection to " + this + " broke before the answer: " + reason(cause),
+        : new OutcomeUnknownException("the connection to " + this + " broke before the answer: "
+            + GrpcFailure.describe(cause),
             cause));
     if (wasReady && (clock.nanos() - connectStartNanos) / 1_000_000 > READY_MILLIS)
       backoffMillis = FIRST_BACKOFF_MILLIS;
@@ -614,14 +616,7 @@ final class StoreConnection {
     if (distrust != null)
       return new ConfigException(
           this + " and this process do not trust each other (" + distrust + "); see security.tls_ca", cause);
-    return new UnavailableException(this + " cannot be reached: " + reason(cause), cause);
-  }
-
-  private static String reason(Throwable cause) {
-    var status = Status.fromThrowable(cause);
-    Throwable root = status.getCause();
-    String description = status.getDescription() == null ? status.getCode().toString() : status.getDescription();
-    return root == null || root.getMessage() == null ? description : description + " (" + root.getMessage() + ")";
+    return new UnavailableException(this + " cannot be reached: " + GrpcFailure.describe(cause), cause);
   }
 
   void close() {

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import nokv.api.ConfigException;
 import nokv.spi.Option;
 import nokv.spi.Options;
+import nokv.spi.internal.text.HomeDirectory;
 import nokv.spi.internal.text.TextInput;
 
 /**
@@ -45,7 +46,8 @@ record KeySource(Option option, String value) {
     if (set.size() > 1) {
       throw new ConfigException(name(set.get(0)) + " and " + name(set.get(1)) + " exclude each other; remove one");
     }
-    return new KeySource(set.getFirst(), options.text(set.getFirst().name()));
+    String value = options.text(set.getFirst().name());
+    return new KeySource(set.getFirst(), set.getFirst().equals(FILE) ? HomeDirectory.expand(value) : value);
   }
 
   private static String name(Option option) {

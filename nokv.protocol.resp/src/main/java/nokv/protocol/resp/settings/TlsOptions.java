@@ -18,6 +18,7 @@ import nokv.spi.Environment;
 import nokv.spi.Option;
 import nokv.spi.Options;
 import nokv.spi.Timer;
+import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /** TLS 1.2 and 1.3 for the connections of the Redis server, with the JDK's implementation. Thread-safe. */
@@ -76,7 +77,7 @@ public final class TlsOptions {
   }
 
   private static @Nullable Path path(Options options, String name) {
-    return options.has(name) ? Path.of(options.text(name)) : null;
+    return options.has(name) ? Path.of(HomeDirectory.expand(options.text(name))) : null;
   }
 
   private static OutgoingTls outgoing(@Nullable KeyManager keys, @Nullable TrustManager authorities) {

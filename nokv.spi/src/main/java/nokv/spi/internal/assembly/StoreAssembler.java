@@ -60,7 +60,10 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
         .or(() -> ServiceLoader.load(TopologyReader.class, TopologyReader.class.getClassLoader()).findFirst())
         .orElseThrow(() -> new ConfigException("no config reader found for " + file
             + ": add the artifact nokv:nokv.config to the module path or class path"));
-    return open(warnIfForServers(reader.read(file, Map.of(), plugins)), plugins, metrics, memory);
+    Path expanded = file.startsWith("~") ? Path.of(HomeDirectory.expand(file.toString())) : file;
+    NodeConfig config = warnIfForServers(reader.read(expanded, Map.of(), plugins));
+    // The servers of a cluster share their file with its clients, and warn of unused options themselves.
+    return open(config, config.topology().embedded(), plugins, metrics, memory);
   }
 
   /**
@@ -95,7 +98,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
    */
   public KvStore open() {
     PluginRegistry plugins = PluginRegistry.installed();
-    return open(buildConfig(plugins), plugins, metrics, memory);
+    return open(buildConfig(plugins), true, plugins, metrics, memory);
   }
 
   /**
@@ -113,7 +116,7 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
     // The admin endpoint requires the logins of the configured frontends.
     NodeConfig served = built.with(block, "listen_addr", "127.0.0.1:" + port).withPlugins(
         new NodeConfig.Plugins(p.vfs(), p.valueStore(), p.engine(), p.replicator(), p.oracle(), List.of(frontend)));
-    return open(served, plugins, metrics, memory, List.of(frontend),
+    return open(served, true, plugins, metrics, memory, List.of(frontend),
         (store, opened) -> new Server(store, (InetSocketAddress) opened.getFirst().address()));
   }
 
@@ -228,19 +231,19 @@ public record StoreAssembler(NodeConfig config, Map<String, Object> settings, @N
     });
   }
 
-  private static KvStore open(NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics,
-      @Nullable MemoryBudget memory) {
-    return open(config, plugins, metrics, memory, List.of(), (store, frontends) -> store);
+  private static KvStore open(NodeConfig config, boolean warnsOfUnused, PluginRegistry plugins,
+      @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory) {
+    return open(config, warnsOfUnused, plugins, metrics, memory, List.of(), (store, frontends) -> store);
   }
 
-  private static <T> T open(NodeConfig config, PluginRegistry plugins, @Nullable MetricRegistry metrics,
-      @Nullable MemoryBudget memory, List<String> frontends, BiFunction<KvStore, List<ProtocolFrontend>, T> opened) {
+  private static <T> T open(NodeConfig config, boolean warnsOfUnused, PluginRegistry plugins,
+      @Nullable MetricRegistry metrics, @Nullable MemoryBudget memory, List<String> frontends,
+      BiFunction<KvStore, List<ProtocolFrontend>, T> opened) {
     var threads = startThreads(config, plugins, metrics, memory);
     Node node = Node.assemble(config, threads.environment(), plugins);
     try {
       if (config.services().isEmpty()) {
-        // The servers of a cluster share their file with its clients, and warn themselves.
-        if (config.topology().embedded()) {
+        if (warnsOfUnused) {
           for (UnusedOptions unused : UnusedOptions.of(config, plugins, List.of()))
             unused.report(config, node.environment().events());
         }

@@ -4,7 +4,7 @@ import java.io.File;
 import nokv.api.ConfigException;
 import org.slf4j.LoggerFactory;
 
-/** Expands {@code ~} in the name of a directory, as a shell does. */
+/** Expands {@code ~} in a path, as a shell does. */
 public final class HomeDirectory {
   private HomeDirectory() {}
 
@@ -21,7 +21,8 @@ public final class HomeDirectory {
     if (literal.exists()) {
       LoggerFactory.getLogger("nokv.config").warn("{} means {}, because that exists in a folder named ~; move it to {} "
           + "while it is closed, or name it ./{}", path, literal.getAbsolutePath(), home + path.substring(1), path);
-      return path;
+      // The paths of new files in it must not be expanded either.
+      return "./" + path;
     }
     if (!new File(home).isAbsolute()) {
       throw new ConfigException(

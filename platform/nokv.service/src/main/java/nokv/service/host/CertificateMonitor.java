@@ -15,6 +15,7 @@ import nokv.spi.EventLog.Level;
 import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.PeriodicTask;
+import nokv.spi.internal.text.HomeDirectory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -87,7 +88,7 @@ final class CertificateMonitor implements AutoCloseable {
   }
 
   private static @Nullable Path path(@Nullable Object value) {
-    return value instanceof String file && !file.isEmpty() ? Path.of(file) : null;
+    return value instanceof String file && !file.isEmpty() ? Path.of(HomeDirectory.expand(file)) : null;
   }
 
   private void watch(String option, Path file, @Nullable Path key) {
