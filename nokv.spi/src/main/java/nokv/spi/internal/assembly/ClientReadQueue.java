@@ -1,5 +1,7 @@
 package nokv.spi.internal.assembly;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -142,7 +144,7 @@ final class ClientReadQueue extends ForwardingKvStore {
     }
     if (due.isEmpty()) return;
     if (isOutage) {
-      var refusal = new UnavailableException("the cluster did not answer an earlier read", failure);
+      var refusal = new UnavailableException("the cluster did not answer an earlier read", requireNonNull(failure));
       for (Read<?> refused : due) refused.result.completeExceptionally(refusal);
       return;
     }

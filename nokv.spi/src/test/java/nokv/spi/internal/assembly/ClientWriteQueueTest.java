@@ -69,10 +69,10 @@ final class ClientWriteQueueTest {
 
   @Test
   void aSmallWritePassesTheBacklogOfLargeOnes() {
-    for (int i = 0; i < 150; i++) put(i, new byte[400_000]);
+    for (int i = 0; i < 150; i++) assertFalse(put(i, new byte[400_000]).isDone());
     int large = sent.size();
     assertTrue(large < 50, large + " were sent");
-    put(1000, new byte[10]);
+    assertFalse(put(1000, new byte[10]).isDone());
     assertEquals(large + 1, sent.size());
   }
 
@@ -111,7 +111,7 @@ final class ClientWriteQueueTest {
   @Test
   void aTransactionWaitsForEarlierWritesOfItsKeysOnlyWithinItsTimeLimit() {
     var waiting = (ClientWriteQueue) queue;
-    put(1, new byte[1]);
+    assertFalse(put(1, new byte[1]).isDone());
     waiting.awaitEarlier(() -> List.of(new FamilyKey(0, Codec.LONG.encode(2L))));
     assertThrows(BusyException.class, () -> RequestDeadline.run(Clock.SYSTEM, Duration.ofMillis(20),
         () -> waiting.awaitEarlier(() -> List.of(new FamilyKey(0, Codec.LONG.encode(1L))))));
