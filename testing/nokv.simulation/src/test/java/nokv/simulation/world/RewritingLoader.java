@@ -67,6 +67,8 @@ public final class RewritingLoader extends ClassLoader {
    */
   public RewritingLoader(List<String> watched, Map<String, byte[]> replaced) {
     super(RewritingLoader.class.getClassLoader());
+    // A test runner enables assertions only for its own loader.
+    setDefaultAssertionStatus(true);
     this.watched = watched;
     this.replaced = replaced;
     List<String> missing = watched.stream().filter(site -> !site.isEmpty() && !exists(site)).toList();
