@@ -335,7 +335,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
               if (failure != null) result.completeExceptionally(Stages.cause(failure));
             });
       } else if (Stages.cause(error) instanceof CommitSequencer.TooLate) {
-        sequencer.missDeadline(commit).thenAccept(fail);
+        var _ = sequencer.missDeadline(commit)
+            .whenComplete((conflict, failure) -> fail.accept(failure == null ? conflict : Stages.cause(failure)));
       } else if (!(Stages.cause(error) instanceof CommitSequencer.NoTimestamp)) {
         result.completeExceptionally(Stages.cause(error) instanceof RuntimeException e
             ? failure(commit, e)
