@@ -10,12 +10,8 @@ import com.codahale.metrics.MetricRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.logging.Handler;
-import java.util.logging.LogRecord;
-import java.util.logging.Logger;
 import nokv.api.ConfigException;
 import nokv.api.KvStore;
 import nokv.api.NoKV;
@@ -23,6 +19,7 @@ import nokv.api.NoKVException;
 import nokv.config.HoconTopologyReader;
 import nokv.spi.PluginRegistry;
 import nokv.testkit.Certificates;
+import nokv.testkit.Program;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -73,33 +70,25 @@ final class ConnectTest {
   }
 
   @Test
-  void theFileOfASingleServerStillOpensItsStoreAndSaysSo() throws IOException {
+  void theFileOfASingleServerStillOpensItsStoreAndSaysSo() throws Exception {
     String plain = "workdir = \"" + directory.resolve("data") + "\"\n";
     assertFalse(warnsOfOwnStore(plain));
     assertTrue(warnsOfOwnStore(plain + "resp { requirepass = SECRET, master_name = orders }"));
   }
 
-  private boolean warnsOfOwnStore(String text) throws IOException {
-    var messages = new ArrayList<String>();
-    var handler = new Handler() {
-      @Override
-      public void publish(LogRecord record) {
-        messages.add(record.getMessage());
+  static final class OpeningProgram {
+    public static void main(String[] args) {
+      try (KvStore store = NoKV.fromConfig(Path.of(args[0]))) {
+        store.put(KEY, KEY);
       }
-
-      @Override
-      public void flush() {}
-
-      @Override
-      public void close() {}
-    };
-    Logger log = Logger.getLogger("nokv.config");
-    log.addHandler(handler);
-    try (KvStore store = NoKV.fromConfig(Files.writeString(directory.resolve("nokv.conf"), text))) {
-      store.put(KEY, KEY);
-    } finally {
-      log.removeHandler(handler);
     }
-    return messages.stream().anyMatch(message -> message.contains("an embedded store of its own"));
+  }
+
+  /** In a process of its own, because other tests reset the log of this one. */
+  private boolean warnsOfOwnStore(String text) throws Exception {
+    Path file = Files.writeString(directory.resolve("nokv.conf"), text);
+    var result = Program.run(Program.java(OpeningProgram.class, file.toString()));
+    assertEquals(0, result.code(), result.errors());
+    return result.errors().contains("an embedded store of its own");
   }
 }
