@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.LongStream;
 import nokv.api.InvalidArgumentException;
@@ -243,9 +242,10 @@ public final class RegionAdmin {
         throw new InvalidArgumentException("there is no store " + store + "; there are " + router.stores().ids());
       }
       Region known = status.getRegion();
-      return ids.allocate(1).thenCompose(id -> changePeer(known, ChangePeer.Change.ADD,
-          Peer.newBuilder().setStoreId(store).setPeerId(id).setLearner(learner).build(),
-          current -> requireUnusedId(known, current, store)));
+      return ids.allocate(1).thenCompose(id -> changePeer(known, ChangePeer.Change.ADD, current -> {
+        requireUnusedId(known, current, store);
+        return Peer.newBuilder().setStoreId(store).setPeerId(id).setLearner(learner).build();
+      }));
     }).exceptionallyCompose(error -> {
       if (!(Stages.cause(error) instanceof UsedIdException)) return CompletableFuture.failedFuture(error);
       if (attempts > 1) return addPeer(region, store, learner, attempts - 1);
@@ -271,7 +271,10 @@ public final class RegionAdmin {
   public CompletionStage<Region> removePeer(long region, long store) {
     return region(region).thenCompose(status -> {
       Region known = status.getRegion();
-      return changePeer(known, ChangePeer.Change.REMOVE, peer(known, store), current -> {});
+      Peer reported = peer(known, store);
+      // The report may come from a replica that lags, and the store may have got another peer since.
+      return changePeer(known, ChangePeer.Change.REMOVE,
+          current -> stores(current).contains(store) ? peer(current, store) : reported);
     });
   }
 
@@ -290,12 +293,13 @@ public final class RegionAdmin {
       }
       return addPeer(region, to, true).thenCompose(added -> transferAwayFrom(from, known))
           .thenCompose(ready -> addPeer(region, to, false))
-          .thenCompose(complete -> changePeer(complete, ChangePeer.Change.REMOVE, old, current -> {
+          .thenCompose(complete -> changePeer(complete, ChangePeer.Change.REMOVE, current -> {
             boolean changed = current.getEpoch().getConfVersion() > complete.getEpoch().getConfVersion();
             if (changed && current.getPeersList().contains(old)) {
               throw new UnavailableException("placement has changed region " + region
                   + " at the same time: it has peers on stores " + stores(current) + " now");
             }
+            return old;
           }));
     });
   }
@@ -314,25 +318,23 @@ public final class RegionAdmin {
    * Repeats the request until its outcome is known. The change can take as long as a snapshot transfer, and repeating
    * it is harmless.
    *
-   * @param check throws if the change must not be made to the region in its present state
+   * @param peer returns the peer for the region in its present state; throws if the change must not be made to that
    */
-  private CompletionStage<Region> changePeer(Region region, ChangePeer.Change change, Peer peer,
-      Consumer<Region> check) {
+  private CompletionStage<Region> changePeer(Region region, ChangePeer.Change change, Function<Region, Peer> peer) {
     var answer = send(start(region), current -> {
       // The request goes to the region's first key, which a merge gives to its neighbour.
       if (current.getId() != region.getId()) {
         throw new UnavailableException("region " + region.getId() + " was merged into region " + current.getId()
             + " during the change of its peers; check that region with the command regions");
       }
-      check.accept(current);
-      return Request.newBuilder().setChangePeer(ChangePeer.newBuilder().setChange(change).setPeer(peer));
+      return Request.newBuilder().setChangePeer(ChangePeer.newBuilder().setChange(change).setPeer(peer.apply(current)));
     });
     return answer.handle((response, error) -> {
       if (error == null) return CompletableFuture.completedFuture(response.getChangePeer().getRegions(0));
       if (!(Stages.cause(error) instanceof OutcomeUnknownException)) {
         return CompletableFuture.<Region>failedFuture(Stages.cause(error));
       }
-      return changePeer(region, change, peer, check);
+      return changePeer(region, change, peer);
     }).thenCompose(each -> each);
   }
 

@@ -1,11 +1,18 @@
 package nokv.raftstore.store;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.List;
+import java.util.Set;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
 import nokv.api.WriteBatch;
+import nokv.raftstore.admin.RegionAdmin;
 import nokv.raftstore.proto.ChangePeer;
+import nokv.raftstore.proto.Peer;
+import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.Request;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.StorageEngine;
@@ -40,5 +47,19 @@ class PeerRemovalTest {
       return state.status() == RegionState.Status.TOMBSTONE;
     });
     script.settle();
+  }
+
+  @Test
+  void aRemovalFindsThePresentPeerOfAStoreEvenIfOnlyAReplicaThatLagsDescribesTheRegion() {
+    var five = new ScriptedCluster(1, 5);
+    var admin = new RegionAdmin(five.store(1).environment, five.router, five.cluster.topology);
+    five.partition(List.of(Set.of(1L, 2L, 3L, 4L)));
+    five.get(admin.removePeer(1, 2));
+    five.get(admin.addPeer(1, 2, false));
+    five.cluster.network.filter = (from, to, said) -> to != 5 && said instanceof Request request
+        && request.getStoreStatus().getRegionId() == 1;
+    Region region = five.get(admin.removePeer(1, 2));
+    assertEquals(List.of(1L, 3L, 4L, 5L), region.getPeersList().stream().map(Peer::getStoreId).sorted().toList());
+    five.cluster.stop();
   }
 }
