@@ -65,6 +65,11 @@ public final class ChangeFollower {
     return CompletableFuture.anyOf(writes.values().toArray(CompletableFuture<?>[]::new));
   }
 
+  /** Gives up the present waits, so that the next one lasts its full time. */
+  void forgetWaits() {
+    writes.replaceAll((id, write) -> CompletableFuture.completedFuture(null));
+  }
+
   /**
    * Opens the next target. The present one, if any, becomes the base.
    *

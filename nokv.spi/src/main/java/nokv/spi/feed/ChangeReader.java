@@ -252,8 +252,11 @@ class ChangeReader implements ChangeStream {
     CompletableFuture<?> write = follower.awaitWrite().toCompletableFuture();
     var limit = feeds.environment().timer().schedule(Duration.ofNanos(Math.max(0, waitEndNanos - clock.nanos())),
         () -> over.complete(true));
-    return CompletableFuture.anyOf(write, over).whenComplete((written, error) -> limit.cancel())
-        .thenCompose(written -> openTarget(Duration.ofNanos(earliest - clock.nanos())));
+    return CompletableFuture.anyOf(write, over).whenComplete((written, error) -> limit.cancel()).thenCompose(ended -> {
+      // The rest of this wait would end during the next call, and cost it a second target.
+      if (!write.isDone()) follower.forgetWaits();
+      return openTarget(Duration.ofNanos(earliest - clock.nanos()));
+    });
   }
 
   private CompletionStage<Void> openTarget(Duration pause) {
