@@ -22,7 +22,7 @@ final class LeaderCommands {
       command("spread", Leaders.LEADERS_SPREAD, "Shards the data: regions split, and their replicas and leaders move "
           + "to all stores."),
       command("together", Leaders.LEADERS_TOGETHER, "Makes one store, the primary, lead all regions of which it has a "
-          + "replica."));
+          + "replica. Moves no replicas, but merges neighbouring regions that are on the same stores."));
 
   private LeaderCommands() {}
 
@@ -37,7 +37,10 @@ final class LeaderCommands {
           result.put("leaders_are", name);
           List<Long> silent = awaitStores(context, client, leaders);
           if (!silent.isEmpty()) result.put("stores_that_do_not_answer", silent);
-          result.put("note", "the regions move in the background; `store list` and `scheduler` show the progress");
+          String effect = leaders == Leaders.LEADERS_SPREAD
+              ? "the regions move in the background"
+              : "the leaders move to the primary, and regions on the same stores merge, but no replica moves";
+          result.put("note", effect + "; `store list` and `scheduler` show the progress");
           return result;
         }));
   }

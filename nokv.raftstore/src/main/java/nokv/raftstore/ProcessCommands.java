@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
@@ -13,6 +14,7 @@ import java.util.function.ToLongFunction;
 import nokv.raftstore.health.HealthSummary;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
+import nokv.raftstore.store.leadership.Rank;
 import nokv.spi.Command;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.txn.Stages;
@@ -24,8 +26,8 @@ final class ProcessCommands {
 
   static final List<Command> COMMANDS = List.of(
       Command.readOnly("processes", "Shows how many more stores may fail, and the process of each store that answers: "
-          + "version, data, free disk space, and the regions whose replica lags behind, with the 20 greatest lags in "
-          + "log entries.",
+          + "version, data, free disk space, rank as a leader, and the regions whose replica lags behind, with the 20 "
+          + "greatest lags in log entries.",
           context -> RegionCommands.runOnCluster(context,
               client -> list(() -> Stages.await(client.admin().stores()), client::storeIds, client::replicas))));
 
@@ -124,6 +126,9 @@ final class ProcessCommands {
       long free = store.getProcess().getDiskFreeBytes();
       row.put("disk_free_bytes", free < 0 ? null : free);
       row.put("writable", !store.getUnwritable());
+      Rank derived = store.getUnwritable() ? Rank.CANNOT_WRITE : Rank.SOUND;
+      row.put("rank", Objects.requireNonNullElse(Rank.decode(store.getRank()), derived).toString());
+      if (!store.getRankReason().isEmpty()) row.put("rank_reason", store.getRankReason());
       row.put("lagging_regions", behind.size());
       row.put("lagging", lagging);
       Map<String, Object> rebuild = RebuildProgress.describe(store, stores.values(), eachHasAll);

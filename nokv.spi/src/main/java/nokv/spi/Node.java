@@ -83,7 +83,7 @@ public final class Node implements AutoCloseable {
     if (vfs == null) {
       var provider = plugins.get(VfsProvider.class, config.plugins().vfs());
       Vfs files = OpenedPlugin.require(provider, provider.openForNode(environment, config, plugins));
-      vfs = closeWithNode(new SlowDisk(files, environment));
+      vfs = closeWithNode(new SlowDisk(files, environment, config.directory()));
       for (var each : plugins.all(StorageEngineProvider.class)) each.upgradeDirectory(vfs, config.directory());
     }
     return vfs;

@@ -29,16 +29,29 @@ final class SlowDisk extends ForwardingVfs {
   private final Map<Object, RunningSync> runningSyncs = new ConcurrentHashMap<>();
   private final AtomicLong lastLogNanos;
   private final PeriodicTask checks;
+  private final OwnMetrics gauges;
 
   private record RunningSync(String path, long since) {}
 
-  SlowDisk(Vfs inner, Environment environment) {
+  /** @param directory that of the store. Backups may be written to other disks */
+  SlowDisk(Vfs inner, Environment environment, String directory) {
     super(inner);
     this.environment = environment;
     syncLatency = HistogramTimer.in(environment.metrics(), "disk.sync_latency");
     slowSyncs = environment.metrics().counter("disk.slow_syncs");
     lastLogNanos = new AtomicLong(environment.clock().nanos() - LOG_INTERVAL.toNanos());
     checks = PeriodicTask.onDemand(environment, "slow syncs", SLOW_SYNC, this::checkRunningSyncs);
+    gauges = new OwnMetrics(environment.metrics());
+    gauges.gauge("disk.running_sync_millis", () -> oldestSyncMillis(directory));
+  }
+
+  private long oldestSyncMillis(String directory) {
+    long nanos = 0;
+    for (RunningSync sync : runningSyncs.values()) {
+      boolean isOfStore = sync.path.equals(directory) || sync.path.startsWith(directory + "/");
+      if (isOfStore) nanos = Math.max(nanos, environment.clock().nanos() - sync.since);
+    }
+    return TimeUnit.NANOSECONDS.toMillis(nanos);
   }
 
   private boolean checkRunningSyncs() {
@@ -88,6 +101,7 @@ final class SlowDisk extends ForwardingVfs {
   @Override
   public void close() {
     checks.close();
+    gauges.close();
     super.close();
   }
 

@@ -13,6 +13,9 @@ import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.SnapshotProgress;
 import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreReport;
+import nokv.raftstore.store.leadership.OwnRank;
+import nokv.raftstore.store.leadership.Rank;
+import nokv.raftstore.store.leadership.Symptom;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
@@ -27,23 +30,28 @@ public final class DiskMonitor {
   private static final long RELIEF_NANOS = Duration.ofMinutes(5).toNanos();
 
   private final Environment environment;
+  private final long storeId;
   private final String name;
   private final StorageEngine engine;
   private final String directory;
   private final Supplier<SnapshotReport> snapshots;
+  private final OwnRank rank;
   private final SpaceForecast forecast = new SpaceForecast();
   private final ReadPressure pressure;
   private final ReadProbe probe;
   private volatile @Nullable DiskReads typicalReads;
   private volatile DiskReport report = DiskReport.getDefaultInstance();
   private volatile String warning = "";
+  private volatile boolean readsSlowly;
   private volatile boolean overloaded;
   private volatile boolean relieved;
   private volatile long overloadedNanos;
 
   /** @param snapshots returns the snapshots that the store is receiving */
-  public DiskMonitor(Environment environment, long storeId, StorageEngine engine, String directory,
+  public DiskMonitor(Environment environment, long storeId, StorageEngine engine, String directory, OwnRank rank,
       Supplier<SnapshotReport> snapshots) {
+    this.storeId = storeId;
+    this.rank = rank;
     this.environment = environment;
     this.engine = engine;
     this.directory = directory;
@@ -75,6 +83,7 @@ public final class DiskMonitor {
     report = pressure.update(reads, metric("cache.fetch_millis"), metric("value_log.read_bytes"), typical, now)
         .setProbedPerSecond(transfers.isEmpty() ? probe.perSecond() : 0)
         .setFreeBytes(free).setCapacityBytes(capacity).build();
+    readsSlowly = pressure.isSlow();
     overloaded = report.getSaturated() || pressure.isStalled();
     var warnings = new ArrayList<String>();
     if (forecast.update(free, capacity, now) instanceof String left) {
@@ -87,7 +96,7 @@ public final class DiskMonitor {
       warnings.add(name + " reads much more slowly than the others, so other stores take its leaders: check the disk");
       environment.events().problem("reads", EventLog.Level.WARNING, "store-slow", warnings.getLast());
     } else {
-      environment.events().solved("reads", "store-returns", name + " is tried again; its leaders return gradually");
+      environment.events().solved("reads", "store-returns", name + " is tried again, and gets leaders");
     }
     warning = String.join("; ", warnings);
   }
@@ -103,7 +112,22 @@ public final class DiskMonitor {
 
   /** Returns true while this disk counts as much slower than the others, so that reads should go elsewhere. */
   public boolean isSlow() {
-    return report.getSlowPercent() == 100;
+    return readsSlowly || rank.status().cause() == Symptom.SLOW_READS;
+  }
+
+  /** Returns true if the last measurements have found reads much slower than those of the other disks. */
+  public boolean readsSlowly() {
+    return readsSlowly;
+  }
+
+  /** Returns the age of the oldest sync that is running on any file of the store. */
+  public Duration longestSync() {
+    return Duration.ofMillis(metric("disk.running_sync_millis"));
+  }
+
+  /** Returns the rank of the store, which its reports carry. */
+  public OwnRank rank() {
+    return rank;
   }
 
   /** Returns true if the reads of the last seconds have not saturated this disk. */
@@ -156,15 +180,22 @@ public final class DiskMonitor {
 
   /** Adds the last measurement and the progress of snapshots to a report. */
   public void describe(StoreReport.Builder to) {
-    if (report.getCapacityBytes() > 0) to.setDisk(report);
+    Rank own = rank.status().rank();
+    if (report.getCapacityBytes() > 0) {
+      to.setDisk(report.toBuilder().setRank(own.encode()).setSlowPercent(own == Rank.SOUND ? 0 : 100));
+    }
     for (SnapshotProgress transfer : snapshots.get().getTransfersList()) {
       to.putReceivedBytes(transfer.getRegion().getId(), transfer.getReceivedBytes());
     }
   }
 
-  /** Returns a sentence for the operator; empty if the disk is in order. */
+  /** Returns sentences for the operator; empty if the store is sound and its disk is in order. */
   public String warning() {
-    return warning;
+    OwnRank.Status own = rank.status();
+    String ofDisk = warning;
+    if (own.rank() == Rank.SOUND) return ofDisk;
+    return (ofDisk.isEmpty() ? "" : ofDisk + "; ") + "store " + storeId + " has the rank \"" + own.rank()
+        + "\", because " + own.reason();
   }
 
   /** Ends a running probe. */

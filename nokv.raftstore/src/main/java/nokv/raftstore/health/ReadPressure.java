@@ -20,10 +20,6 @@ import org.jspecify.annotations.Nullable;
  *
  * The other disks may be idle: beside a primary, or because their data are cached. While one disk is saturated,
  * placement asks them for a ReadProbe, and only the reads that they have really served count as their speed.
- *
- * A store without leaders reads nothing, and cannot know if its disk has recovered. So it stays slow for a fixed time,
- * and takes its leaders back during the same time again. A relapse doubles that time. The store keeps this state
- * itself, because placement's own region may be among those that leave it.
  */
 /** Judges from the reads that wait for a disk whether it is saturated or slow. Not thread-safe. */
 public final class ReadPressure {
@@ -37,8 +33,6 @@ public final class ReadPressure {
   private static final int BLOCK_BYTES = 16 << 10;
   /** The weight of a new measurement in the moving averages. */
   private static final double SMOOTHING = 0.3;
-  private static final long FIRST_HOLD_NANOS = Duration.ofMinutes(5).toNanos();
-  private static final long MAX_HOLD_NANOS = Duration.ofMinutes(80).toNanos();
   private static final long LATELY_NANOS = Duration.ofMinutes(10).toNanos();
 
   private DiskReads average = DiskReads.getDefaultInstance();
@@ -50,13 +44,10 @@ public final class ReadPressure {
   private long slowInARow;
   private long stallsInARow;
   private long saturatedNanos;
-  private long slowNanos;
-  private long holdNanos = FIRST_HOLD_NANOS;
 
   ReadPressure(long nowNanos) {
     lastNanos = nowNanos;
     saturatedNanos = nowNanos - LATELY_NANOS;
-    slowNanos = nowNanos - MAX_HOLD_NANOS;
   }
 
   /**
@@ -131,10 +122,13 @@ public final class ReadPressure {
     slowInARow = slow ? slowInARow + 1 : 0;
     stallsInARow = waiting >= Math.max(0.5, perSecond) ? stallsInARow + 1 : 0;
     if (saturatedInARow >= MEASUREMENTS_IN_A_ROW) saturatedNanos = nowNanos;
-    if (slowInARow >= MEASUREMENTS_IN_A_ROW) onSlow(nowNanos);
     return DiskReport.newBuilder().setReads(average).setSaturated(saturatedInARow >= MEASUREMENTS_IN_A_ROW)
-        .setSaturatedLately(nowNanos - saturatedNanos < LATELY_NANOS)
-        .setSlowPercent((int) (100 * Math.clamp(2 - (double) (nowNanos - slowNanos) / holdNanos, 0, 1)));
+        .setSaturatedLately(nowNanos - saturatedNanos < LATELY_NANOS);
+  }
+
+  /** Returns true if the last measurements have found this disk much slower than a typical other one. */
+  boolean isSlow() {
+    return slowInARow >= MEASUREMENTS_IN_A_ROW;
   }
 
   /** Returns true if reads have lately taken a second or more each. */
@@ -148,12 +142,5 @@ public final class ReadPressure {
 
   private static double smooth(double average, double measured) {
     return average + SMOOTHING * (measured - average);
-  }
-
-  private void onSlow(long nowNanos) {
-    long since = nowNanos - slowNanos;
-    if (since > holdNanos)
-      holdNanos = since < 3 * holdNanos ? Math.min(MAX_HOLD_NANOS, 2 * holdNanos) : FIRST_HOLD_NANOS;
-    slowNanos = nowNanos;
   }
 }

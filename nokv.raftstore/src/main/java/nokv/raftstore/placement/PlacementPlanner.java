@@ -16,6 +16,9 @@ import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
+import nokv.raftstore.store.leadership.LeaderRule.Request;
+import nokv.raftstore.store.leadership.LeaderRule;
+import nokv.raftstore.store.leadership.Rank;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -31,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *   full store        (see StoreSpace) move its peers to stores with room
  *   small neighbours  (see MergePairs) merge them. If they are on different stores, first add a peer of the right one
  *                     on a store of the left one; it then loses one that the left one lacks. The rules below skip both
- *   slow leader       (see ReadPressure) transfer the region to a voter on another store
+ *   slow leader       on a store of a release up to 0.5.0: transfer the region. Later releases do that themselves
  *   bytes uneven      move a peer to a store that uses less of its capacity
  *   peers uneven      move a peer of an empty region to a store with fewer of those
  *   leaders uneven    transfer a region to its voter on the store with the fewest leaders
@@ -39,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  *                     become more uneven. For a saturated disk, any load counts, and the leaders may become uneven
  *   no idle voter     move a peer of a busy region of a saturated disk to an idle store, which the last rule then uses
  *
- * If the leaders stay together, a slow primary loses the region of placement, and the later rules do not apply.
+ * LeaderRule chooses the target of each transfer. If the leaders stay together, no peer moves for a merge, and the rules
+ * for what is uneven or idle do not apply.
  *
  * A move adds a peer on a store with room, unless more peers would share a zone. The region then has one too many and
  * loses the one on the fullest store.
@@ -145,7 +149,9 @@ final class PlacementPlanner {
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.spreadOverZones(region);
     decisions.movePeers(Goal.RELIEVE_FULL_STORE);
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.merge(region);
-    for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.moveToNeighbour(region);
+    for (RegionStatus region : view.regions()) {
+      if (balances && decisions.isFree(region)) decisions.moveToNeighbour(region);
+    }
     for (RegionStatus region : view.regions()) if (decisions.isFree(region)) decisions.leaveSlowStore(region);
     if (!balances) return decisions.operators;
     for (RegionStatus region : view.regions()) {
@@ -292,18 +298,20 @@ final class PlacementPlanner {
   // Repair
 
   private void leaveDrainingStore(RegionStatus status) {
-    if (stores.isDraining(status.getLeader().getStoreId())) leaveStore(status, "is being drained");
+    if (stores.isDraining(status.getLeader().getStoreId())) leaveStore(status, Request.LEAVE, "is being drained");
   }
 
   private void leaveSlowStore(RegionStatus status) {
     if (!balances && !hasPlacement(status)) return;
-    if (stores.disk(status.getLeader().getStoreId()).getSlowPercent() == 100) leaveStore(status, "has a slow disk");
+    DiskReport disk = stores.disk(status.getLeader().getStoreId());
+    boolean hasRank = Rank.decode(disk.getRank()) != null;
+    if (!hasRank && disk.getSlowPercent() == 100) leaveStore(status, Request.BALANCE, "has a slow disk");
   }
 
-  private void leaveStore(RegionStatus status, String why) {
+  private void leaveStore(RegionStatus status, Request request, String why) {
     long from = status.getLeader().getStoreId();
     if (!canTakeTransfer(from)) return;
-    Peer to = successor(status, Comparator.comparingInt(peer -> leaders(peer.getStoreId())));
+    Peer to = successor(status, request, Comparator.comparingInt(peer -> leaders(peer.getStoreId())));
     if (to == null) return;
     addOperator(new Operator.TransferLeader(status.getRegion().getId(), status.getRegion().getEpoch(), to,
         "store " + from + " " + why), status);
@@ -560,7 +568,7 @@ final class PlacementPlanner {
   private void balanceLeader(RegionStatus status) {
     Region region = status.getRegion();
     long from = status.getLeader().getStoreId();
-    Peer to = successor(status, Comparator.comparingInt(peer -> leaders(peer.getStoreId())));
+    Peer to = successor(status, Request.BALANCE, Comparator.comparingInt(peer -> leaders(peer.getStoreId())));
     if (to == null || !canTakeTransfer(from) || !uneven(leaders(from), leaders(to.getStoreId()))) return;
     // This could return the load that a saturated disk has given away. A region that has just moved reports none.
     boolean addsLoad = load(status) > 0 && load(to.getStoreId()) + load(status) > load(from);
@@ -572,19 +580,16 @@ final class PlacementPlanner {
         status);
   }
 
-  /** Returns the best candidate for a new leader in the given order, or null. */
-  private @Nullable Peer successor(RegionStatus status, Comparator<Peer> order) {
+  /** Returns the new leader, or null. The order applies among equal ranks; the leader checks who has caught up. */
+  private @Nullable Peer successor(RegionStatus status, Request request, Comparator<Peer> order) {
     long from = status.getLeader().getStoreId();
-    return status.getRegion().getPeersList().stream()
-        .filter(peer -> !peer.getLearner() && peer.getStoreId() != from && stores.isTarget(peer.getStoreId())
-            && canTakeTransfer(peer.getStoreId()) && mayLeadMore(peer.getStoreId(), from))
-        .min(order.thenComparingLong(Peer::getStoreId)).orElse(null);
-  }
-
-  /** A store that was slow may lead only a growing part of what another one leads. */
-  private boolean mayLeadMore(long store, long other) {
-    int slow = stores.disk(store).getSlowPercent();
-    return slow == 0 || 100L * (leaders(store) + 1) <= (100L - slow) * leaders(other);
+    List<LeaderRule.Voter> voters = status.getRegion().getPeersList().stream()
+        .filter(peer -> !peer.getLearner() && peer.getStoreId() != from && stores.isTarget(peer.getStoreId()))
+        .sorted(order.thenComparingLong(Peer::getStoreId))
+        .map(peer -> new LeaderRule.Voter(peer, stores.rank(peer.getStoreId()), canTakeTransfer(peer.getStoreId()),
+            true))
+        .toList();
+    return LeaderRule.decide(LeaderRule.Facts.of(request, stores.rank(from), voters)).successor();
   }
 
   /** Returns true if one disk is at its limit, and the other serves far fewer reads and is mostly idle. */
@@ -617,7 +622,7 @@ final class PlacementPlanner {
   private void balanceLoad(RegionStatus status) {
     Region region = status.getRegion();
     long from = status.getLeader().getStoreId();
-    Peer to = successor(status, Comparator.comparingLong(peer -> load(peer.getStoreId())));
+    Peer to = successor(status, Request.BALANCE, Comparator.comparingLong(peer -> load(peer.getStoreId())));
     if (to == null || !canTakeTransfer(from)) return;
     boolean relieves = canRelieve(stores.disk(from), stores.disk(to.getStoreId()));
     if (!relieves && uneven(leaders(to.getStoreId()) + 1, leaders(from) - 1)) return;

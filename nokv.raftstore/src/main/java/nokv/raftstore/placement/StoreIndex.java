@@ -10,6 +10,7 @@ import nokv.raftstore.placement.ClusterView.StoreView;
 import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.store.leadership.Rank;
 
 /** The stores of a {@link ClusterView} by id. An unknown store is treated like a lost one. */
 final class StoreIndex {
@@ -33,6 +34,13 @@ final class StoreIndex {
 
   boolean isUnwritable(long store) {
     return find(store).state() == State.UNWRITABLE;
+  }
+
+  /** Returns the rank of a store. That of a release up to 0.5.0 follows from its other figures. */
+  Rank rank(long store) {
+    if (isUnwritable(store)) return Rank.CANNOT_WRITE;
+    if (Rank.decode(disk(store).getRank()) instanceof Rank reported) return reported;
+    return disk(store).getSlowPercent() > 0 ? Rank.SLOW : Rank.SOUND;
   }
 
   boolean isDraining(long store) {

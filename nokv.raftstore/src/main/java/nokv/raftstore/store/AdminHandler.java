@@ -25,6 +25,8 @@ import nokv.raftstore.proto.StoreProcess;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.store.identity.FormatFence;
+import nokv.raftstore.store.leadership.LeaderRule;
+import nokv.raftstore.store.leadership.OwnRank;
 import nokv.raftstore.store.liveness.LeaderPolicy;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.region.RegionCommand;
@@ -154,11 +156,13 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
             + " has not caught up, so it cannot lead yet"));
         return;
       }
-      peer.transferLeadership(to);
-      if (peer.node.declinesToLead(to.getPeerId())) {
+      if (to.getPeerId() == peer.peerId) {
+        // This ends a transfer that is under way.
+        peer.transferLeadership(to);
+      } else if (!peer.succession.request(LeaderRule.Request.LEAVE, other -> other.getPeerId() == to.getPeerId())) {
         loop.fail(done, RegionErrors.busy("store " + to.getStoreId() + " declines to lead region "
-            + peer.region().getId() + ": it cannot write, has not applied its log, or could not replicate lately; "
-            + "check its disk and its network"));
+            + peer.region().getId() + ": it does not answer, has not applied its log, or has a worse rank than the "
+            + "leader's store; `processes` shows the ranks"));
         return;
       }
       loop.complete(done, Response.newBuilder().setTransferLeader(Done.getDefaultInstance()).build());
@@ -241,7 +245,9 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
   }
 
   private StoreStatus.Builder storeStatus() {
+    OwnRank.Status rank = disk.rank.status();
     return StoreStatus.newBuilder().setStoreId(peers.storeId).setUnwritable(disk.problem() != null)
+        .setRank(rank.rank().encode()).setRankReason(rank.reason())
         .setStores(stores.list()).setLeaders(leaders.current()).setSnapshots(snapshots.report())
         .setDiskWarning(diskMonitor.warning());
   }

@@ -5,7 +5,7 @@ import java.util.Map;
 
 /**
  * Tells all leaders of a store whether to spare followers, and which (see {@link PeerAppends}). A store saves a round
- * and a sync only if every region spares it. Also knows how fast the other stores sync. Used by the store loop only.
+ * and a sync only if every region spares it. Used by the store loop only.
  */
 final class FollowerRanking {
   /** Entries in a tick from which a store is busy. */
@@ -17,8 +17,6 @@ final class FollowerRanking {
   private final Map<Long, Long> lastLosses = new HashMap<>();
   /** By store: the tick until which it counts as reading. */
   private final Map<Long, Long> readingUntil = new HashMap<>();
-  /** By store: the time of its syncs, as last reported. */
-  private final Map<Long, Long> syncMillis = new HashMap<>();
   private long ticks;
   private long losses;
   private int tickEntries;
@@ -57,15 +55,6 @@ final class FollowerRanking {
 
   boolean isReading(long store) {
     return readingUntil.getOrDefault(store, 0L) > ticks;
-  }
-
-  void onSyncTime(long store, long millis) {
-    syncMillis.put(store, millis);
-  }
-
-  /** Returns the time that a store has last reported for its syncs; 0 = they are quick, or it has not said. */
-  long syncMillis(long store) {
-    return syncMillis.getOrDefault(store, 0L);
   }
 
   /** Returns true if a store should get entries at once rather than another. */

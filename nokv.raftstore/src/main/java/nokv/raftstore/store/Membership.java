@@ -9,6 +9,7 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.ConfChange;
 import nokv.raftstore.store.identity.StoreIdentities;
+import nokv.raftstore.store.leadership.LeaderRule;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.region.RegionErrors;
@@ -113,7 +114,7 @@ final class Membership {
     if (!RegionTransitions.contains(region, requested.getPeerId())) {
       loop.complete(done, region);
     } else if (requested.getPeerId() == peer.peerId) {
-      peer.successors().stream().findFirst().ifPresent(peer::transferLeadership);
+      peer.succession.request(LeaderRule.Request.LEAVE, any -> true);
       loop.fail(done, RegionErrors.busy("the leader of region " + region.getId()
           + " transfers its leadership before it is removed; retry"));
     } else {

@@ -138,7 +138,7 @@ final class MessageReceiver {
     receiver.handle(() -> {
       if (decoded instanceof Message.HeartbeatResponse) {
         receiver.onLeaseGranted(decoded.from(), message.getLeaseNanos());
-        peers.followers.onSyncTime(message.getFrom().getStoreId(), message.getSyncMillis());
+        liveness.onSyncTime(message.getFrom().getStoreId(), message.getSyncMillis());
       }
       if (decoded instanceof Message.HeartbeatResponse || decoded instanceof Message.AppendResponse) {
         receiver.node.reportReadiness(decoded.from(), readiness(message));
@@ -146,7 +146,6 @@ final class MessageReceiver {
       receiver.receive(message.getFrom(), decoded instanceof Message.TimeoutNow now
           ? new Message.TimeoutNow(now.from(), now.to(), now.term(), message.getLastIndex())
           : decoded);
-      if (message.getHasOtherMajority()) disk.onOtherMajority(receiver, message.getFrom());
     });
   }
 

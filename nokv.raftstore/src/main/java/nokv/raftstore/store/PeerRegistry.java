@@ -18,6 +18,7 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongUnaryOperator;
+import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.proto.Context;
@@ -76,10 +77,6 @@ final class PeerRegistry {
   final RegionEventPublisher events;
   /** Names the last region that an error has stopped. */
   volatile @Nullable String lastBroken;
-  /** True while {@link DiskHealth} finds that this store cannot write. */
-  boolean unwritable;
-  /** True for a while after {@link StalledLeaders} or {@link SlowLeaders} has taken a leader from this store. */
-  boolean stalled;
   /** True while the leaders stay together; kept current by {@link PrimaryTracker}. */
   boolean together;
   /**
@@ -112,6 +109,13 @@ final class PeerRegistry {
     removedRegions = new RegionTombstones(logs);
     eventLog = environment.events();
     events = new RegionEventPublisher(environment.io());
+  }
+
+  /** Returns the id of the primary, as this store's peer of placement's region knows it; 0 = none. */
+  long primary() {
+    return together && holderOf(PlacementKey.bytes()) instanceof RegionPeer peer && peer.leader() instanceof Peer leader
+        ? leader.getStoreId()
+        : 0;
   }
 
   /**

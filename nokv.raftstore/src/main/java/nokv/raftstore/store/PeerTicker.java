@@ -226,9 +226,9 @@ final class PeerTicker {
     return hasMajority(liveness.isPresent(peer.self().getStoreId()));
   }
 
-  /** Returns true if a leader's store has a problem with its disk, and those of a majority have none. */
-  boolean hasMajorityInsteadOf(Peer leader) {
-    return !liveness.takesNewData(leader.getStoreId())
+  /** For a leader of release 0.5.0: returns true if its disk has a problem, and those of a majority have none. */
+  boolean offersOtherMajority(Peer leader) {
+    return liveness.lacksRank(leader.getStoreId()) && !liveness.takesNewData(leader.getStoreId())
         && isMajority(member -> !liveness.isGone(member) && liveness.takesNewData(member.getStoreId()));
   }
 
@@ -236,7 +236,8 @@ final class PeerTicker {
     return isMajority(member -> member.getPeerId() == peer.peerId ? withSelf : isAvailable(member));
   }
 
-  private boolean isMajority(Predicate<Peer> counts) {
+  /** Returns true if a majority of the voters fulfils a condition. */
+  boolean isMajority(Predicate<Peer> counts) {
     int surplus = 0;
     for (Peer member : peer.region().getPeersList()) {
       if (!member.getLearner()) surplus += counts.test(member) ? 1 : -1;

@@ -1,6 +1,7 @@
 package nokv.raftstore.store;
 
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -10,11 +11,14 @@ import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.StoreMember;
+import nokv.raftstore.store.leadership.LeaderRule;
+import nokv.raftstore.store.leadership.Rank;
 import nokv.raftstore.store.liveness.LeaderPolicy;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.spi.EventLog;
+import org.jspecify.annotations.Nullable;
 
 /*
  * How the leaders stay together
@@ -22,7 +26,7 @@ import nokv.spi.EventLog;
  * The primary is the store that leads the region of placement, so it needs no election of its own. Every other store
  * transfers the regions that it leads there, as soon as it learns of it. A switch is therefore the transfer of one
  * region, and after a failure the leaders gather within a few ticks of their elections. A region without a voter on the
- * primary keeps its leader. So do all regions while a sync of the primary takes longer than an election timeout.
+ * primary keeps its leader. So do all regions while the primary is not sound, see LeaderRule.
  */
 /** Knows the primary, and transfers this store's leaders to it. Used by the store loop, except for the public methods. */
 public final class PrimaryTracker {
@@ -87,9 +91,14 @@ public final class PrimaryTracker {
     return found;
   }
 
-  List<Peer> successors(RegionPeer peer) {
+  private List<Peer> successors(RegionPeer peer) {
     return (peer.leads() ? peer.successors() : peer.region().getPeersList()).stream()
-        .filter(each -> each.getStoreId() != primary && canLead(each)).toList();
+        .filter(each -> each.getStoreId() != primary && canLead(each))
+        .sorted(Comparator.comparing(this::rankOf, Comparator.nullsLast(Comparator.naturalOrder()))).toList();
+  }
+
+  private @Nullable Rank rankOf(Peer member) {
+    return member.getStoreId() == peers.storeId ? liveness.ownRank() : liveness.rankOf(member.getStoreId());
   }
 
   private boolean canLead(Peer member) {
@@ -103,9 +112,7 @@ public final class PrimaryTracker {
     boolean switched = followPolicy();
     if (!switched && !(changed && together)) return;
     changed = false;
-    long now = together && peers.holderOf(KEY) instanceof RegionPeer peer && peer.leader() instanceof Peer leader
-        ? leader.getStoreId()
-        : 0;
+    long now = peers.primary();
     if (unvisited.isEmpty()) nextPassTick = Math.min(nextPassTick, loop.ticks() + 1);
     if (now == primary && !switched) return;
     primary = now;
@@ -146,10 +153,8 @@ public final class PrimaryTracker {
   private void transfer(RegionPeer peer) {
     for (Peer to : peer.region().getPeersList()) {
       if (to.getStoreId() != primary || !canLead(to)) continue;
-      // The region would refuse writes while it waits for a peer that lags, or for the slow syncs of an election.
-      boolean quick = peer.membership.hasCaughtUp(to)
-          && peers.followers.syncMillis(primary) <= options.tick().toMillis() * options.electionTicks();
-      peer.handle(quick ? () -> peer.transferLeadership(to) : peer.ticker::wake);
+      peer.handle(
+          () -> peer.succession.request(LeaderRule.Request.BALANCE, other -> other.getPeerId() == to.getPeerId()));
     }
   }
 }

@@ -9,7 +9,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
-import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.log.RegionLog;
 import nokv.raftstore.net.EntryPreloader;
 import nokv.raftstore.proto.Peer;
@@ -82,6 +81,7 @@ final class RegionPeer {
   final PeerReads reads;
   final PeerSnapshots snapshots;
   final Membership membership;
+  final PeerSuccession succession;
   final RegionMerge regionMerge;
   private Region region;
   private final long committedAtStart;
@@ -134,6 +134,7 @@ final class RegionPeer {
     reads = new PeerReads(loop, peers, this);
     snapshots = new PeerSnapshots(loop, peers, messenger, this);
     membership = new Membership(loop, identities, liveness, this);
+    succession = new PeerSuccession(options, peers, liveness, logWriter, this);
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);
@@ -290,21 +291,10 @@ final class RegionPeer {
     if (closed || !ticker.onMessage(message)) return;
     lastMessageTick = loop.ticks();
     knownPeers.putIfAbsent(from.getPeerId(), from);
-    if (message instanceof Message.TimeoutNow && declinesToLead(from)) return;
+    if (message instanceof Message.TimeoutNow && !succession.isReady(from)) return;
     node.step(message);
     applyLag.update(appliedIndex, node.committed(), lastMessageTick);
     if (message instanceof Message.AppendResponse) appends.onResponse();
-  }
-
-  /**
-   * A store that cannot write must not lead. Nor must one that was a slow or stalled leader a moment ago, unless the
-   * present leader's disk fails, which is worse. A new primary serves nothing until it has applied its log, while the
-   * leader sees only that the log is complete. The other regions follow the primary, so they do not decline for that.
-   */
-  private boolean declinesToLead(Peer leader) {
-    return peers.unwritable || peers.stalled && !ticker.hasMajorityInsteadOf(leader)
-        || peers.together && applyLagTicks() > options.electionTicks()
-            && RegionState.range(region).contains(PlacementKey.bytes());
   }
 
   /** Returns true if the leaders stay together. */
@@ -325,20 +315,6 @@ final class RegionPeer {
   /** See {@link RaftNode#successors}. */
   List<Peer> successors() {
     return node.successors().stream().map(knownPeers::get).filter(Objects::nonNull).toList();
-  }
-
-  /**
-   * Returns the successors that sync at least twice as fast as this store, if they are a majority. Otherwise a transfer
-   * would not speed up commits, and its election would stop all reads for several slow syncs.
-   */
-  List<Peer> fasterSuccessors() {
-    List<Peer> voters = successors();
-    List<Peer> faster = voters.stream().filter(this::syncsMuchSlowerThan).toList();
-    return 2 * faster.size() > voters.size() ? faster : List.of();
-  }
-
-  boolean syncsMuchSlowerThan(Peer follower) {
-    return 2 * peers.followers.syncMillis(follower.getStoreId()) < logWriter.syncMillis();
   }
 
   /** Transfers leadership. Waking the region also renews the report of a peer that has declined. */
@@ -424,10 +400,10 @@ final class RegionPeer {
       // A response creates no peer, so its receiver does not need the bounds.
       boolean responds = message instanceof Message.AppendResponse || message instanceof Message.HeartbeatResponse;
       var envelope = preloader.encode(message, responds ? addressedTo(to) : messageTo(to));
-      if (responds) envelope.setReadyToLead(!declinesToLead(to));
+      if (responds) envelope.setReadyToLead(succession.isReady(to));
       if (message instanceof Message.HeartbeatResponse) {
         envelope.setLeaseNanos(promise.grantedNanos(log.hasState())).setSyncMillis(logWriter.syncMillis())
-            .setHasOtherMajority(ticker.hasMajorityInsteadOf(to));
+            .setHasOtherMajority(ticker.offersOtherMajority(to));
       }
       if (message instanceof Message.TimeoutNow now) envelope.setLastIndex(now.lastIndex());
       messenger.send(envelope);

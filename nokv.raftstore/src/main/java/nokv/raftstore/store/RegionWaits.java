@@ -12,7 +12,7 @@ import nokv.raftstore.store.loop.StoreOptions;
  * counts only if it has made no progress for an election timeout. Used by the store loop only.
  */
 record RegionWaits(StoreOptions options, PeerRegistry peers, RaftLogWriter logWriter, StoreLiveness liveness,
-    StalledLeaders stalls) {
+    CommitStalls stalls) {
   DescribeWaitResult describe(RegionPeer peer) {
     String region = "region " + peer.region().getId() + " on store " + peers.storeId;
     long committed = peer.node.committed();
@@ -52,7 +52,7 @@ record RegionWaits(StoreOptions options, PeerRegistry peers, RaftLogWriter logWr
 
   private String describeStore(Peer member) {
     long store = member.getStoreId();
-    long millis = store == peers.storeId ? logWriter.syncMillis() : peers.followers.syncMillis(store);
+    long millis = store == peers.storeId ? logWriter.syncMillis() : liveness.syncMillis(store);
     String why;
     if (liveness.isGone(member)) why = "it does not answer";
     else if (millis > 0) why = "its disk takes " + millis + " ms or more for a sync";

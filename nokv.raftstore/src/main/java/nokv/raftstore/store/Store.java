@@ -15,6 +15,7 @@ import nokv.raftstore.net.KnownStores;
 import nokv.raftstore.net.Network;
 import nokv.raftstore.net.StoreEndpoint;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.store.apply.Applier;
 import nokv.raftstore.store.apply.ApplyRound;
@@ -25,6 +26,7 @@ import nokv.raftstore.store.identity.Bootstrap;
 import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.identity.StoreListRecord;
+import nokv.raftstore.store.leadership.OwnRank;
 import nokv.raftstore.store.liveness.LeaderPolicy;
 import nokv.raftstore.store.liveness.LeasePromise;
 import nokv.raftstore.store.liveness.OptionAgreement;
@@ -55,7 +57,8 @@ import nokv.spi.Timer;
  * - the regions (PeerRegistry, RegionPeer) use StoreIdentities, StoreLiveness, StoreMessenger and RaftLogWriter
  * - MessageReceiver, SnapshotReceiver, StoreGreeter, LocalRegionAccess and AdminHandler pass on to the regions what
  *   other processes send
- * - DiskHealth, PrimaryTracker, the monitors and LogTruncator check the regions that are awake or have changed
+ * - DiskHealth, LeaderMover, PrimaryTracker, the monitors and LogTruncator check the regions that are awake or have
+ *   changed
  *
  * Two calls go the other way, as functions: the loop calls this class at the end of each round and when it stops, and
  * the registry has new peers created here.
@@ -76,7 +79,6 @@ public final class Store implements AutoCloseable {
   private final OptionAgreement agreement;
   private final LeaderPolicy leaders;
   private final LeasePromise promise;
-  private final StalledLeaders stalledLeaders;
   private final StoreLiveness liveness;
   final PeerRegistry peers;
   final DiskHealth disk;
@@ -91,7 +93,7 @@ public final class Store implements AutoCloseable {
   private final RegionCatalog catalog;
   private final RegionSizes sizes;
   private final PrimaryTracker primary;
-  private final SlowLeaders slowLeaders;
+  private final LeaderMover mover;
   private final ReplicaMonitor replicas;
   private final AdminHandler admin;
   private long lastCheckTick;
@@ -135,15 +137,16 @@ public final class Store implements AutoCloseable {
     logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness, reserve);
     primary = new PrimaryTracker(loop, options, peers, liveness, stores, leaders, events);
     replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness, stores);
-    disk = new DiskHealth(loop, options, logWriter, liveness, peers, reserve, events);
-    stalledLeaders = new StalledLeaders(loop, options, peers, liveness, events);
-    slowLeaders = new SlowLeaders(options, peers, logWriter, primary, stalledLeaders, events);
+    diskMonitor = new DiskMonitor(environment, storeId, engine, config.directory(),
+        new OwnRank(options.electionTicks()), this::receivedSnapshots);
+    disk = new DiskHealth(loop, options, logWriter, liveness, peers, reserve, diskMonitor, events);
+    var stalls = new CommitStalls(loop, options, peers, liveness);
+    mover = new LeaderMover(loop, options, peers, liveness, disk, stalls, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment);
     snapshots = new SnapshotReceiver(environment, loop, identities, peers, disk, safePoint, installer);
-    diskMonitor = new DiskMonitor(environment, storeId, engine, config.directory(), snapshots::report);
     greeter = new StoreGreeter(loop, options, config, stores, network, identities, liveness, peers, events);
     regionAccess = new LocalRegionAccess(loop, peers, disk, preloader,
-        new RegionWaits(options, peers, logWriter, liveness, stalledLeaders));
+        new RegionWaits(options, peers, logWriter, liveness, stalls));
     catalog = new RegionCatalog(peers);
     sizes = new RegionSizes(environment.clock(), engine, catalog);
     admin = new AdminHandler(loop, peers, disk, stores, engine, config.directory(), catalog, sizes, replicas,
@@ -167,6 +170,10 @@ public final class Store implements AutoCloseable {
       loop.post(liveness::onStoresChanged);
     });
     network.onUnreachable(store -> loop.post(() -> messages.unreachable(store)));
+  }
+
+  private SnapshotReport receivedSnapshots() {
+    return snapshots.report();
   }
 
   private void onApplied(RegionPeer peer, Applier.ApplyResult result) {
@@ -263,12 +270,12 @@ public final class Store implements AutoCloseable {
     replicas.tick();
     peers.tick(now);
     primary.gather();
-    slowLeaders.tick();
+    mover.tick();
     if (now - lastCheckTick >= options.electionTicks() / 3) {
       lastCheckTick = now;
       monitor.check(now);
       messages.askForLeaders(now);
-      stalledLeaders.check();
+      mover.checkStalls();
     }
     return peers.isIdle() ? liveness.ticksToNextCheck() : 1;
   }

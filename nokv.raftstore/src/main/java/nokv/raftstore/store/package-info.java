@@ -12,7 +12,7 @@
  * computes their effect on a region's descriptor.
  *
  * <p>Each subpackage uses only those before it: {@code region}, {@code history}, {@code loop}, {@code identity},
- * {@code snapshot}, {@code apply}, {@code liveness}.
+ * {@code snapshot}, {@code apply}, {@code leadership}, {@code liveness}.
  */
 @NullMarked
 package nokv.raftstore.store;

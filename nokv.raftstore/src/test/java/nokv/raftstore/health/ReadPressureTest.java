@@ -27,33 +27,28 @@ final class ReadPressureTest {
     return DiskReads.newBuilder().setPerSecond(perSecond).setWaiting(waiting).build();
   }
 
-  /** Returns the last percentage of slowness. */
-  private int run(int seconds, int perSecond, long millisEach, DiskReads others) {
-    int slow = 0;
+  /** Returns true if the disk is slow at the end. */
+  private boolean run(int seconds, int perSecond, long millisEach, DiskReads others) {
     for (int i = 0; i < seconds; i++) {
       reads += perSecond;
       millis += perSecond * millisEach;
-      slow = pressure.update(reads, millis, 0, others, ++second * 1_000_000_000).getSlowPercent();
+      pressure.update(reads, millis, 0, others, ++second * 1_000_000_000);
     }
-    return slow;
+    return pressure.isSlow();
   }
 
   @Test
-  void aSlowDiskReturnsGraduallyAndLaterAfterARelapse() {
-    assertEquals(0, run(9, 15, 1000, SOUND));
-    for (int hold : List.of(300, 600, 1200, 2400, 4800, 4800)) {
-      assertEquals(100, run(10, 15, 1000, SOUND));
-      assertEquals(100, run(hold, 0, 0, SOUND));
-      assertEquals(50, run(hold / 2, 0, 0, SOUND));
-    }
-    assertEquals(0, run(2400, 15, 1, SOUND));
+  void aDiskIsSlowFromTheTenthMeasurementInARow() {
+    assertFalse(run(9, 15, 1000, SOUND));
+    assertTrue(run(1, 15, 1000, SOUND));
+    assertFalse(run(1, 15, 1, SOUND));
   }
 
   @ParameterizedTest
   @CsvSource({"all are slow, 15, 500, 15, 7", "the queue forms here, 100, 220, 70, 0.8",
       "a hot spot, 100, 240, 10, 0.01", "slower but fast enough, 1000, 5, 1000, 0.1", "few reads, 2, 100, 2, 0.002"})
   void aDiskIsNotSlowIf(String name, int perSecond, int millisEach, double othersPerSecond, double othersWaiting) {
-    assertEquals(0, run(100, perSecond, millisEach, reads(othersPerSecond, othersWaiting)), name);
+    assertFalse(run(100, perSecond, millisEach, reads(othersPerSecond, othersWaiting)), name);
   }
 
   @Test
@@ -77,7 +72,7 @@ final class ReadPressureTest {
   @Test
   void stallsDoNotAddUp() {
     for (int i = 0; i < 100; i++) {
-      assertEquals(0, run(1 + i % 9, 15, 60_000, SOUND));
+      assertFalse(run(1 + i % 9, 15, 60_000, SOUND));
       run(1, 15, 5, SOUND);
     }
   }
@@ -102,13 +97,13 @@ final class ReadPressureTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0, 500, 100", "3, 500, 100", "0, 35, 0"})
-  void storesOfAShardedClusterWithCachedDataProveTheirSpeedByAProbe(int perSecond, int probed, int slowPercent) {
+  @CsvSource({"0, 500, true", "3, 500, true", "0, 35, false"})
+  void storesOfAShardedClusterWithCachedDataProveTheirSpeedByAProbe(int perSecond, int probed, boolean isSlow) {
     var saturated = DiskReport.newBuilder().setReads(reads(30, 15)).setSaturated(true).build();
     var cached = DiskReport.newBuilder().setReads(reads(perSecond, 0.001)).build();
     assertEquals(16 << 10, compare(cached, cached, saturated).getProbeBytes());
     assertEquals(0, compare(DiskReport.newBuilder().setReads(SOUND).build(), saturated).getProbeBytes());
     DiskReport proven = cached.toBuilder().setProbedPerSecond(probed).build();
-    assertEquals(slowPercent, run(20, 30, 500, compare(saturated, proven, proven).getTypicalReads()));
+    assertEquals(isSlow, run(20, 30, 500, compare(saturated, proven, proven).getTypicalReads()));
   }
 }

@@ -23,6 +23,7 @@ import nokv.raftstore.proto.Epoch;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
+import nokv.raftstore.proto.StoreRank;
 import nokv.raftstore.raft.Transcript;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -123,6 +124,7 @@ final class PlacementPlannerTest {
   private static DiskReport disk(Map<String, String> options) {
     return DiskReport.newBuilder().setFreeBytes(number(options, "free") << 20)
         .setCapacityBytes(number(options, "capacity") << 20).setSlowPercent((int) number(options, "slow"))
+        .setRank(StoreRank.valueOf("RANK_" + options.getOrDefault("rank", "NOT_SET")))
         .setSaturated("now".equals(options.get("saturated"))).setSaturatedLately(options.containsKey("saturated"))
         .setReads(DiskReads.newBuilder().setPerSecond((double) number(options, "reads"))).build();
   }

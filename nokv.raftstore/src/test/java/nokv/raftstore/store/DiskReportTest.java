@@ -61,7 +61,7 @@ final class DiskReportTest {
     assertTrue(limited.store.diskMonitor().report().getFreeBytes() > 0);
     limited.crash();
     limited.start(List.of(Map.of("op", "write", "path", "*.wal", "after", 5, "action", "full")));
-    cluster.await("a full disk", PATIENCE, () -> limited.store.diskMonitor().warning().contains("is full"));
+    cluster.await("a full disk", PATIENCE, () -> limited.store.diskMonitor().warning().contains("store 1 is full"));
     for (int i = 0; i < 50; i++) {
       assertEquals(0, limited.store.diskMonitor().report().getFreeBytes());
       cluster.pass(Duration.ofMillis(200));
@@ -111,7 +111,9 @@ final class DiskReportTest {
     var answers = new HashMap<Long, StoreStatus>();
     for (SimulatedStore each : cluster.stores) answers.put(each.id, cluster.ask(each, request).getStoreStatus());
     assertEquals("the disk of store " + slow.id + " reads much more slowly than the others, so other stores take its "
-        + "leaders: check the disk", new HealthSummary(answers).withDiskWarnings(null));
+        + "leaders: check the disk; store " + slow.id
+        + " has the rank \"slow\", because its disk reads much more slowly "
+        + "than the others", new HealthSummary(answers).withDiskWarnings(null));
   }
 
   @ParameterizedTest

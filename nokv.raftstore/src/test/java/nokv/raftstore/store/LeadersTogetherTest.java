@@ -23,6 +23,7 @@ import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.ChangeStore;
 import nokv.raftstore.proto.Leaders;
+import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.region.RegionState;
@@ -185,7 +186,7 @@ final class LeadersTogetherTest {
   }
 
   @Test
-  void aRegionDoesNotReturnToAPrimaryWhoseEntriesAreLostUntilThatHasEnded() {
+  void aPrimaryWhoseEntriesAreLostLosesAllRegionsForGood() {
     var cluster = new SimulatedCluster(1, 3, TOGETHER, "c");
     cluster.start();
     SimulatedStore primary = awaitPrimary(cluster, Duration.ofSeconds(5));
@@ -193,15 +194,14 @@ final class LeadersTogetherTest {
     cluster.network.filter = (from, to, said) -> from == primary.id && said instanceof Message.Append;
     cluster.write(primary, primary.store.peers.findActive(1).region(), 0);
     cluster.pass(Duration.ofSeconds(12));
-    assertTrue(primary.store.primary().isHere());
-    SimulatedStore successor = cluster.leader(1);
+    SimulatedStore successor = awaitPrimary(cluster, Duration.ZERO);
     assertNotSame(primary, successor);
     long term = successor.store.peers.findActive(1).node.term();
     cluster.pass(Duration.ofSeconds(20));
-    assertEquals(term, successor.store.peers.findActive(1).node.term());
-
     cluster.network.filter = null;
-    assertSame(primary, awaitPrimary(cluster, Duration.ofSeconds(15)));
+    cluster.pass(Duration.ofSeconds(30));
+    assertSame(successor, awaitPrimary(cluster, Duration.ZERO));
+    assertEquals(term, successor.store.peers.findActive(1).node.term());
     cluster.stop();
   }
 
@@ -221,11 +221,15 @@ final class LeadersTogetherTest {
     cluster.stop();
   }
 
+  private static int firstKey(Region region) {
+    return region.getStartKey().isEmpty() ? 0 : region.getStartKey().byteAt(0) - 'a';
+  }
+
   /** Lets time pass while each store's clients write ten times a second. */
   private static void writeFor(SimulatedCluster cluster, int seconds) {
     for (int i = 0; i < 10 * seconds; i++) {
       for (SimulatedStore store : cluster.stores) {
-        for (var region : store.regions.ledRegions()) cluster.write(store, region, i % 16);
+        for (var region : store.regions.ledRegions()) cluster.write(store, region, firstKey(region));
       }
       cluster.pass(Duration.ofMillis(100));
     }
@@ -284,11 +288,12 @@ final class LeadersTogetherTest {
     var regions = primary.regions.ledRegions().stream()
         .filter(region -> !RegionState.range(region).contains(PlacementKey.bytes())).toList();
     for (var each : cluster.stores) each.slowLog(Duration.ofMillis(each == primary ? 3000 : 3200));
-    cluster.write(primary, regions.getLast(), 0);
+    cluster.write(primary, regions.getLast(), firstKey(regions.getLast()));
     cluster.pass(Duration.ofMillis(100));
     for (var each : cluster.stores) each.slowLog(Duration.ofSeconds(3));
     for (int sync = 0; sync < 8; sync++) {
-      cluster.write(primary, regions.get(sync % regions.size()), 0);
+      Region region = regions.get(sync % regions.size());
+      cluster.write(primary, region, firstKey(region));
       cluster.pass(Duration.ofSeconds(3));
       assertEquals(cluster.topology.regions().size(), primary.regions.ledRegions().size(), "after sync " + sync);
     }

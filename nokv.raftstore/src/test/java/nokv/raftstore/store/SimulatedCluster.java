@@ -51,7 +51,7 @@ final class SimulatedCluster {
   private final @Nullable PlacementOptions placement;
   private final Map<String, Long> leaders = new HashMap<>();
   /** By key: the greatest acknowledged version, and the versions with an unknown outcome. */
-  private final long[] acknowledged = new long[KEYS];
+  private final long[] acknowledged = new long['z' - 'a' + 1];
   private final List<Long> refused = new ArrayList<>();
   private long nextVersion = 1;
   private final List<String> refusals = new ArrayList<>();
@@ -322,7 +322,9 @@ final class SimulatedCluster {
         if (other != null) {
           assertEquals(other, own, "region " + region.getId() + " on store " + store.id + ", seed " + seed);
         }
-        for (int key = 0; key < KEYS; key++) if (RegionState.range(region).contains(key(key))) checkKey(store, key);
+        for (int key = 0; key < acknowledged.length; key++) {
+          if (RegionState.range(region).contains(key(key))) checkKey(store, key);
+        }
       }
       assertEquals(contents(store, KeyRange.ALL).stream().filter(each -> !each.endsWith("DELETE")).count(), listed,
           "store " + store.id + " holds keys of no region, seed " + seed);

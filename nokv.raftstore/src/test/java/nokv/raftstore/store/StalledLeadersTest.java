@@ -9,6 +9,7 @@ import java.util.concurrent.CompletionStage;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RaftNode;
 import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
+import nokv.raftstore.store.leadership.Rank;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;
@@ -40,6 +41,10 @@ final class StalledLeadersTest {
         .thenCompose(lead -> regions.propose(lead, List.of(entry)));
   }
 
+  private Rank rankOf(long store) {
+    return script.store(store).store.disk.rank.status().rank();
+  }
+
   private long elections() {
     return script.peer(2, 1).node.term() - firstTerm;
   }
@@ -53,7 +58,6 @@ final class StalledLeadersTest {
     script.get(write(10));
   }
 
-  /** The entry by which it would find a successor is lost too. */
   @Test
   void aLeaderWhoseEntriesAreLostIsReplacedEvenIfItsDiskHangs() {
     script.store(1).hangLog(true);
@@ -101,26 +105,34 @@ final class StalledLeadersTest {
     script.get(write(10));
     script.cluster.network.filter = (from, to, said) -> from == 2 && said instanceof Message.Append;
     write(10);
-    script.runUntil("the step down", () -> script.store(2).store.peers.stalled);
+    script.runUntil("the step down", () -> rankOf(2) == Rank.SLOW);
     script.cluster.network.filter = null;
     script.transferTo(1);
     script.get(write(10));
     script.cluster.network.brokenLinks.add(new NetworkLink(1, 3));
     writeWithBadDisk(disk);
-    assertTrue(script.store(2).store.peers.stalled);
+    assertEquals(Rank.SLOW, rankOf(2));
     assertTrue(script.leader(1) > 1);
     script.get(write(10));
     script.store(1).hangLog(false);
   }
 
   /** No peer could be elected, and the leader still serves reads. */
-  @ParameterizedTest
-  @ValueSource(strings = {"hangs", "full"})
-  void aLeaderWithABadDiskStaysIfAFollowerIsDown(String disk) {
+  @Test
+  void aLeaderWhoseDiskHangsStaysIfAFollowerIsDown() {
     script.store(3).crash();
-    writeWithBadDisk(disk);
+    writeWithBadDisk("hangs");
     assertEquals(0, elections());
     script.store(1).hangLog(false);
+  }
+
+  /** With the reserve of its disk, it can still vote for the better store. */
+  @Test
+  void aLeaderWithAFullDiskHandsOverOnceIfAFollowerIsDown() {
+    script.store(3).crash();
+    writeWithBadDisk("full");
+    assertEquals(2, script.leader(1));
+    assertEquals(1, elections());
   }
 
   /** The campaign of the follower that lags must not bring the former leader back. */
@@ -162,19 +174,6 @@ final class StalledLeadersTest {
     for (long store = firstSlowStore; store <= 3; store++) script.store(store).slowLog(Duration.ofMillis(syncMillis));
     script.get(write(10));
     assertEquals(0, elections());
-  }
-
-  /** There an entry waits for the appends of other regions, and for the syncs of a new log segment. */
-  @Test
-  void followersWithSlowDisksMayTakeLongerButNotForEver() {
-    for (long store = 2; store <= 3; store++) script.store(store).slowLog(Duration.ofMillis(2500));
-    script.get(write(10));
-    script.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
-    write(10);
-    script.pass(Duration.ofSeconds(10));
-    assertTrue(script.peer(1, 1).leads());
-    script.pass(Duration.ofSeconds(20));
-    assertTrue(elections() > 0);
   }
 
   /** The follower goes on reporting that sync, because it gets no entry that would cause another. */

@@ -128,6 +128,9 @@ final class WaitReportTest {
 
   @Test
   void aStalledEngineIsNamed() {
+    // With a sound store beside it, the leader would hand over.
+    script.store(3).crash();
+    script.store(2).applying.hang(true);
     script.store(1).applying.hang(true);
     assertNames(failureOf(write()), "on store 1 waits for its engine to apply");
   }

@@ -4,6 +4,7 @@ import static nokv.simulation.world.World.MILLI;
 import static nokv.simulation.world.World.SECOND;
 
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import nokv.api.KeyRange;
 import nokv.api.NoKVException;
@@ -25,6 +26,8 @@ final class Liveness {
   private static final long STALLED_SNAPSHOT_NANOS = 30 * SECOND;
   /** Enough to exceed a short log. */
   private static final int MISSED_WRITES = 5;
+  /** For one illness. Placement also moves leaders meanwhile, to even out what the ill store has handed over. */
+  private static final int MAX_LEADER_CHANGES = 5;
   private static final List<Fault> OF_LINKS = List.of(Fault.KILL, Fault.ISOLATION, Fault.NO_SENDING, Fault.NO_RECEIVING,
       Fault.ISOLATION_FROM_STORES, Fault.BROKEN_LINK, Fault.HELD_APPENDS, Fault.HELD_APPENDS);
   private static final List<Fault> OF_DISKS = List.of(Fault.FULL_DISK, Fault.STALLED_DISK, Fault.SLOW_DISK);
@@ -71,7 +74,7 @@ final class Liveness {
     return cluster.any(leaders.isEmpty() ? stores : leaders);
   }
 
-  /** Each remedy of the product expects one illness, so a store often has two. */
+  /** An ill store often has a bad link and a bad disk at once. */
   private List<Fault> drawIllness(boolean ofDisk) {
     Fault link = cluster.any(OF_LINKS);
     Fault disk = cluster.any(OF_DISKS);
@@ -90,11 +93,14 @@ final class Liveness {
       comeBack = () -> {};
       awaitSnapshot();
     }
-    List<Runnable> cures = drawIllness(catchesUp && !world.oneIn(4)).stream()
-        .map(fault -> fault.begin(cluster, ill, 2 * boundBesideIllNanos)).toList();
+    List<Fault> illness = drawIllness(catchesUp && !world.oneIn(4));
+    Map<Long, Integer> leadersBefore = cluster.raft.leaderCounts();
+    List<Runnable> cures = illness.stream().map(fault -> fault.begin(cluster, ill, 2 * boundBesideIllNanos)).toList();
     comeBack.run();
     if (writeEachRegion(healthy)) {
       cluster.reach(Probe.SERVES_BESIDE_ILL_STORE, ill);
+      if (world.oneIn(8)) keepWriting(healthy);
+      checkLeaderChanges(leadersBefore, illness + " of " + ill);
       // Once more after a passing fault, from which no restart rescues a region.
       Fault.LATE_APPENDS.begin(cluster, anyLeader(healthy), cluster.settings.between(SECOND, 3 * SECOND));
       writeEachRegion(healthy);
@@ -103,6 +109,20 @@ final class Liveness {
     cures.forEach(Runnable::run);
     world.note(ill, "is healed");
     writeEachRegion(null);
+  }
+
+  /** Lets an illness outlast the time after which a store is tried again. */
+  private void keepWriting(List<Machine> healthy) {
+    for (int i = 0; i < 8 && writeEachRegion(healthy); i++) Fiber.sleep(10 * cluster.settings.electionNanos);
+  }
+
+  private void checkLeaderChanges(Map<Long, Integer> before, String illness) {
+    cluster.raft.leaderCounts().forEach((region, count) -> {
+      int changes = count - before.getOrDefault(region, count);
+      if (changes > MAX_LEADER_CHANGES) {
+        world.fail("region " + region + " changes its leader " + changes + " times for " + illness);
+      }
+    });
   }
 
   /** Lets a store miss so many writes that it needs snapshots. Returns what brings it back. */

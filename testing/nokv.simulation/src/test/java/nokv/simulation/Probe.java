@@ -38,10 +38,9 @@ public enum Probe {
   ENTRIES_COPIED("raftstore.log.LogBatch#appendAgain"),
   ENTRIES_READ_BACK("raftstore.log.RaftLogs#readFromDisk"),
   LOG_REMOVED("raftstore.log.LogBatch#remove"),
-  LEADER_CANNOT_WRITE("raftstore.store.DiskHealth#transferLeadership"),
-  FOLLOWER_OFFERS_MAJORITY("raftstore.store.DiskHealth#onOtherMajority"),
-  SLOW_LEADER_HANDS_OVER("raftstore.store.SlowLeaders#handOverBusyRegions"),
-  SLOW_PRIMARY_HANDS_OVER("raftstore.store.SlowLeaders#handOverPrimary"),
+  ILL_LEADER_HANDS_OVER("raftstore.store.LeaderMover#transfer"),
+  LEADER_COMMITS_NOTHING("raftstore.store.DiskHealth#onNoCommits"),
+  DISK_PROBED("raftstore.store.DiskHealth#probeLog"),
   APPEND_REFUSED("raftstore.store.loop.RaftLogWriter#onAppendFailed"),
 
   // Regions and snapshots

@@ -189,6 +189,14 @@ function dataOf(process) {
   return `received ${bytes(received)} of ${bytes(received + remaining)}${time}`;
 }
 
+/** Shows the rank of a store that is up, with its reason. */
+function rankOf(store, process) {
+  const reported = process?.writable === false ? 'cannot write' : (process?.rank ?? 'sound');
+  const rank = reported === 'sound' && store.slow ? 'slow' : reported;
+  if (rank === 'sound') return h('span', {class: 'good'}, 'up');
+  return h('span', {class: 'bad'}, process?.rank_reason ? `up, ${rank}: ${process.rank_reason}` : `up, ${rank}`);
+}
+
 function processTable(scheduler, processes, done) {
   const known = new Map(processes.map(process => [process.store, process]));
   const changes = changesOf('store', 'region');
@@ -199,19 +207,9 @@ function processTable(scheduler, processes, done) {
     return [
       `Store ${store.id}`,
       addresses.get(store.id) ?? '–',
-      h(
-        'span',
-        {class: state === 'up' && !store.slow ? 'good' : 'bad'},
-        state === 'up'
-          ? process?.writable === false
-            ? 'up, cannot write'
-            : store.slow
-              ? 'up, slow disk'
-              : 'up'
-          : state === drain
-            ? state
-            : `${state} for ${duration(store.silent_millis)}`
-      ),
+      state === 'up'
+        ? rankOf(store, process)
+        : h('span', {class: 'bad'}, state === drain ? state : `${state} for ${duration(store.silent_millis)}`),
       process?.version || '–',
       count(store.peers),
       count(store.leaders),

@@ -9,8 +9,10 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.identity.StoreIdentities;
+import nokv.raftstore.store.leadership.Rank;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
+import org.jspecify.annotations.Nullable;
 
 /*
  * How sleeping regions learn of failures
@@ -62,6 +64,10 @@ public final class StoreLiveness {
     long returned;
     boolean saysAbsent;
     long removalBytes = ENOUGH_SPACE;
+    /** Null if its release has no ranks. */
+    @Nullable
+    Rank rank;
+    long syncMillis;
     long signalled = NEVER;
     boolean signalledAbsent;
     /** True if a message has come only just in time since the last check. */
@@ -77,12 +83,15 @@ public final class StoreLiveness {
   private final OptionAgreement agreement;
   private final long storeId;
   private final int electionTicks;
+  private final long electionMillis;
   private final int signTicks;
   /** Until then, restarted peers keep the promise that they may have given for a lease. */
   private final long firstVoteTick;
   private final Map<Long, Contact> contacts = new TreeMap<>();
   private boolean present;
   private long removalBytes = ENOUGH_SPACE;
+  private Rank ownRank = Rank.SOUND;
+  private long ownSyncMillis;
   /** The tick of the last check, including pauses. */
   private long lastCheck = NEVER;
 
@@ -96,6 +105,7 @@ public final class StoreLiveness {
     this.agreement = agreement;
     storeId = identities.own().getStoreId();
     electionTicks = options.electionTicks();
+    electionMillis = options.tick().toMillis() * electionTicks;
     signTicks = electionTicks / SIGNS_PER_ELECTION;
     firstVoteTick = restarted ? Math.max(electionTicks, promise.earlierTicksLeft()) + 2L : 0;
     onStoresChanged();
@@ -128,6 +138,19 @@ public final class StoreLiveness {
     if (contact.saysAbsent != sign.getAbsent()) loop.resumeTicks();
     contact.saysAbsent = sign.getAbsent();
     contact.removalBytes = sign.hasRemovalBytes() ? sign.getRemovalBytes() : ENOUGH_SPACE;
+    contact.rank = Rank.decode(sign.getRank());
+  }
+
+  /** Records how long the syncs of a store's log take. It may be this one. */
+  public void onSyncTime(long store, long millis) {
+    if (store == storeId) ownSyncMillis = millis;
+    else contact(store).syncMillis = millis;
+  }
+
+  /** Sets the rank that this store announces. A change is sent at once. */
+  public void setOwnRank(Rank rank) {
+    if (rank != ownRank) for (Contact each : contacts.values()) each.signalled = NEVER;
+    ownRank = rank;
   }
 
   /** Sets what the next signs of life say about this store's disk, see {@code DiskReserve}. */
@@ -209,7 +232,7 @@ public final class StoreLiveness {
     if (!due && absent == contact.signalledAbsent) return;
     contact.signalled = now;
     contact.signalledAbsent = absent;
-    messenger.sendSignOfLife(store, absent, removalBytes, agreement.own);
+    messenger.sendSignOfLife(store, absent, ownRank, removalBytes, agreement.own);
   }
 
   // Queries
@@ -217,6 +240,44 @@ public final class StoreLiveness {
   /** Returns true if a store takes part in the groups of its peers. It may be this one. */
   public boolean isPresent(long store) {
     return store == storeId ? present : contact(store).state == State.PRESENT;
+  }
+
+  /** Returns the rank that this store announces. */
+  public Rank ownRank() {
+    return ownRank;
+  }
+
+  /** Returns the rank of another store; null if it is not known at present. */
+  public @Nullable Rank rankOf(long store) {
+    Contact contact = contact(store);
+    if (contact.state == State.SILENT) return null;
+    if (contact.rank != null) return contact.rank;
+    // An earlier release is also absent if it merely does not hear this store.
+    boolean isShort = contact.removalBytes != ENOUGH_SPACE;
+    if (contact.saysAbsent) return isShort ? Rank.CANNOT_WRITE : null;
+    return isShort || syncsSlowly(store) ? Rank.SLOW : Rank.SOUND;
+  }
+
+  /** Returns the known ranks of the other stores, in a new map. */
+  public Map<Long, Rank> ranks() {
+    var found = new TreeMap<Long, Rank>();
+    for (long store : contacts.keySet()) if (rankOf(store) instanceof Rank rank) found.put(store, rank);
+    return found;
+  }
+
+  /** Returns true if another store runs a release up to 0.5.0, or has not been heard yet. */
+  public boolean lacksRank(long store) {
+    return contact(store).rank == null;
+  }
+
+  /** Returns the time that a store has last reported for its syncs; 0 = they are quick. It may be this one. */
+  public long syncMillis(long store) {
+    return store == storeId ? ownSyncMillis : contact(store).syncMillis;
+  }
+
+  /** Returns true if the syncs of a store take an election timeout or longer. It may be this one. */
+  public boolean syncsSlowly(long store) {
+    return syncMillis(store) >= electionMillis;
   }
 
   /** Returns true if a store is present and not short of space. It may be this one. */

@@ -4,6 +4,7 @@ import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.store.identity.StoreIdentities;
+import nokv.raftstore.store.leadership.Rank;
 import nokv.raftstore.store.snapshot.SnapshotTransport;
 
 /** Sends messages and snapshots to other stores. Used by the store loop only. */
@@ -28,9 +29,9 @@ public final class StoreMessenger {
   }
 
   /** Sends a sign of life, see {@link StoreLiveness}. */
-  void sendSignOfLife(long other, boolean absent, long removalBytes, String options) {
+  void sendSignOfLife(long other, boolean absent, Rank rank, long removalBytes, String options) {
     var sign = RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
-        .setTo(Peer.newBuilder().setStoreId(other)).setAbsent(absent).setOptions(options);
+        .setTo(Peer.newBuilder().setStoreId(other)).setAbsent(absent).setRank(rank.encode()).setOptions(options);
     send(removalBytes == StoreLiveness.ENOUGH_SPACE ? sign : sign.setRemovalBytes(removalBytes));
   }
 

@@ -43,6 +43,7 @@ public final class RaftLogWriter {
   private long appendTick;
   /** Duration of the last append that was synced. */
   private long lastSyncTicks;
+  private long syncedTick;
   private @Nullable DiskFullException diskFull;
 
   public RaftLogWriter(long storeId, StoreLoop loop, StoreOptions options, RaftLogs logs, EventLog events) {
@@ -75,9 +76,24 @@ public final class RaftLogWriter {
    * Returns the duration of the last sync or the age of the present one, whichever is longer; 0 = about a tick, or the
    * log waits for space instead.
    */
-  public long syncMillis() {
+  public long syncTicks() {
     long ticks = Math.max(lastSyncTicks, appendingTicks());
-    return ticks <= 1 || diskFull != null ? 0 : ticks * options.tick().toMillis();
+    return ticks <= 1 || diskFull != null ? 0 : ticks;
+  }
+
+  /** See {@link #syncTicks}. */
+  public long syncMillis() {
+    return syncTicks() * options.tick().toMillis();
+  }
+
+  /**
+   * Returns true if the last sync was slow, and the log has been idle since. It must have been idle for twice that time,
+   * so that few writes wait for a probe.
+   */
+  public boolean needsProbe() {
+    long pauseTicks = 2 * Math.min(lastSyncTicks, (long) HANGING_ELECTIONS * options.electionTicks());
+    return lastSyncTicks >= options.electionTicks() && !appending && pendingSteps.isEmpty()
+        && loop.ticksRun() - syncedTick > pauseTicks;
   }
 
   public boolean isHanging() {
@@ -120,7 +136,10 @@ public final class RaftLogWriter {
     }
     boolean timed = syncs;
     append(batch, () -> {
-      if (timed) lastSyncTicks = loop.ticksRun() - appendTick;
+      if (timed) {
+        syncedTick = loop.ticksRun();
+        lastSyncTicks = syncedTick - appendTick;
+      }
       collected.forEach(step -> step.stored.run());
     });
   }

@@ -491,6 +491,13 @@ public final class RaftInvariants {
         .toList();
   }
 
+  /** Returns by region how many leaders it has had. */
+  public Map<Long, Integer> leaderCounts() {
+    var counts = new TreeMap<Long, Integer>();
+    groups.forEach((region, group) -> counts.put(region, group.leaders.size()));
+    return counts;
+  }
+
   /** Returns true if these stores have a majority of the voters of each region. */
   public boolean haveMajorities(List<Store> stores) {
     return regions().stream().allMatch(region -> {

@@ -1,0 +1,101 @@
+package nokv.raftstore.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.codahale.metrics.Gauge;
+import java.time.Duration;
+import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.StoreRank;
+import nokv.raftstore.proto.StoreStatus;
+import nokv.raftstore.proto.StoreStatusRequest;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Goal: each symptom gives a store its rank, and leaders follow the ranks. Method: a cluster led by store 1. */
+final class RanksTest {
+  private final ScriptedCluster script = new ScriptedCluster(1, 3);
+  private final long firstTerm = script.peer(1, 1).node.term();
+
+  @AfterEach
+  void stop() {
+    script.cluster.stop();
+  }
+
+  private StoreStatus statusOf(long store) {
+    var request = Request.newBuilder().setStoreStatus(StoreStatusRequest.getDefaultInstance()).build();
+    return script.cluster.ask(script.store(store), request).getStoreStatus();
+  }
+
+  private void writeFor(int seconds) {
+    for (int i = 0; i < 5 * seconds; i++) {
+      if (script.leader(1) != 0) script.cluster.write(script.store(script.leader(1)), script.region(1), 0);
+      script.pass(Duration.ofMillis(200));
+    }
+  }
+
+  private long elections() {
+    return script.peer(2, 1).node.term() - firstTerm;
+  }
+
+  @Test
+  void aLeaderWhoseFlushHangsHandsOverWithinSecondsEvenIfItsRegionSleeps() {
+    script.runUntil("sleep", () -> script.peer(1, 1).ticker.isAsleep());
+    long since = script.cluster.world.millis();
+    script.store(1).environment.metrics().register("disk.running_sync_millis",
+        (Gauge<Long>) () -> script.cluster.world.millis() - since);
+    script.pass(Duration.ofSeconds(7));
+    assertNotEquals(1, script.leader(1));
+    assertEquals(StoreRank.RANK_SLOW, statusOf(1).getRank());
+    assertEquals("the sync of a file takes seconds", statusOf(1).getRankReason());
+    assertTrue(script.store(1).store.diskMonitor().warning().contains("store 1 has the rank \"slow\", because"));
+    writeFor(30);
+    assertEquals(StoreRank.RANK_CANNOT_WRITE, statusOf(1).getRank());
+    assertEquals(1, elections());
+  }
+
+  @Test
+  void aLeaderWhoseEngineAppliesNothingHandsOver() {
+    script.store(1).applying.hang(true);
+    writeFor(8);
+    assertNotEquals(1, script.leader(1));
+    assertEquals(1, elections());
+    script.store(1).applying.hang(false);
+  }
+
+  @Test
+  void anIdleStoreFindsOutWhetherItsDiskIsStillSlow() {
+    script.store(1).slowLog(Duration.ofSeconds(1));
+    writeFor(8);
+    script.pass(Duration.ofMinutes(2));
+    assertEquals(StoreRank.RANK_SLOW, statusOf(1).getRank());
+    script.store(1).slowLog(Duration.ZERO);
+    script.pass(Duration.ofSeconds(20));
+    assertEquals(StoreRank.RANK_SOUND, statusOf(1).getRank());
+    assertEquals("", statusOf(1).getRankReason());
+    assertEquals(1, elections());
+  }
+
+  @Test
+  void theLeaderGoesToTheStoreWithTheBestRank() {
+    script.store(2).fillDisk();
+    writeFor(5);
+    assertEquals(StoreRank.RANK_SLOW, statusOf(2).getRank());
+    script.store(1).hangLog(true);
+    writeFor(10);
+    assertEquals(3, script.leader(1));
+    script.store(1).hangLog(false);
+  }
+
+  @Test
+  void disksThatFillTogetherMoveNoLeader() {
+    for (SimulatedStore store : script.cluster.stores) {
+      store.fillDisk();
+      writeFor(1);
+    }
+    writeFor(20);
+    assertEquals(StoreRank.RANK_SLOW, statusOf(1).getRank());
+    assertEquals(0, elections());
+  }
+}
