@@ -645,12 +645,13 @@ final class TimestampServer implements AutoCloseable {
     assert isFree(found) || found == observedCeiling && clock.nanos() - observedSinceNanos >= awaitedNanos(lastReading)
         : "a takeover waits for the lease of the holder";
     deposed = false;
-    if (!isOwnCeiling(found)) raiseLast(Math.max(found, newestVersion));
+    if (!isOwnCeiling(found)) beginTakeover(found);
     if (!isOwnCeiling(found) || hasGoneBack(found)) gapStart = found;
     else adoptCeiling(found);
     // Read first, so that the lease ends before the time reaches the ceiling, even after a pause between the two.
     long beganNanos = leaseClock.nanos();
-    long target = nextCeiling(found);
+    long millis = presentMillis();
+    long target = nextCeiling(found, millis);
     shortenLease(beganNanos + withoutMargin(leaseNanosOf(target)));
     callRegister(() -> setUnique(register, found, target), (done, error) -> {
       if (done == null) {
@@ -661,7 +662,7 @@ final class TimestampServer implements AutoCloseable {
       } else if (done) {
         heldCeiling = target;
         adaptLease(target, leaseClock.nanos() - beganNanos);
-        noteGap(target, () -> {
+        noteGap(millis, () -> {
           startLease(target, beganNanos);
           endGrace();
           endIdlePeriod();
@@ -731,13 +732,20 @@ final class TimestampServer implements AutoCloseable {
   /**
    * Notes the gap before a takeover, see {@link ClusterHistory}. One of less than a lease is left out, so that a
    * failover is not delayed: stores that go back have lost at least the lease of their restart.
+   *
+   * @param millis the time for which the new ceiling was computed. The ceiling may be more than a lease above it
    */
-  private void noteGap(long target, Runnable then) {
+  private void noteGap(long millis, Runnable then) {
     long from = gapStart;
-    long to = Timestamp.of(Timestamp.physicalMillis(target) - (windowMillis << doublingsOf(target)), 0) - 1;
+    long to = Timestamp.of(millis, 0) - 1;
     gapStart = 0;
-    if (from == 0 || to - from <= Timestamp.of(windowMillis, 0)) then.run();
-    else callRegister(() -> history.addGap(from, to), 1, new AtomicBoolean(), (noted, error) -> then.run());
+    if (from == 0 || to - from <= Timestamp.of(windowMillis, 0)) {
+      then.run();
+    } else {
+      // The time may be set back, by a late response to this process's client.
+      raiseLast(to);
+      callRegister(() -> history.addGap(from, to), 1, new AtomicBoolean(), (noted, error) -> then.run());
+    }
   }
 
   private synchronized boolean hasGoneBack(long found) {
@@ -749,19 +757,27 @@ final class TimestampServer implements AutoCloseable {
     return holder != 0 && holder != RELEASED && doublingsOf(value) <= MAX_DOUBLINGS;
   }
 
+  private void beginTakeover(long found) {
+    raiseLast(Math.max(found, newestVersion));
+  }
+
   private synchronized void raiseLast(long floor) {
     last = Math.max(last, floor);
     time.advanceTo(Timestamp.physicalMillis(last));
   }
 
+  /** Returns the store's time, or that of the last timestamp if it is later. */
+  private synchronized long presentMillis() {
+    return Math.max(time.slewedMillis(), Timestamp.physicalMillis(last));
+  }
+
   /**
-   * Returns the next ceiling: one lease above the present and the last timestamp, above {@code found}, with this
+   * Returns the next ceiling: one lease above {@code now}, above {@code found} and all earlier attempts, with this
    * server's number for that lease.
    */
-  private synchronized long nextCeiling(long found) {
+  private synchronized long nextCeiling(long found, long now) {
     assert isOwnCeiling(found) || last >= Math.max(found, newestVersion)
         : "a takeover begins above all earlier timestamps, whatever this clock says";
-    long now = Math.max(time.slewedMillis(), Timestamp.physicalMillis(last));
     int doublings = Math.clamp(publishedDoublings, 0, wantedDoublings);
     int present = isOwnCeiling(found) ? doublingsOf(found) : 0;
     while (doublings < present && now + (windowMillis << doublings) <= Timestamp.physicalMillis(found)) doublings++;

@@ -342,7 +342,7 @@ final class TimestampServerTest {
   @Test
   void noTimestampLiesInAGap() {
     long gaps = 0;
-    for (long seed = 1; seed <= 20; seed++) {
+    for (long seed = 1; seed <= LongRun.choose(70, 2000); seed++) {
       var world = new SimulatedServers(seed, 3, 50);
       world.run(Duration.ofSeconds(30), true);
       for (long gap = 1; gap <= world.value("tso.gaps"); gap++, gaps++) {

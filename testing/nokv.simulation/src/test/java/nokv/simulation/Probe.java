@@ -92,7 +92,7 @@ public enum Probe {
 
   // Timestamps
   TIMESTAMP_LEASE_BEGINS("tso.TimestampServer#startLease"),
-  TIMESTAMP_TAKEOVER("tso.TimestampServer#raiseLast"),
+  TIMESTAMP_TAKEOVER("tso.TimestampServer#beginTakeover"),
   TIMESTAMP_LEASE_RELEASED("tso.TimestampServer#releasedCeiling"),
   TIMESTAMP_CONFIRMED("tso.TimestampServer#confirmAndIssue"),
   TIMESTAMP_SERVER_IDLE("tso.TimestampServer#becomeIdle"),
