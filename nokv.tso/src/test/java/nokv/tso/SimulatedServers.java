@@ -378,7 +378,7 @@ final class SimulatedServers {
       events.poll();
       now = Math.max(now, event.at);
       // A server that was paused inside its monitor lets its other threads wait.
-      long until = event.on == null ? now : Thread.holdsLock(event.on.server) ? end + 1 : event.on.pausedUntil;
+      long until = event.on == null ? now : event.on.server.isLockedByCurrentThread() ? end + 1 : event.on.pausedUntil;
       if (until > now) events.add(new Event(until, event.order, event.on, event.work));
       else event.run();
     }

@@ -93,8 +93,8 @@ public enum Probe {
   // Timestamps
   TIMESTAMP_LEASE_BEGINS("tso.TimestampServer#startLease"),
   TIMESTAMP_TAKEOVER("tso.TimestampServer#beginTakeover"),
-  TIMESTAMP_LEASE_RELEASED("tso.TimestampServer#releasedCeiling"),
-  TIMESTAMP_CONFIRMED("tso.TimestampServer#confirmAndIssue"),
+  TIMESTAMP_LEASE_RELEASED("tso.Ceiling#release"),
+  TIMESTAMP_CONFIRMED("tso.TimestampIssuer#confirmAndIssue"),
   TIMESTAMP_SERVER_IDLE("tso.TimestampServer#becomeIdle"),
   TIMESTAMP_RELAYED("tso.TsoClient#relay"),
 
