@@ -345,13 +345,30 @@ final class TimestampServerTest {
     for (long seed = 1; seed <= LongRun.choose(70, 2000); seed++) {
       var world = new SimulatedServers(seed, 3, 50);
       world.run(Duration.ofSeconds(30), true);
-      for (long gap = 1; gap <= world.value("tso.gaps"); gap++, gaps++) {
-        long from = world.value("tso.gap." + gap + ".from");
-        long to = world.value("tso.gap." + gap + ".to");
-        assertTrue(from == 0 || world.issued.stream().noneMatch(each -> from < each && each <= to), "seed " + seed);
-      }
+      gaps += checkGaps(world, seed);
     }
     assertTrue(gaps > 0);
+  }
+
+  /** Returns the number of gaps. */
+  private static long checkGaps(SimulatedServers world, long seed) {
+    long gaps = world.value("tso.gaps");
+    for (long gap = 1; gap <= gaps; gap++) {
+      long from = world.value("tso.gap." + gap + ".from");
+      long to = world.value("tso.gap." + gap + ".to");
+      assertTrue(from == 0 || world.issued.stream().noneMatch(each -> from < each && each <= to), "seed " + seed);
+    }
+    return gaps;
+  }
+
+  /** In these histories, a server still notes its gap when its successor does. */
+  @Test
+  void twoServersNeverShareTheRecordOfAGap() {
+    for (long seed : List.of(330L, 1696L)) {
+      var world = SimulatedServers.withPrimary(seed, 3, 50);
+      world.run(Duration.ofSeconds(60), true);
+      assertTrue(checkGaps(world, seed) > 1);
+    }
   }
 
   @Test

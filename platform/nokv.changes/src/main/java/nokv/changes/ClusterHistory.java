@@ -86,9 +86,14 @@ public final class ClusterHistory {
    */
   public CompletionStage<?> addGap(long from, long to) {
     Register gaps = registers.apply(GAPS);
-    return gaps.read().thenCompose(count -> gaps.compareAndSet(count, count + 1)
-        .thenCompose(counted -> bound(count + 1, "from").compareAndSet(0, from)
-            .thenCombine(bound(count + 1, "to").compareAndSet(0, to), Boolean::logicalAnd)));
+    return gaps.read()
+        .thenCompose(count -> gaps.compareAndSet(count, count + 1).thenCompose(counted -> fill(count + 1, from, to)));
+  }
+
+  /** A former holder may have counted the same gap. It belongs to the server that sets its first bound. */
+  private CompletionStage<Boolean> fill(long gap, long from, long to) {
+    return bound(gap, "from").compareAndSet(0, from).thenCompose(
+        won -> won ? bound(gap, "to").compareAndSet(0, to) : addGap(from, to).thenApply(added -> true));
   }
 
   private Register bound(long gap, String name) {
