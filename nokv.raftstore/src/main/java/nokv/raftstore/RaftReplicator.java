@@ -46,6 +46,7 @@ import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.Store;
+import nokv.raftstore.store.StoreResources;
 import nokv.raftstore.store.identity.FormatFence;
 import nokv.raftstore.store.identity.StoreListRecord;
 import nokv.raftstore.store.loop.StoreOptions;
@@ -165,7 +166,7 @@ final class RaftReplicator implements Replicator, Topology.StoreSource {
       Executor tasks = environment.failStop().executor("the store loop", transport);
       Timer ticks = environment.failStop().timer("the store loop", transport::schedule);
       var store = closeLater(parts,
-          Store.open(environment, tasks, ticks, options, config, opened, logs, stores, network));
+          Store.open(new StoreResources(environment, tasks, ticks, opened, logs, stores, network), options, config));
       var regions = store.regionAccess();
       var commands = closeLater(parts,
           new TransactionScheduler(environment, tasks, opened, regions, store.safePoint(),

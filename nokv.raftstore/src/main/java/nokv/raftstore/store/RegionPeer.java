@@ -22,9 +22,7 @@ import nokv.raftstore.raft.Ready;
 import nokv.raftstore.raft.RoleKind;
 import nokv.raftstore.store.apply.Applier;
 import nokv.raftstore.store.apply.PendingProposal;
-import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.liveness.LeasePromise;
-import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.liveness.StoreMessenger;
 import nokv.raftstore.store.loop.RaftLogWriter;
 import nokv.raftstore.store.loop.StoreLoop;
@@ -114,27 +112,26 @@ final class RegionPeer {
   /**
    * @param applier creates the applier, which reports its results to this peer
    */
-  RegionPeer(StoreLoop loop, StoreOptions options, PeerRegistry peers, StoreIdentities identities,
-      StoreLiveness liveness, StoreMessenger messenger, RaftLogWriter logWriter, RegionLog log, RegionState state,
-      EntryPreloader preloader, LeasePromise promise, RandomGenerator random, Function<RegionPeer, Applier> applier) {
-    this.loop = loop;
-    this.options = options;
+  RegionPeer(PeerServices services, PeerRegistry peers, RegionLog log, RegionState state, RandomGenerator random,
+      Function<RegionPeer, Applier> applier) {
+    loop = services.loop();
+    options = services.options();
+    messenger = services.messenger();
+    preloader = services.preloader();
+    logWriter = services.logWriter();
+    promise = services.promise();
     this.peers = peers;
-    this.messenger = messenger;
-    this.preloader = preloader;
-    this.logWriter = logWriter;
-    this.promise = promise;
     this.log = log;
     peerId = state.peerId();
     region = state.region();
     appliedIndex = state.appliedIndex();
     lastMessageTick = loop.ticks();
-    ticker = new PeerTicker(loop, options, logWriter, liveness, peers.elections, this);
+    ticker = new PeerTicker(loop, options, logWriter, services.liveness(), peers.elections, this);
     proposals = new PeerProposals(loop, this, options.entryBytes());
     reads = new PeerReads(loop, peers, this);
     snapshots = new PeerSnapshots(loop, peers, messenger, this);
-    membership = new Membership(loop, identities, liveness, this);
-    succession = new PeerSuccession(options, peers, liveness, logWriter, this);
+    membership = new Membership(loop, services.identities(), services.liveness(), this);
+    succession = new PeerSuccession(options, peers, services.liveness(), logWriter, this);
     regionMerge = new RegionMerge(loop, options, peers, this);
     log.start(state.appliedIndex(), state.appliedTerm(), RegionState.configuration(region), snapshots::prepare);
     node = new RaftNode(options.raft(peerId), log, appliedIndex, random);

@@ -4,7 +4,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import nokv.api.ConfigException;
 import nokv.api.NoKVException;
@@ -47,7 +46,6 @@ import nokv.spi.NodeConfig;
 import nokv.spi.OwnMetrics;
 import nokv.spi.RegionHook;
 import nokv.spi.StorageEngine;
-import nokv.spi.Timer;
 
 /*
  * How a store is put together
@@ -99,35 +97,41 @@ public final class Store implements AutoCloseable {
   private long lastCheckTick;
   private volatile boolean stopped;
 
-  private Store(Environment environment, Executor tasks, Timer ticks, StoreOptions options, NodeConfig config,
-      StorageEngine engine, KnownStores stores, Network network, RaftLogs logs, MemoryBudget.Claim memory,
-      List<RegionState> states, StoreIdentity own, Map<Long, StoreIdentity> known) {
+  /** What the engine has kept from earlier starts. */
+  private record Stored(List<RegionState> states, StoreIdentity own, Map<Long, StoreIdentity> known) {}
+
+  private Store(StoreResources resources, StoreOptions options, NodeConfig config, MemoryBudget.Claim memory,
+      Stored stored) {
     this.options = options;
-    this.network = network;
     this.memory = memory;
-    long storeId = own.getStoreId();
+    network = resources.network();
+    Environment environment = resources.environment();
+    StorageEngine engine = resources.engine();
+    RaftLogs logs = resources.logs();
+    KnownStores stores = resources.stores();
+    long storeId = stored.own.getStoreId();
     EventLog events = environment.events();
     safePoint = new SafePoint(engine);
     recentWrites = new RecentWrites(engine, environment);
     feedHistory = new FeedHistory(engine, options.feedHistoryBytes());
-    loop = new StoreLoop(storeId, environment, tasks, ticks, options, this::endRound, this::stopRegions);
-    identities = new StoreIdentities(loop, engine, own, known);
+    loop = new StoreLoop(storeId, environment, resources.tasks(), resources.ticks(), options, this::endRound, this::stopRegions);
+    identities = new StoreIdentities(loop, engine, stored.own, stored.known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
     var messenger = new StoreMessenger(network, identities,
         new SnapshotTransport(environment, network, identities, engine, config.directory(), safePoint));
     promise = new LeasePromise(loop, options, engine);
     agreement = new OptionAgreement(options, stores, events);
     leaders = new LeaderPolicy(options, stores, agreement);
-    liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise, !states.isEmpty());
+    liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise, !stored.states.isEmpty());
     var installer = new SnapshotInstaller(environment, engine, config.directory());
     var random = new SplittableRandom(environment.random().getAsLong());
-    var applyRound = new ApplyRound(tasks, engine);
+    var applyRound = new ApplyRound(resources.tasks(), engine);
     var preloader = new EntryPreloader(environment, network, storeId);
+    var services = new PeerServices(loop, options, identities, liveness, messenger, logWriter, preloader, promise);
     var logLoader = new RaftLogLoader(loop, environment.io());
     peers = new PeerRegistry(storeId, environment, loop, options, logs, installer,
-        (registry, state) -> logLoader
-            .serve(new RegionPeer(loop, options, registry, identities, liveness, messenger, logWriter,
-                logs.region(state.region().getId()), state, preloader, promise, random.split(),
+        (registry, state) -> logLoader.serve(
+            new RegionPeer(services, registry, logs.region(state.region().getId()), state, random.split(),
                 peer -> new Applier(environment, applyRound, installer, recentWrites, state,
                     done -> onApplied(peer, done),
                     installed -> loop.post(() -> peer.onInstalled(installed)),
@@ -160,7 +164,7 @@ public final class Store implements AutoCloseable {
     metrics.gauge("feed.lag_millis", feedHistory::lagMillis);
     metrics.gauge("feed.held_bytes", feedHistory::heldBytes);
     metrics.gauge("feed.ended", feedHistory::endedFeeds);
-    peers.restore(states, region -> 0);
+    peers.restore(stored.states, region -> 0);
     engine.onFlush(sequence -> loop.post(() -> logTruncator.onFlushed(sequence)));
     var membership = new MembershipEvents(events, stores.list());
     stores.listen(list -> {
@@ -187,18 +191,13 @@ public final class Store implements AutoCloseable {
    * it creates its peers from the topology, as soon as the other stores have confirmed that it had no earlier
    * directory.
    *
-   * @param tasks runs short tasks that do not wait for disk writes
-   * @param ticks runs the ticks, which are such tasks
-   * @param config contains the topology and the store id; the engine must sync every write
-   * @param logs those of the engine, with a cache of {@link #cacheBytes}
-   * @param stores the stores of the cluster, see {@link StoreListRecord#restore}
-   * @param network connects this store to the others
+   * @param config contains the topology and the store id
    * @throws ConfigException if the engine does not sync every write, the topology does not list the store, or the
    *     directory belongs to another store
    */
-  public static Store open(Environment environment, Executor tasks, Timer ticks, StoreOptions options,
-      NodeConfig config,
-      StorageEngine engine, RaftLogs logs, KnownStores stores, Network network) {
+  public static Store open(StoreResources resources, StoreOptions options, NodeConfig config) {
+    Environment environment = resources.environment();
+    StorageEngine engine = resources.engine();
     Long storeId = config.storeId();
     if (storeId == null) {
       throw new ConfigException(config.source() + ": a store of a cluster needs an id; start it with --store-id");
@@ -213,8 +212,7 @@ public final class Store implements AutoCloseable {
       SnapshotFile.deleteOthers(engine.vfs(), config.directory(),
           states.stream().filter(state -> state.status() == RegionState.Status.APPLYING)
               .map(state -> state.region().getId()).collect(Collectors.toSet()));
-      return new Store(environment, tasks, ticks, options, config, engine, stores, network, logs, memory, states, own,
-          known);
+      return new Store(resources, options, config, memory, new Stored(states, own, known));
     } catch (Throwable e) {
       memory.close();
       throw e;

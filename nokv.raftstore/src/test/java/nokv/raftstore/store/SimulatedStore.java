@@ -145,8 +145,8 @@ final class SimulatedStore {
             stagesVersions ? engine : HangingLog.forward(StorageEngine.class, engine, "stage", any -> null)));
     var ofStore = new Environment(clock, stallable(life, () -> appliersStalledUntil), environment.background(), life,
         environment.random(), environment.memory(), environment.metrics(), environment.syncs(), environment.events());
-    store = Store.open(ofStore, environment.io(), environment.timer(), options, config(), wrapped,
-        RaftLogs.open(() -> wrapped, Store.cacheBytes(options, environment.memory())), known, own);
+    store = Store.open(new StoreResources(ofStore, environment.io(), environment.timer(), wrapped,
+        RaftLogs.open(() -> wrapped, Store.cacheBytes(options, environment.memory())), known, own), options, config());
     regions = store.regionAccess();
     regions.listen(listener);
     Executor reads = stallable(life, () -> stalledUntil);

@@ -161,9 +161,9 @@ class StoreTest {
     var world = new Simulation(1);
     var options = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()));
     var refused = assertThrows(ConfigException.class,
-        () -> Store.open(world.start().environment(), Runnable::run, (delay, task) -> () -> {}, options, config,
+        () -> Store.open(new StoreResources(world.start().environment(), Runnable::run, (delay, task) -> () -> {},
             new SimulatedCluster(1, 3, Map.of()).stores.getFirst().engine, null, new KnownStores(config.topology()),
-            new SimulatedNetwork(world).of(1)));
+            new SimulatedNetwork(world).of(1)), options, config));
     assertTrue(refused.getMessage().contains("engine.sync"), refused.getMessage());
   }
 }

@@ -96,9 +96,9 @@ class StoreThreadsTest {
         false);
     var config = new NodeConfig("test", "store", NodeConfig.Plugins.EMBEDDED, topology, Map.of(), id, false);
     var raft = StoreOptions.of("raft", Options.parse("raft", StoreOptions.DECLARED, Map.of()));
-    var store = Store.open(environment, environment.io(), environment.timer(), raft, config, engine,
+    var store = Store.open(new StoreResources(environment, environment.io(), environment.timer(), engine,
         RaftLogs.open(() -> engine, Store.cacheBytes(raft, environment.memory())),
-        new KnownStores(topology), network());
+        new KnownStores(topology), network()), raft, config);
     store.regionAccess().listen(new RegionAccess.LeadershipListener() {
       @Override
       public void onLeading(Region region, long term) {
