@@ -14,7 +14,7 @@ import java.util.function.ToLongFunction;
 import nokv.raftstore.health.HealthSummary;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
-import nokv.raftstore.store.leadership.Rank;
+import nokv.raftstore.store.rank.Rank;
 import nokv.spi.Command;
 import nokv.spi.internal.version.FormatLevel;
 import nokv.spi.txn.Stages;

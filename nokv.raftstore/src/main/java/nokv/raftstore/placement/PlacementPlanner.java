@@ -16,9 +16,9 @@ import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.RegionStatus;
-import nokv.raftstore.store.leadership.LeaderRule.Request;
-import nokv.raftstore.store.leadership.LeaderRule;
-import nokv.raftstore.store.leadership.Rank;
+import nokv.raftstore.store.rank.LeaderRule.Request;
+import nokv.raftstore.store.rank.LeaderRule;
+import nokv.raftstore.store.rank.Rank;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -23,7 +23,7 @@ import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.proto.StoreReportResult;
-import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.RequestHandler;
 import nokv.raftstore.store.Store;
 import nokv.raftstore.store.history.FeedHistory;

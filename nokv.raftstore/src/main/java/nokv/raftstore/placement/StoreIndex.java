@@ -10,7 +10,7 @@ import nokv.raftstore.placement.ClusterView.StoreView;
 import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
-import nokv.raftstore.store.leadership.Rank;
+import nokv.raftstore.store.rank.Rank;
 
 /** The stores of a {@link ClusterView} by id. An unknown store is treated like a lost one. */
 final class StoreIndex {

@@ -14,7 +14,7 @@ import nokv.raftstore.proto.Leaders;
 import nokv.raftstore.proto.StoreList;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.proto.StoreReport;
-import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.identity.StoreListRecord;
 import nokv.spi.EngineBatch;

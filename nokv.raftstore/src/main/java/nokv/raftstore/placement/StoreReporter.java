@@ -13,7 +13,7 @@ import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreMember;
 import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.proto.StoreReportResult;
-import nokv.raftstore.store.RegionCatalog;
+import nokv.raftstore.store.report.RegionCatalog;
 import nokv.raftstore.store.history.FeedHistory;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.txn.server.RegionLoadStats;

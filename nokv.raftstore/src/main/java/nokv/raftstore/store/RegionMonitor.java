@@ -19,6 +19,8 @@ import java.util.stream.Collectors;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.peer.PeerRegistry;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.spi.EventLog;
 import nokv.spi.EventLog.Level;
 import nokv.spi.LabelledMetrics;

@@ -3,9 +3,12 @@ package nokv.raftstore.store;
 import java.util.StringJoiner;
 import nokv.raftstore.proto.DescribeWaitResult;
 import nokv.raftstore.proto.Peer;
+import nokv.raftstore.store.leadership.CommitStalls;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.RaftLogWriter;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.peer.PeerRegistry;
+import nokv.raftstore.store.peer.RegionPeer;
 
 /**
  * Finds the stage at which the requests to a led region wait. Under load some entry is always in each stage, so a stage

@@ -18,6 +18,9 @@ import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.store.apply.Applier;
 import nokv.raftstore.store.apply.ApplyRound;
+import nokv.raftstore.store.disk.DiskHealth;
+import nokv.raftstore.store.disk.DiskReserve;
+import nokv.raftstore.store.disk.LogTruncator;
 import nokv.raftstore.store.history.FeedHistory;
 import nokv.raftstore.store.history.RecentWrites;
 import nokv.raftstore.store.history.SafePoint;
@@ -25,7 +28,15 @@ import nokv.raftstore.store.identity.Bootstrap;
 import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.identity.StoreIdentities;
 import nokv.raftstore.store.identity.StoreListRecord;
-import nokv.raftstore.store.leadership.OwnRank;
+import nokv.raftstore.store.leadership.CommitStalls;
+import nokv.raftstore.store.leadership.LeaderMover;
+import nokv.raftstore.store.leadership.PrimaryTracker;
+import nokv.raftstore.store.peer.PeerRegistry;
+import nokv.raftstore.store.peer.PeerServices;
+import nokv.raftstore.store.peer.RaftLogLoader;
+import nokv.raftstore.store.peer.RegionAccess;
+import nokv.raftstore.store.peer.RegionPeer;
+import nokv.raftstore.store.rank.OwnRank;
 import nokv.raftstore.store.liveness.LeaderPolicy;
 import nokv.raftstore.store.liveness.LeasePromise;
 import nokv.raftstore.store.liveness.OptionAgreement;
@@ -36,6 +47,10 @@ import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.store.region.RegionState;
+import nokv.raftstore.store.report.MembershipEvents;
+import nokv.raftstore.store.report.RegionCatalog;
+import nokv.raftstore.store.report.RegionSizes;
+import nokv.raftstore.store.report.ReplicaMonitor;
 import nokv.raftstore.store.snapshot.SnapshotFile;
 import nokv.raftstore.store.snapshot.SnapshotInstaller;
 import nokv.raftstore.store.snapshot.SnapshotTransport;
@@ -114,7 +129,8 @@ public final class Store implements AutoCloseable {
     safePoint = new SafePoint(engine);
     recentWrites = new RecentWrites(engine, environment);
     feedHistory = new FeedHistory(engine, options.feedHistoryBytes());
-    loop = new StoreLoop(storeId, environment, resources.tasks(), resources.ticks(), options, this::endRound, this::stopRegions);
+    loop = new StoreLoop(storeId, environment, resources.tasks(), resources.ticks(), options, this::endRound,
+        this::stopRegions);
     identities = new StoreIdentities(loop, engine, stored.own, stored.known);
     logWriter = new RaftLogWriter(storeId, loop, options, logs, events);
     var messenger = new StoreMessenger(network, identities,
@@ -122,7 +138,8 @@ public final class Store implements AutoCloseable {
     promise = new LeasePromise(loop, options, engine);
     agreement = new OptionAgreement(options, stores, events);
     leaders = new LeaderPolicy(options, stores, agreement);
-    liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise, !stored.states.isEmpty());
+    liveness = new StoreLiveness(loop, options, stores, identities, messenger, agreement, promise,
+        !stored.states.isEmpty());
     var installer = new SnapshotInstaller(environment, engine, config.directory());
     var random = new SplittableRandom(environment.random().getAsLong());
     var applyRound = new ApplyRound(resources.tasks(), engine);

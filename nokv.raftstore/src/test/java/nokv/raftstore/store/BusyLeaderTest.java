@@ -10,6 +10,7 @@ import java.util.stream.IntStream;
 import nokv.api.ColumnFamily;
 import nokv.api.WriteBatch;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

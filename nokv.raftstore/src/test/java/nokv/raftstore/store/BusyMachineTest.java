@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionState;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Tag;

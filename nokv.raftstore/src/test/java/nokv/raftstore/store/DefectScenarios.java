@@ -29,6 +29,8 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.Lease;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.raftstore.txn.server.LocalReader;

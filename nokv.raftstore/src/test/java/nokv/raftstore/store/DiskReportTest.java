@@ -17,6 +17,7 @@ import nokv.raftstore.placement.PlacementOptions;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;

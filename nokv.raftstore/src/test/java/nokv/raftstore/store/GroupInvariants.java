@@ -11,6 +11,7 @@ import nokv.api.Direction;
 import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.raftstore.raft.LogEntry;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionState;
 
 /**

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import nokv.raftstore.placement.PlacementOptions;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.spi.Options;
 import nokv.spi.Topology;
 import org.junit.jupiter.api.Tag;

@@ -9,6 +9,9 @@ import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.proto.TxnStatus;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RaftNode;
+import nokv.raftstore.store.peer.Lease;
+import nokv.raftstore.store.peer.LeaseDefects;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
 import nokv.spi.internal.lease.LeaseClock;
@@ -87,7 +90,7 @@ public final class InjectedDefects {
   public static void nothing(Object any) {}
 
   public static void neverWithdrawn(Lease lease, long end) {
-    if (end != Lease.NONE) lease.setEnd(end);
+    LeaseDefects.neverWithdrawn(lease, end);
   }
 
   public static boolean leadsForEver(RegionAccess regions, Object region, long term) {

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import org.junit.jupiter.api.Test;
 
 /** Goal: a running follower that lags catches up from the log. Method: drop its appends, with a tiny cache and log. */

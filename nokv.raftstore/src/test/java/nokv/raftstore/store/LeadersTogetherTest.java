@@ -26,6 +26,7 @@ import nokv.raftstore.proto.Leaders;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.region.RegionState;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.Tag;

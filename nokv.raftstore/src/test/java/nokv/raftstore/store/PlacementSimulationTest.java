@@ -24,6 +24,7 @@ import nokv.raftstore.proto.PlacementStatus;
 import nokv.raftstore.proto.PlacementStatusRequest;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.txn.Stages;
 import nokv.testkit.Seeds;

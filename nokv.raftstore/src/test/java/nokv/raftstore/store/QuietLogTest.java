@@ -9,6 +9,7 @@ import java.util.Map;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.store.peer.RegionPeer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

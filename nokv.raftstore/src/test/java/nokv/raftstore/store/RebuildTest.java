@@ -20,6 +20,8 @@ import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreReport;
 import nokv.raftstore.proto.StoreStatusRequest;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.OutgoingSnapshot;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;

@@ -18,6 +18,7 @@ import nokv.raftstore.proto.RegionError;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.SplitRegion;
 import nokv.raftstore.proto.TransferLeader;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.RegionHook;
 import org.junit.jupiter.api.Test;

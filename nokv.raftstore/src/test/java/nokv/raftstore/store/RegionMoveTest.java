@@ -18,6 +18,7 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;

@@ -12,6 +12,7 @@ import java.util.function.LongFunction;
 import nokv.raftstore.client.Router;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.internal.fetch.FollowerReplica;
 

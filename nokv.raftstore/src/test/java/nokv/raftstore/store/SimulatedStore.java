@@ -27,6 +27,7 @@ import nokv.raftstore.store.identity.Bootstrap;
 import nokv.raftstore.store.identity.IdentityRecord;
 import nokv.raftstore.store.identity.StoreListRecord;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.region.RegionState;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.raftstore.txn.client.SafeIndexClient;

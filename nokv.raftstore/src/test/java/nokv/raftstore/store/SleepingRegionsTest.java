@@ -34,6 +34,8 @@ import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
+import nokv.raftstore.store.peer.ElectionQueue;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.txn.client.LockGarbageCollector;
 import nokv.raftstore.txn.client.RaftStore;
 import nokv.spi.Options;

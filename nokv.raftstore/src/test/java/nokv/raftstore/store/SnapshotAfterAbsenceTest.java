@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;

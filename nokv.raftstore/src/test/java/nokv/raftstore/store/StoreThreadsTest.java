@@ -27,6 +27,7 @@ import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.Kind;

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
 import org.junit.jupiter.api.Tag;

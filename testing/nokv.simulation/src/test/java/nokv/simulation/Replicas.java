@@ -14,7 +14,7 @@ import nokv.api.NoKVException;
 import nokv.api.Timestamp;
 import nokv.raftstore.key.LockKey;
 import nokv.raftstore.proto.Region;
-import nokv.raftstore.store.Lease;
+import nokv.raftstore.store.peer.Lease;
 import nokv.raftstore.store.Store;
 import nokv.raftstore.store.region.RegionState;
 import nokv.simulation.Versions.Key;

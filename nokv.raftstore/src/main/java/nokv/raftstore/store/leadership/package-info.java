@@ -1,4 +1,4 @@
-/** The rank of a store, and the one rule that decides from the ranks who leads a region. */
+/** Moves the leaders of a store as {@code LeaderRule} decides: off an ill store, and to the primary. */
 @NullMarked
 package nokv.raftstore.store.leadership;
 

@@ -9,7 +9,7 @@ import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.StoreIdentity.Origin;
 import nokv.raftstore.store.identity.StoreIdentities;
-import nokv.raftstore.store.leadership.Rank;
+import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import org.jspecify.annotations.Nullable;

@@ -4,7 +4,7 @@ import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.store.identity.StoreIdentities;
-import nokv.raftstore.store.leadership.Rank;
+import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.snapshot.SnapshotTransport;
 
 /** Sends messages and snapshots to other stores. Used by the store loop only. */

@@ -18,7 +18,7 @@ import nokv.raftstore.proto.FindChangesResult;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SampleKeys;
 import nokv.raftstore.proto.SampleKeysResult;
-import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.history.RecentWrites;
 import nokv.spi.EngineCursor;
 import nokv.spi.txn.KeyGroups;

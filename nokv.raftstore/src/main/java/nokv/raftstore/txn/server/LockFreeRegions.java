@@ -9,7 +9,7 @@ import nokv.api.ColumnFamily;
 import nokv.raftstore.key.LockKey;
 import nokv.raftstore.key.RegionRange;
 import nokv.raftstore.proto.Region;
-import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
 import nokv.spi.txn.Stages;

@@ -7,7 +7,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import nokv.raftstore.proto.Region;
-import nokv.raftstore.store.RegionAccess;
+import nokv.raftstore.store.peer.RegionAccess;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.spi.Environment;
 import nokv.spi.Oracle;

@@ -8,7 +8,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import nokv.api.KeyRange;
 import nokv.raftstore.proto.SafeIndexResult;
-import nokv.raftstore.store.Replica;
+import nokv.raftstore.store.peer.Replica;
 import org.jspecify.annotations.Nullable;
 
 /*

@@ -9,8 +9,8 @@ import nokv.raftstore.proto.Context;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.SafeIndexRequest;
 import nokv.raftstore.proto.SafeIndexResult;
-import nokv.raftstore.store.RegionAccess;
-import nokv.raftstore.store.Replica;
+import nokv.raftstore.store.peer.RegionAccess;
+import nokv.raftstore.store.peer.Replica;
 import nokv.raftstore.store.region.RegionErrors;
 
 /** The primary's part of {@link SafeIndex}: answers the requests of followers. Thread-safe; never blocks the caller. */

@@ -1,6 +1,7 @@
 package nokv.raftstore.store;
 
 import java.util.function.Consumer;
+import nokv.raftstore.store.peer.RegionPeer;
 
 /** Makes the leaders of a store do what raft allows at any time, but what real causes would make expensive. */
 public final class MadeUpEvents {

@@ -11,6 +11,7 @@ import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.raft.HardState;
 import nokv.raftstore.raft.LogEntry;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.simulation.world.World;
 
 /**

@@ -1,0 +1,173 @@
+package nokv.raftstore.store.disk;
+
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import nokv.api.DiskFullException;
+import nokv.raftstore.health.DiskMonitor;
+import nokv.raftstore.raft.Ready;
+import nokv.raftstore.store.peer.PeerRegistry;
+import nokv.raftstore.store.peer.RegionPeer;
+import nokv.raftstore.store.rank.OwnRank;
+import nokv.raftstore.store.rank.Symptom;
+import nokv.raftstore.store.liveness.StoreLiveness;
+import nokv.raftstore.store.loop.RaftLogWriter;
+import nokv.raftstore.store.loop.StoreLoop;
+import nokv.raftstore.store.loop.StoreOptions;
+import nokv.raftstore.store.region.RegionErrors;
+import nokv.raftstore.store.region.RegionException;
+import nokv.spi.EventLog;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Measures the symptoms from which this store's rank follows, and refuses proposals while its disk is full. Used by the
+ * store loop only, except for {@link #problem()}.
+ *
+ * <p>A store that cannot write leaves its groups, and does not campaign. If no majority has space, the stores take part
+ * again with the reserve of their disks, see {@link DiskReserve}.
+ */
+public final class DiskHealth {
+  /**
+   * Election timeouts allowed for a leadership transfer. Until then, writes are refused as busy, so that clients retry.
+   */
+  private static final int TRANSFER_ELECTIONS = 3;
+  /** Election timeouts after which a sync of any file, or the applying of an entry, is slow; and after which it hangs. */
+  private static final int SLOW_ELECTIONS = 5;
+  private static final int HANGING_ELECTIONS = 50;
+  /** Stores the state of a region again, unchanged. */
+  private static final Ready.StorageAppend PROBE = new Ready.StorageAppend(null, null, List.of(), true, List.of());
+
+  public final OwnRank rank;
+  public final DiskReserve reserve;
+  private final StoreLoop loop;
+  private final StoreOptions options;
+  private final RaftLogWriter logWriter;
+  private final StoreLiveness liveness;
+  private final PeerRegistry peers;
+  private final EventLog events;
+  private final DiskMonitor monitor;
+  private final Set<Symptom> symptoms = EnumSet.noneOf(Symptom.class);
+  private volatile @Nullable String problem;
+  /** As of the last tick: the reason why entries cannot be stored or applied; null if the disk is not full. */
+  private @Nullable DiskFullException diskFull;
+  private long problemTick;
+  private boolean takesPart = true;
+
+  public DiskHealth(StoreLoop loop, StoreOptions options, RaftLogWriter logWriter, StoreLiveness liveness,
+      PeerRegistry peers,
+      DiskReserve reserve, DiskMonitor monitor, EventLog events) {
+    rank = monitor.rank();
+    this.reserve = reserve;
+    this.monitor = monitor;
+    this.loop = loop;
+    this.options = options;
+    this.logWriter = logWriter;
+    this.liveness = liveness;
+    this.peers = peers;
+    this.events = events;
+  }
+
+  /** Returns the reason why this store cannot write, or null if it can. Thread-safe. */
+  public @Nullable String problem() {
+    return problem;
+  }
+
+  /** Returns true if this store can vote and store entries, if only those that remove data. */
+  public boolean takesPart() {
+    return takesPart;
+  }
+
+  /** Returns the error for proposals to a region led by this store, or null if it accepts them. */
+  public @Nullable RegionException proposalError(RegionPeer peer) {
+    DiskFullException cause = logWriter.diskFull() != null ? logWriter.diskFull() : diskFull;
+    if (cause == null || !peer.leads()) return null;
+    boolean handingOver = !peer.successors().isEmpty()
+        && (takesPart() || loop.ticks() - problemTick < (long) TRANSFER_ELECTIONS * options.electionTicks());
+    if (handingOver) {
+      return RegionErrors.busy("the disk of store " + peers.storeId + " is full; region " + peer.region().getId()
+          + " is moving to another leader");
+    }
+    return RegionErrors.diskFull("the disk of store " + peers.storeId + " is full, and no other store can lead: "
+        + cause.getMessage());
+  }
+
+  private @Nullable DiskFullException findDiskFull() {
+    DiskFullException log = logWriter.diskFull();
+    if (log != null) return log;
+    for (RegionPeer peer : peers.busy()) {
+      if (!peer.isClosed() && peer.applier.diskFull() != null) return peer.applier.diskFull();
+    }
+    return null;
+  }
+
+  private static String describe(DiskFullException cause) {
+    String text = String.valueOf(cause.getMessage());
+    return text.startsWith("the disk is full") ? text : "the disk is full: " + text;
+  }
+
+  /** Called when a leader has stepped down because it committed nothing. */
+  public void onNoCommits() {
+    symptoms.add(Symptom.NO_COMMITS);
+  }
+
+  /** Called at each tick. */
+  public void check() {
+    diskFull = findDiskFull();
+    reserve.check(diskFull != null);
+    checkWritable();
+    findSymptoms();
+    liveness.setOwnRank(rank.update(symptoms, loop.ticksRun()));
+    liveness.onSyncTime(peers.storeId, logWriter.syncMillis());
+    symptoms.clear();
+    if (logWriter.needsProbe() && !reserve.isShort()) probeLog();
+  }
+
+  private void checkWritable() {
+    String now = diskFull != null
+        ? describe(diskFull)
+        : logWriter.isHanging()
+            ? "the disk hangs: a log write has not completed after "
+                + Duration.ofNanos(logWriter.appendingTicks() * options.tick().toNanos()).toSeconds() + " s"
+            : null;
+    if (now != null && takesPart) problemTick = loop.ticks();
+    takesPart = now == null;
+    if (now != null && problem == null) {
+      events.report(EventLog.Level.WARNING, "store-unwritable", "store " + peers.storeId
+          + " cannot write and transfers its leaders to stores that can: " + now);
+    } else if (now == null && problem != null && !reserve.isInUse()) {
+      events.report(EventLog.Level.INFO, "store-writable", "store " + peers.storeId + " can write again");
+    }
+    problem = now == null && reserve.isInUse()
+        ? "the disk is full, and no majority has space; only deletes are accepted"
+        : now;
+  }
+
+  private void findSymptoms() {
+    if (diskFull != null) symptoms.add(Symptom.FULL);
+    if (reserve.isShort()) symptoms.add(Symptom.NEARLY_FULL);
+    if (monitor.readsSlowly()) symptoms.add(Symptom.SLOW_READS);
+    judge(logWriter.syncTicks(), Symptom.SLOW_LOG, 1, RaftLogWriter.HANGING_ELECTIONS);
+    judge(monitor.longestSync().dividedBy(options.tick()), Symptom.SLOW_FILE, SLOW_ELECTIONS, HANGING_ELECTIONS);
+    // A follower may lag because it catches up.
+    long lagTicks = 0;
+    for (RegionPeer peer : peers.busy()) {
+      if (!peer.isClosed() && peer.leads()) lagTicks = Math.max(lagTicks, peer.applyLagTicks());
+    }
+    judge(lagTicks, Symptom.SLOW_APPLYING, SLOW_ELECTIONS, HANGING_ELECTIONS);
+  }
+
+  private void judge(long ticks, Symptom slow, long slowElections, long hangingElections) {
+    if (ticks >= slowElections * options.electionTicks()) symptoms.add(slow);
+    if (ticks > hangingElections * options.electionTicks()) symptoms.add(Symptom.HANGING);
+  }
+
+  /** Lets an idle store find out whether its disk is still slow. */
+  private void probeLog() {
+    for (RegionPeer peer : peers.all()) {
+      if (!PeerRegistry.isActive(peer) || !peer.log.hasState() || !peer.snapshots.isIdle()) continue;
+      logWriter.add(peer.log, PROBE, () -> {});
+      return;
+    }
+  }
+}

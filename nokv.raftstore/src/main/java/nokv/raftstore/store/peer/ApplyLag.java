@@ -1,0 +1,24 @@
+package nokv.raftstore.store.peer;
+
+/**
+ * Measures how long a peer takes to apply committed entries, on one entry at a time. Used by the store loop only.
+ */
+final class ApplyLag {
+  /** The entry that is measured; 0 = all are applied. */
+  private long index;
+  private long committedTick;
+  private long lastTicks;
+
+  /** Call it when an index may have changed. */
+  void update(long applied, long committed, long tick) {
+    if (applied < index) return;
+    lastTicks = index == 0 ? 0 : tick - committedTick;
+    index = applied < committed ? committed : 0;
+    committedTick = tick;
+  }
+
+  /** Returns the time of the last entry or the age of the present one, whichever is longer; 0 = all are applied. */
+  long ticks(long now) {
+    return index == 0 ? 0 : Math.max(lastTicks, now - committedTick);
+  }
+}
