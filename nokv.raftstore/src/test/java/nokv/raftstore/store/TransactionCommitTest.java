@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,6 +25,7 @@ import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.UnavailableException;
 import nokv.api.WriteBatch;
+import nokv.raftstore.net.Network;
 import nokv.raftstore.proto.Request;
 import nokv.raftstore.proto.Response;
 import nokv.raftstore.raft.Message;
@@ -34,6 +36,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: a client learns the correct outcome of its transaction, and no reader sees a part of it, for every kind of
@@ -253,5 +256,37 @@ class TransactionCommitTest {
     assertTrue(commits.get() > 0);
     for (byte[] value : read(script)) assertArrayEquals(ONE, value);
     script.settle();
+  }
+
+  /** The refusal of a write outside a transaction depends on the leader's timestamps, so a delayed copy can pass. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWriteThatWasRefusedTakesEffectOnceEvenIfADelayedCopyCommits(boolean copyIsFirst) {
+    var script = new ScriptedCluster(4, 3);
+    var held = new ArrayList<Request>();
+    script.cluster.network.filter = (from, to, said) -> said instanceof Request request && request.hasPrewrite()
+        && held.isEmpty() && held.add(request);
+    var write = script.client.writeAsync(new WriteBatch().put(FAMILY, A, ONE));
+    script.runUntil("the first copy", () -> !held.isEmpty());
+    // This write gets a version above all timestamps that the leader knows, so the next copy is refused.
+    Network other = script.cluster.network.of(97);
+    Request.Builder newer = held.getFirst().toBuilder();
+    newer.getPrewriteBuilder().setStartVersion(script.get(script.cluster.oracle.next())).getMutationsBuilder(0)
+        .setValue(ByteString.copyFrom(Z));
+    script.get(other.call(1, newer.build(), Duration.ofSeconds(1)));
+    var isRefused = new AtomicBoolean();
+    script.cluster.network.filter = (from, to, said) -> {
+      if (said instanceof Response response && response.getPrewrite().getErrorsCount() > 0) isRefused.set(true);
+      return copyIsFirst && said instanceof Request request
+          && (request.hasBatchRollback() || request.hasCheckTxnStatus());
+    };
+    script.runUntil("the refusal", isRefused::get);
+    if (!copyIsFirst) script.get(write);
+    script.get(script.get(script.client.snapshotAsync()).getAsync(FAMILY, Z));
+    long late = script.get(other.call(1, held.getFirst(), Duration.ofSeconds(1))).getPrewrite().getCommitVersion();
+    script.cluster.network.filter = null;
+    long version = script.get(write);
+    assertEquals(copyIsFirst ? version : 0, late);
+    assertEquals(version, Objects.requireNonNull(script.get(script.client.getEntryAsync(FAMILY, A))).version());
   }
 }

@@ -389,8 +389,10 @@ final class Committer {
     // There is no lock, and the newer version also stops every delayed copy. A rollback would only make the next writer
     // of the key wait for its sync.
     if (error instanceof ConflictException && !sentLocks && !blind) return CompletableFuture.failedFuture(error);
-    boolean mayBeCommitted = (sentOnePhase || asyncCommit) && !(error instanceof ConflictException)
-        && (metLocks || error instanceof OutcomeUnknownException);
+    // A blind write conflicts only until the leader has seen a newer timestamp.
+    boolean mayBeCommitted = error instanceof ConflictException
+        ? blind && sentOnePhase
+        : (sentOnePhase || asyncCommit) && (metLocks || error instanceof OutcomeUnknownException);
     if (mayBeCommitted) return resolveOutcome(error);
     boolean refused = error instanceof DiskFullException && !(sentOnePhase && sentLocks);
     return refused ? removeLocks(error) : rollBack(error);
@@ -413,7 +415,7 @@ final class Committer {
 
   /**
    * Rolls back all keys, then fails. Locks that the rollback does not reach are removed by the next client that meets
-   * them. Only a refused blind write can still take effect, through a delayed copy of its request.
+   * them. The transaction must be unable to commit.
    */
   private CompletableFuture<Long> rollBack(Throwable failure) {
     // The request without an answer cannot commit, or the outcome has been determined since.
@@ -423,15 +425,7 @@ final class Committer {
     var failed = new CompletableFuture<Long>();
     sendKeys(operation, sentMutations(), group -> Request.newBuilder()
         .setBatchRollback(BatchRollback.newBuilder().addAllKeys(group).setStartVersion(start)))
-        .whenComplete((answers, rollbackError) -> {
-          boolean mayBeDone = rollbackError != null && blind && !inSteps
-              && Stages.cause(error) instanceof ConflictException;
-          failed.completeExceptionally(mayBeDone
-              ? new OutcomeUnknownException(
-                  "a write was refused, and its rollback was not confirmed: "
-                      + Stages.cause(rollbackError).getMessage())
-              : Stages.cause(error));
-        });
+        .whenComplete((answers, rollbackError) -> failed.completeExceptionally(Stages.cause(error)));
     // It has no lock that could commit it, so it need not wait for the rollback.
     if (tentative) failed.completeExceptionally(new UnavailableException("nothing was written", Stages.cause(error)));
     return failed;
@@ -450,7 +444,9 @@ final class Committer {
         commitLocks(mutations, status.getCommitVersion());
         return CompletableFuture.completedFuture(status.getCommitVersion());
       }
-      return rollBack(error);
+      // The primary's rollback record already stops each copy of a prewrite in one phase.
+      boolean isDone = !sentLocks && error instanceof ConflictException;
+      return isDone ? CompletableFuture.<Long>failedFuture(error) : rollBack(error);
     }).thenCompose(stage -> stage).toCompletableFuture();
   }
 }
