@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import nokv.history.RedisOperation.Outcome;
 import org.jspecify.annotations.Nullable;
 
@@ -109,7 +110,14 @@ public final class RedisHistory {
 
   /** Returns the description of a wrong reply, or null. No client may be waiting for one. */
   public @Nullable String violation() {
-    for (String error : errors()) if (!error.matches(ERROR_OF_A_FAULT)) return "no fault explains the reply " + error;
+    return violation(error -> false);
+  }
+
+  /** As {@link #violation()}, but accepts further error replies. Their commands must have had no effect. */
+  public @Nullable String violation(Predicate<String> isInjected) {
+    for (String error : errors()) {
+      if (!error.matches(ERROR_OF_A_FAULT) && !isInjected.test(error)) return "no fault explains the reply " + error;
+    }
     return LinearizabilityChecker.violation(
         history.calls().stream().filter(call -> call.operation().outcome() != Outcome.REFUSED).toList(),
         call -> "pair " + call.pair(), new RedisModel());

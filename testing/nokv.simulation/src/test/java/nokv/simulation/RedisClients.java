@@ -75,7 +75,8 @@ final class RedisClients {
 
   /** Checks all replies, after {@link #finish}. */
   void check() {
-    if (history.violation() instanceof String violation) world.fail(violation);
+    String violation = history.violation(error -> error.contains("cannot READ") && error.contains("simulated error"));
+    if (violation != null) world.fail(violation);
     tally.probes[Probe.REDIS_CLIENTS_SERVED.ordinal()]++;
   }
 
