@@ -42,7 +42,6 @@ import org.jspecify.annotations.Nullable;
  * end, all stores must have the same data.
  */
 final class SimulatedCluster {
-  private static final int KEYS = 16;
 
   final long seed;
   final Simulation world;

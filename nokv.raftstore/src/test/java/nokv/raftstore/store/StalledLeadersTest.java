@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RaftNode;
@@ -215,5 +216,16 @@ final class StalledLeadersTest {
     write(10);
     script.pass(Duration.ofMinutes(3));
     assertTrue(elections() > 1 && elections() < 12, elections() + " elections");
+  }
+
+  /** The follower with the longer timeout grants no vote before the former leader campaigns again for the first time. */
+  @Test
+  void followersWithDifferentTimeoutsTakeOverInTheEnd() {
+    var mixed = new ScriptedCluster(1, 3, store -> store == 3 ? Map.of("election_ticks", "72") : Map.of());
+    mixed.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
+    mixed.cluster.write(mixed.store(1), mixed.region(1), 0);
+    mixed.pass(Duration.ofSeconds(70));
+    assertTrue(mixed.leader(1) > 1);
+    mixed.cluster.stop();
   }
 }

@@ -86,6 +86,11 @@ public final class CommitStalls {
     return stalls.get(peer) instanceof Stall stall ? stall.ticks : 0;
   }
 
+  /** Returns how often the timeout of a region has passed since its last commit, up to a limit. */
+  int timeouts(RegionPeer peer) {
+    return stalls.get(peer) instanceof Stall stall ? stall.doublings : 0;
+  }
+
   private boolean timesOut(RegionPeer peer, Stall stall, long passedTicks, long bytesInFlight) {
     if (!awaitsCommit(peer) || peer.node.majorityIndex() != stall.majorityIndex) {
       stall.restart(peer.node.majorityIndex());
