@@ -61,6 +61,7 @@ public enum Probe {
   PROGRESS_AWAITED,
   SNAPSHOT_SENT("raftstore.net.GrpcNetwork#sendSnapshot"),
   SNAPSHOT_BROKEN("raftstore.store.SnapshotReceiver#suspend"),
+  SNAPSHOT_RESUMED("raftstore.store.snapshot.SnapshotStream#resume"),
   SNAPSHOT_INSTALLING("raftstore.store.snapshot.SnapshotInstaller#install"),
   SNAPSHOT_INSTALLED("raftstore.store.peer.RegionPeer#onInstalled"),
   /** The log still has uncommitted entries of an earlier term at the snapshot's index. */

@@ -162,7 +162,12 @@ final class Replicas {
       values.put(cluster.versions.key(cursor.key()), cursor.value());
     });
     for (Key key : cluster.versions.keys) {
-      if (range.contains(key.bytes)) report(machine, state, cluster.versions.difference(key, state, values.get(key)));
+      if (!range.contains(key.bytes)) continue;
+      report(machine, state, cluster.versions.difference(key, state, values.get(key)));
+      // Unlike a scan, this read uses the cache of rows, and fills it.
+      if (!Arrays.equals(values.get(key), engine.get(Versions.FAMILY.id(), key.bytes, Timestamp.MAX))) {
+        report(machine, state, "a read of " + key + " differs from a scan");
+      }
     }
     long safePoint = store.safePoint().get();
     long last = newest.values().stream().mapToLong(Long::longValue).max().orElse(0);

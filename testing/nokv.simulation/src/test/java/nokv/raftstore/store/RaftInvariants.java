@@ -40,6 +40,7 @@ import org.jspecify.annotations.Nullable;
  * <li>A peer stores its vote and its entries before it answers, leads or grants a lease, and a restart loses none of them.
  * <li>After a restart, a peer still refuses its vote while a leader relies on that for a lease.
  * <li>No lease is valid at a hand-over, or once another store has any of its keys in a later term or epoch.
+ * <li>A peer ignores the request to take over once it has stored a later entry.
  * <li>An epoch names one range and one set of peers, and two regions never own a key in the same version. A removed
  * peer never returns, and no two regions have the same peer id.
  * </ul>
@@ -81,6 +82,8 @@ public final class RaftInvariants {
     /** The peer to which it has last granted a lease, and a time of the world at which that has not ended. */
     long leaseHolder;
     long leaseEnd;
+    /** The longest log with which a leader has asked it to take over. */
+    long handOverIndex;
     /** Its log has had all committed entries up to here. */
     long kept;
 
@@ -172,7 +175,13 @@ public final class RaftInvariants {
         member.leaseHolder = response.to();
         member.leaseEnd = world.now() + envelope.getLeaseNanos() / 2;
       }
+      case Message.VoteRequest request when request.transfer() -> {
+        if (request.lastIndex() <= member(envelope.getRegionId(), request.from()).handOverIndex) return;
+        world.fail("store " + store + " takes region " + envelope.getRegionId() + " over after the end of a transfer");
+      }
       case Message.TimeoutNow request -> {
+        Member successor = member(envelope.getRegionId(), request.to());
+        successor.handOverIndex = Math.max(successor.handOverIndex, envelope.getLastIndex());
         Lease lease = member(envelope.getRegionId(), request.from()).lease;
         if (lease == null || !lease.isValid()) return;
         world.fail("store " + store + " hands region " + envelope.getRegionId() + " over, but keeps its lease");

@@ -15,6 +15,7 @@ import java.lang.classfile.Label;
 import java.lang.classfile.MethodModel;
 import java.lang.classfile.Opcode;
 import java.lang.classfile.TypeKind;
+import java.lang.classfile.instruction.ConstantInstruction;
 import java.lang.classfile.instruction.InvokeDynamicInstruction;
 import java.lang.classfile.instruction.InvokeInstruction;
 import java.lang.classfile.instruction.MonitorInstruction;
@@ -33,9 +34,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the product for a simulation, which therefore needs no switch for it. Four things change: monitors and the
+ * Loads the product for a simulation, which therefore needs no switch for it. Five things change: monitors and the
  * JDK's waits become {@link SimulatedCalls}; the timestamp client opens a {@link SimulatedChannel}; watched methods
- * first tell the {@link World.Watcher}; and a failed assertion ends the history.
+ * first tell the {@link World.Watcher}; a failed assertion ends the history; and snapshots have tiny chunks.
  */
 public final class RewritingLoader extends ClassLoader {
   /** The log and Lua's binding must find classes of this loader. */
@@ -45,6 +46,10 @@ public final class RewritingLoader extends ClassLoader {
       "nokv.history.", "nokv.vfs.",
       "nokv.raftstore.proto.", "nokv.tso.proto.", "nokv.spi.PluginRegistry");
   private static final String OPENS_CHANNEL = "nokv.tso.TsoClient#channel";
+  /** With the product's size, nearly every snapshot would be one chunk, and none would be resumed. */
+  private static final String READS_CHUNKS = "nokv.raftstore.store.snapshot.SnapshotStream#";
+  private static final long CHUNK_BYTES = 256 << 10;
+  private static final long TINY_CHUNK_BYTES = 2 << 10;
   private static final ClassDesc CALLS = ClassDesc.of(SimulatedCalls.class.getName());
   private static final ClassDesc ASSERTION = ClassDesc.of(AssertionError.class.getName());
   private static final MethodTypeDesc OF_MONITOR = MethodTypeDesc.of(CD_void, CD_Object);
@@ -155,6 +160,7 @@ public final class RewritingLoader extends ClassLoader {
 
   private boolean changes(String site, MethodModel method) {
     if (locksReceiver(method) || watched.contains(site) || site.equals(OPENS_CHANNEL)) return true;
+    if (site.startsWith(READS_CHUNKS)) return true;
     if (!(method.code().orElse(null) instanceof CodeModel body)) return false;
     for (CodeElement element : body) {
       if (element instanceof MonitorInstruction || replacement(element) != null || failsAssertion(element)) return true;
@@ -193,11 +199,17 @@ public final class RewritingLoader extends ClassLoader {
     Label start = code.newBoundLabel();
     for (CodeElement element : body) {
       if (locks && element instanceof ReturnInstruction) code.aload(0).invokestatic(CALLS, "exit", OF_MONITOR);
-      copy(element, code);
+      if (isChunkSize(site, element)) code.loadConstant(TINY_CHUNK_BYTES);
+      else copy(element, code);
     }
     if (!locks) return;
     Label end = code.newBoundLabel();
     code.aload(0).invokestatic(CALLS, "exit", OF_MONITOR).athrow().exceptionCatchAll(start, end, end);
+  }
+
+  private static boolean isChunkSize(String site, CodeElement element) {
+    return site.startsWith(READS_CHUNKS) && element instanceof ConstantInstruction constant
+        && constant.constantValue() instanceof Long value && value == CHUNK_BYTES;
   }
 
   private void copy(CodeElement element, CodeBuilder code) {
