@@ -98,4 +98,27 @@ final class RanksTest {
     assertEquals(StoreRank.RANK_SLOW, statusOf(1).getRank());
     assertEquals(0, elections());
   }
+
+  @Test
+  void disksThatRecoverTogetherMoveNoLeader() {
+    script.cluster.stores.forEach(store -> store.hangLog(true));
+    writeFor(8);
+    for (SimulatedStore store : script.cluster.stores.reversed()) {
+      store.hangLog(false);
+      script.pass(Duration.ofMillis(700));
+    }
+    writeFor(40);
+    assertEquals(0, elections());
+  }
+
+  @Test
+  void aLeaderThatAppliesSlowlyHandsOverEvenIfItsOnlyClientWaitsForEachWrite() {
+    SimulatedStore slow = script.store(1);
+    slow.applying.delay(slow.environment.timer(), Duration.ofSeconds(4));
+    for (int i = 0; i < 3 && script.leader(1) == 1; i++) {
+      script.cluster.write(slow, script.region(1), 0);
+      script.pass(Duration.ofMillis(4500));
+    }
+    assertNotEquals(1, script.leader(1));
+  }
 }

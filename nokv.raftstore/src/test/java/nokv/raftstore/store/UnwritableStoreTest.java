@@ -11,7 +11,9 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.Region;
+import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.peer.RegionPeer;
+import nokv.raftstore.store.region.RegionException;
 import nokv.raftstore.store.region.RegionState;
 import nokv.spi.EngineBatch;
 import org.junit.jupiter.api.Tag;
@@ -318,5 +320,23 @@ class UnwritableStoreTest {
     assertTrue(failed <= 2 * SECONDS, failed + " snapshots were sent in vain");
     full.freeDisk();
     small.healAndAwaitEqualReplicas();
+  }
+
+  @Test
+  void aFullLeaderLetsWritesWaitWheneverABetterStoreIsAboutToTakeOver() {
+    start();
+    SimulatedStore leader = cluster.leader(1);
+    cluster.stores.forEach(SimulatedStore::fillDisk);
+    cluster.stores.forEach(this::fillLog);
+    awaitTrouble(leader);
+    cluster.pass(SOON);
+    RegionPeer peer = leader.store.peers.findActive(1);
+    assertTrue(leader.store.disk.proposalError(peer).getMessage().contains("no other store can lead"));
+    cluster.network.filter = (from, to, said) -> said instanceof Message.TimeoutNow;
+    cluster.stores.stream().filter(store -> store != leader).forEach(SimulatedStore::freeDisk);
+    cluster.await("a refusal that clients retry", SOON,
+        () -> leader.store.disk.proposalError(peer) instanceof RegionException error
+            && error.getMessage().contains("is moving to another leader"));
+    cluster.stop();
   }
 }

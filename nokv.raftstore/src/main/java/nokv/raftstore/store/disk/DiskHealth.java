@@ -28,9 +28,7 @@ import org.jspecify.annotations.Nullable;
  * again with the reserve of their disks, see {@link DiskReserve}.
  */
 public final class DiskHealth {
-  /**
-   * Election timeouts allowed for a leadership transfer. Until then, writes are refused as busy, so that clients retry.
-   */
+  /** Election timeouts in which a successor may turn up. Until then, writes are refused as busy, so clients retry. */
   private static final int TRANSFER_ELECTIONS = 3;
   /** Election timeouts after which a sync of any file, or the applying of an entry, is slow; and after which it hangs. */
   private static final int SLOW_ELECTIONS = 5;
@@ -82,8 +80,8 @@ public final class DiskHealth {
   public @Nullable RegionException proposalError(RegionPeer peer) {
     DiskFullException cause = logWriter.diskFull() != null ? logWriter.diskFull() : diskFull;
     if (cause == null || !peer.leads()) return null;
-    boolean handingOver = !peer.successors().isEmpty()
-        && (takesPart() || loop.ticks() - problemTick < (long) TRANSFER_ELECTIONS * options.electionTicks());
+    boolean isRecent = takesPart() || loop.ticks() - problemTick < (long) TRANSFER_ELECTIONS * options.electionTicks();
+    boolean handingOver = isRecent && !peer.successors().isEmpty() || peer.succession.isHandingOver();
     if (handingOver) {
       return RegionErrors.busy("the disk of store " + peers.storeId + " is full; region " + peer.region().getId()
           + " is moving to another leader");
@@ -128,7 +126,8 @@ public final class DiskHealth {
         ? describe(diskFull)
         : logWriter.isHanging()
             ? "the disk hangs: a log write has not completed after "
-                + Duration.ofNanos(logWriter.appendingTicks() * options.tick().toNanos()).toSeconds() + " s"
+                + Duration.ofNanos(logWriter.appendingTicks() * options.tick().toNanos()).toSeconds()
+                + " s; it may be waiting for a flush or for another file"
             : null;
     if (now != null && takesPart) problemTick = loop.ticks();
     takesPart = now == null;
@@ -152,7 +151,7 @@ public final class DiskHealth {
     // A follower may lag because it catches up.
     long lagTicks = 0;
     for (RegionPeer peer : peers.busy()) {
-      if (!peer.isClosed() && peer.leads()) lagTicks = Math.max(lagTicks, peer.applyLagTicks());
+      if (!peer.isClosed() && peer.leads()) lagTicks = Math.max(lagTicks, peer.recentApplyLagTicks());
     }
     judge(lagTicks, Symptom.SLOW_APPLYING, SLOW_ELECTIONS, HANGING_ELECTIONS);
   }

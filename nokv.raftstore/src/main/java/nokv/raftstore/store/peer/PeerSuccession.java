@@ -7,6 +7,7 @@ import nokv.raftstore.key.PlacementKey;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.store.rank.LeaderRule;
 import nokv.raftstore.store.rank.LeaderRule.Facts;
+import nokv.raftstore.store.rank.LeaderRule.Reason;
 import nokv.raftstore.store.rank.LeaderRule.Request;
 import nokv.raftstore.store.rank.LeaderRule.Voter;
 import nokv.raftstore.store.rank.Rank;
@@ -55,6 +56,12 @@ public final class PeerSuccession {
       voters.add(other.getStoreId() == primary ? 0 : voters.size(), voter);
     }
     return voters;
+  }
+
+  /** Returns true if this leader is ill, and a better voter is about to take over. */
+  public boolean isHandingOver() {
+    Reason reason = LeaderRule.decide(Facts.of(Request.NONE, liveness.ownRank(), voters())).reason();
+    return reason == Reason.OUTRANKED || reason == Reason.SUCCESSOR_LAGS;
   }
 
   /**

@@ -160,6 +160,11 @@ public final class RegionPeer {
     return appliedIndex;
   }
 
+  /** See {@link ApplyLag#recentTicks}. */
+  public long recentApplyLagTicks() {
+    return applyLag.recentTicks(loop.ticks());
+  }
+
   /** See {@link ApplyLag#ticks}. */
   public long applyLagTicks() {
     return applyLag.ticks(loop.ticks());

@@ -13,13 +13,18 @@ import org.jspecify.annotations.Nullable;
  * slow together, each store knows that of the others before it would act.
  *
  * The rank improves in steps. A store that can write again is slow until its recovery time has passed, so it can
- * already relieve a leader that cannot write. A relapse soon after a recovery doubles the recovery time.
+ * already relieve a leader that cannot write. A relapse soon after a recovery doubles the recovery time. The store
+ * announces each step a little later than it takes it. If all disks recover together, no store then finds the others
+ * better than itself.
  */
 /** The rank of this store. Updated by the store loop; {@link #status} is thread-safe. */
 public final class OwnRank {
   /** Election timeouts for which a store must have been able to write before it counts as merely slow. */
-  private static final int WRITABLE_ELECTIONS = 4;
+  private static final int WRITABLE_ELECTIONS = 1;
+  /** Election timeouts by which the announcement of a better rank is delayed. */
+  private static final int ANNOUNCEMENT_ELECTIONS = 3;
   private static final int MAX_DOUBLINGS = 4;
+  private static final long NEVER = Long.MIN_VALUE / 2;
   private static final Status SOUND = new Status(Rank.SOUND, null, "");
 
   /**
@@ -35,9 +40,9 @@ public final class OwnRank {
   private final Map<Symptom, Long> sinceTicks = new EnumMap<>(Symptom.class);
   private volatile Status status = SOUND;
   private @Nullable Symptom cause;
-  private long writableTick;
+  private long writableTick = NEVER;
   private long recoveryTicks;
-  private long recoveryEndTick;
+  private long recoveryEndTick = NEVER;
   private int doublings;
 
   public OwnRank(int electionTicks) {
@@ -61,12 +66,15 @@ public final class OwnRank {
       restartRecovery(symptom, tick);
       if (worst == null || symptom.compareTo(worst) < 0) worst = symptom;
     }
-    Rank rank = tick < writableTick ? Rank.CANNOT_WRITE : Rank.SLOW;
     status = cause == null
         ? SOUND
-        : new Status(rank, cause, worst != null ? worst.text : "it has lately found that " + cause.text);
+        : new Status(rankAt(tick), cause, worst != null ? worst.text : "it has lately found that " + cause.text);
     assert worst == null || !worst.rank.isWorseThan(status.rank) : "a lasting symptom lowers the rank";
-    return measured.worse(status.rank);
+    return measured.worse(rankAt(tick - (long) ANNOUNCEMENT_ELECTIONS * electionTicks));
+  }
+
+  private Rank rankAt(long tick) {
+    return tick < writableTick ? Rank.CANNOT_WRITE : tick < recoveryEndTick ? Rank.SLOW : Rank.SOUND;
   }
 
   private void restartRecovery(Symptom symptom, long tick) {

@@ -38,11 +38,9 @@ final class OwnRankTest {
   void aStoreThatCannotWriteKnowsItAtOnceAndRecoversInSteps() {
     assertEquals(Rank.CANNOT_WRITE, pass(1, Symptom.NEARLY_FULL, Symptom.FULL));
     assertEquals("its disk is full", own.status().reason());
-    assertEquals(Rank.CANNOT_WRITE, pass(3));
     assertEquals(Rank.SLOW, pass(1));
-    assertEquals(Rank.SLOW, announced);
     assertEquals("it has lately found that its disk is full", own.status().reason());
-    assertEquals(21, ticksUntilSound());
+    assertEquals(24, ticksUntilSound());
     assertEquals("", own.status().reason());
   }
 
@@ -62,5 +60,18 @@ final class OwnRankTest {
     pass(1, Symptom.SLOW_READS);
     pass(1, Symptom.HANGING);
     assertEquals(499, ticksUntilSound());
+  }
+
+  @Test
+  void eachImprovementIsAnnouncedAfterItHasTakenEffect() {
+    pass(1, Symptom.FULL);
+    assertEquals(Rank.SLOW, pass(3));
+    assertEquals(Rank.CANNOT_WRITE, announced);
+    pass(1);
+    assertEquals(Rank.SLOW, announced);
+    assertEquals(Rank.SOUND, pass(23));
+    assertEquals(Rank.SLOW, announced);
+    pass(1);
+    assertEquals(Rank.SOUND, announced);
   }
 }
