@@ -165,7 +165,8 @@ final class Replicas {
       if (!range.contains(key.bytes)) continue;
       report(machine, state, cluster.versions.difference(key, state, values.get(key)));
       // Unlike a scan, this read uses the cache of rows, and fills it.
-      if (!Arrays.equals(values.get(key), engine.get(Versions.FAMILY.id(), key.bytes, Timestamp.MAX))) {
+      byte[] read = engine.get(Versions.FAMILY.id(), key.bytes, Timestamp.MAX);
+      if (!Arrays.equals(values.get(key), read) && isCurrent(engine, state)) {
         report(machine, state, "a read of " + key + " differs from a scan");
       }
     }
@@ -179,6 +180,14 @@ final class Replicas {
     for (Key key : cluster.versions.keys) {
       if (newest.getOrDefault(key, -1L) < timestamp) continue;
       report(machine, state, cluster.versions.difference(key, timestamp, found.get(key)));
+    }
+  }
+
+  /** The store goes on while an inspection waits for a lock. */
+  private static boolean isCurrent(StorageEngine engine, RegionState state) {
+    try (var pin = engine.pin()) {
+      return RegionState.load(engine, state.region().getId(), pin) instanceof RegionState now
+          && now.status() == state.status() && now.appliedIndex() == state.appliedIndex();
     }
   }
 
