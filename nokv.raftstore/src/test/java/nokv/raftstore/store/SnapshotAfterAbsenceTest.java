@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.raftstore.proto.SnapshotChunk;
 import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
@@ -76,5 +77,20 @@ final class SnapshotAfterAbsenceTest {
     assertNotEquals(1, script.leader(1));
     script.get(write(1, 'c'));
     script.store(1).hangLog(false);
+  }
+
+  /** No other peer could be elected, and an election does not make the follower take the snapshot. */
+  @Test
+  void aLeaderStaysWhileItsOnlyFollowerRefusesTheSnapshot() {
+    leaveStore3Behind();
+    script.cluster.network.onChunk = chunk -> SnapshotChunk.getDefaultInstance();
+    script.store(3).start();
+    script.pass(Duration.ofSeconds(3));
+    script.store(2).crash();
+    long term = script.peer(1, 1).node.term();
+    write(1, 'b');
+    script.pass(Duration.ofSeconds(30));
+    assertEquals(1, script.leader(1));
+    assertEquals(term, script.peer(1, 1).node.term());
   }
 }

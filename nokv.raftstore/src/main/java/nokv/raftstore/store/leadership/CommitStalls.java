@@ -112,7 +112,7 @@ public final class CommitStalls {
 
   private boolean couldStore(RegionPeer leader, Peer voter) {
     return liveness.isPresent(voter.getStoreId()) && !liveness.syncsSlowly(voter.getStoreId())
-        && !(leader.snapshots.isSending() && leader.snapshots.isAwaitedBy(voter));
+        && !leader.snapshots.isAwaitedBy(voter);
   }
 
   private long bytesInFlight(RegionPeer peer) {

@@ -65,10 +65,10 @@ public final class PeerSnapshots {
     return outgoing.values().stream().anyMatch(OutgoingSnapshot::isSending) || isWaitingToSend();
   }
 
-  /** Returns true if a member can store no entries before a snapshot that is on its way, or waits for its turn. */
+  /** Returns true if a member can store no entries before a snapshot: one that is sent, repeated or waits for its turn. */
   public boolean isAwaitedBy(Peer member) {
-    return outgoing.get(member.getPeerId()) instanceof OutgoingSnapshot snapshot && snapshot.isSending()
-        || isWaitingToSend() && peer.node.matchIndex(member.getPeerId()) < peer.log.truncatedIndex();
+    return (outgoing.containsKey(member.getPeerId()) || isWaitingToSend())
+        && peer.node.matchIndex(member.getPeerId()) < peer.log.truncatedIndex();
   }
 
   void send(@Nullable Peer to, Message.InstallSnapshot install) {
