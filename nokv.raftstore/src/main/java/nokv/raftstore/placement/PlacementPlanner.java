@@ -580,7 +580,7 @@ final class PlacementPlanner {
         status);
   }
 
-  /** Returns the new leader, or null. The order applies among equal ranks; the leader checks who has caught up. */
+  /** Returns the new leader, or null. The order applies among equal ranks; the leader checks the voter's lag. */
   private @Nullable Peer successor(RegionStatus status, Request request, Comparator<Peer> order) {
     long from = status.getLeader().getStoreId();
     List<LeaderRule.Voter> voters = status.getRegion().getPeersList().stream()

@@ -50,9 +50,9 @@ import org.jspecify.annotations.Nullable;
  *
  * Failures. Another transaction's lock: resolve it or wait for it, then repeat the prewrite. A conflict: roll back all
  * keys, unless none was to be locked; the rollback records also stop delayed copies of the prewrite. No response to a
- * request that may have committed: resolve the transaction like any other client would, which determines its outcome.
- * If that is impossible too, the commit fails with {@code OutcomeUnknownException}. All commands are idempotent; the
- * start version identifies the transaction.
+ * request that may have committed, or a conflict of a blind write in one phase: resolve the transaction like any other
+ * client would, which determines its outcome. If that is impossible too, the commit fails with
+ * {@code OutcomeUnknownException}. All commands are idempotent; the start version identifies the transaction.
  *
  * Deadlocks. Two commits may each get one lock and wait for the other. So a commit that holds locks does not wait for an
  * older one: it rolls back, and fails with a conflict once that lock is gone (wait-die: Rosenkrantz et al., TODS 1978).
