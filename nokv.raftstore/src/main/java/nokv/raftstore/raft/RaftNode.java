@@ -318,7 +318,9 @@ public final class RaftNode {
   }
 
   void becomeLeader() {
-    assert vote == id() && log.lastTerm() < term : "a node leads only a new term for which it has campaigned";
+    assert vote == id() : "a node leads only a term for which it has campaigned";
+    // The snapshot that founds a group may already name the term of its first election.
+    assert log.lastTerm() < term || log.lastIndex() < log.firstIndex() : "a term has no entries before its leader";
     reset(term);
     leader = id();
     var leading = new Leader(this);
