@@ -10,6 +10,7 @@ final class Candidate implements NodeRole {
   private final Map<Long, Boolean> votes = new HashMap<>();
 
   Candidate(RaftNode node, boolean pre) {
+    assert !node.log().hasUnappliedChange() : "a candidate counts its votes by the last committed configuration";
     this.node = node;
     this.pre = pre;
   }

@@ -92,6 +92,7 @@ final class Faults {
     world.network.lateRequests = stop ? 0 : settings.lateRequests;
     world.network.lateHandOvers = stop ? 0 : settings.lateHandOvers;
     world.network.lostAnswers = stop ? 0 : settings.lostAnswers;
+    world.network.brokenStreams = stop ? 0 : settings.brokenStreams;
     cluster.preemptEvery(stop ? 0 : settings.preemptionInterval);
   }
 

@@ -37,6 +37,7 @@ enum Focus {
   /** Leaders fall behind a short log. */
   SNAPSHOTS(2, settings -> {
     settings.shortenLog();
+    settings.brokenStreams = settings.oneOf(0, 6, 12);
     settings.spaceOutFaults();
     settings.drawLoad(18 * SECOND, 40 * SECOND, 100, 400);
     settings.pursue(Probe.LEADER_ELECTED, Fault.ISOLATION_UNDER_LOAD, Fault.ISOLATION_UNDER_LOAD, Fault.KILL);

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Settings {
   static final int MANY_TRIALS = 45;
-  private static final int LONGEST_TICK_MILLIS = 70;
+  static final int LONGEST_TICK_MILLIS = 70;
   private static final int MOST_ELECTION_TICKS = 24;
 
   private final World world;
@@ -78,6 +78,7 @@ final class Settings {
   int lateRequests;
   int lateHandOvers;
   int lostAnswers;
+  int brokenStreams;
   int coldReads;
   final int preemptionInterval;
   final double drift;
@@ -123,6 +124,7 @@ final class Settings {
     lateRequests = oneOf(0, 0, 10, 50);
     lateHandOvers = oneOf(0, 0, 4);
     lostAnswers = oneOf(0, 0, 0, 0, 3, 10);
+    brokenStreams = oneOf(0, 8, 16);
     coldReads = oneOf(0, 0, 2, 10);
     preemptionInterval = oneOf(0, 0, 200, 2000);
     drift = oneOf(0.0, 0.001, 0.05);

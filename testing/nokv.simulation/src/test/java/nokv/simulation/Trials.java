@@ -176,7 +176,7 @@ final class Trials {
         alone.after(RUN_NANOS, alone::end);
         return;
       }
-      cluster.raft.checkPromises(store);
+      cluster.raft.checkPromises(store, Settings.LONGEST_TICK_MILLIS * MILLI);
       alone.after(RUN_NANOS, () -> caller.start(Fiber.Kind.PLATFORM, () -> {
         awaitRegions(store);
         Fiber.observe(() -> replicas.checkData(machine, store, engine));

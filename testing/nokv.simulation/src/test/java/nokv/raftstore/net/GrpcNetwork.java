@@ -272,7 +272,7 @@ public final class GrpcNetwork implements Network {
 
     private void travel(Link link) {
       Fiber.sleep(link.extraNanos + world.between(MILLI / 10, 30 * MILLI));
-      if (closed || server.closed || link.isCut() || losesCall()) throw unavailable(to);
+      if (closed || server.closed || link.isCut() || losesCall() || world.network.breaksStream()) throw unavailable(to);
     }
 
     void abort() {

@@ -211,11 +211,15 @@ public final class RaftInvariants {
     return member.peer instanceof RegionPeer peer && !peer.isClosed() && durable.knows(peer.log) ? peer : null;
   }
 
-  /** Checks a store that has started on a copy of a disk, and which takes no part in the cluster. */
-  public void checkPromises(Store store) {
+  /**
+   * Checks a store that has started on a copy of a disk, and which takes no part in the cluster.
+   *
+   * @param tickNanos no store has a longer tick
+   */
+  public void checkPromises(Store store, long tickNanos) {
     for (RegionPeer peer : store.peers.all()) {
       checkPromises(peer, member(peer), group(peer));
-      askForVote(peer, member(peer));
+      askForVote(peer, member(peer), tickNanos);
     }
   }
 
@@ -225,12 +229,13 @@ public final class RaftInvariants {
         .map(peer -> peer.region().getId()).toList();
   }
 
-  /** A real campaign almost never falls between a restart and the end of a lease, so this makes one up. */
-  private void askForVote(RegionPeer peer, Member member) {
+  /** A real campaign almost never falls between a restart and the end of a lease, so this makes a late one up. */
+  private void askForVote(RegionPeer peer, Member member, long tickNanos) {
     if (world.now() >= member.leaseEnd || !PeerRegistry.isActive(peer)
         || !(member(peer.region().getId(), member.leaseHolder).lease instanceof Lease lease && lease.isValid())) {
       return;
     }
+    peer.node.resume((member.leaseEnd - world.now()) / tickNanos);
     long term = peer.node.term();
     peer.region().getPeersList().stream()
         .filter(other -> other.getPeerId() != peer.peerId && other.getPeerId() != member.leaseHolder).findFirst()

@@ -101,6 +101,8 @@ public final class SimulatedNetwork {
   public int lateRequests;
   /** One in so many hand-overs arrives late, often after its leader has given it up; 0 = none. */
   public int lateHandOvers;
+  /** One in so many chunks of snapshots, or their answers, break their stream; 0 = none. */
+  public int brokenStreams;
   /** One in so many writes is executed, but its answer is lost; 0 = none. */
   public int lostAnswers;
   /** The numbers of faults that lose messages, and that reorder and duplicate them. */
@@ -147,6 +149,11 @@ public final class SimulatedNetwork {
   /** Decides if the answer to a write is lost. */
   public boolean losesAnswer() {
     return lostAnswers != 0 && world.oneIn(lostAnswers);
+  }
+
+  /** Decides if a stream breaks at a chunk. */
+  public boolean breaksStream() {
+    return brokenStreams != 0 && world.oneIn(brokenStreams);
   }
 
   /** Decides if a hand-over is held up. */
