@@ -97,8 +97,8 @@ public interface EngineLog {
 
   /**
    * Sets whether {@link #append} may use the space that the engine keeps for deletes on a full disk; by default it may
-   * not. Allow it only while the records mostly remove data. The engine still keeps some space for itself. Does not
-   * block. Preview: this method may change in any release.
+   * not. Allow it only if the writers of the records heed {@link #space}. The engine still keeps some space for
+   * itself. Does not block. Preview: this method may change in any release.
    *
    * @param allowed true to use that space
    */
@@ -106,11 +106,11 @@ public interface EngineLog {
 
   /** How much space is left for records. Preview: this type may change in any release. */
   enum Space {
-    /** The disk is far from full, as far as the engine knows. */
+    /** The disk takes new data, as far as the engine knows. */
     ENOUGH,
-    /** The disk is nearly full. The records so far may need the rest when they are flushed. */
+    /** The disk is full: no further records should add data. Those that are on their way still fit. */
     LOW,
-    /** The disk is full, and {@link #append} needs {@link #allowReserve}. */
+    /** Like {@link #LOW}, but so little is left that {@link #append} needs {@link #allowReserve}. */
     RESERVE,
     /** Like {@link #RESERVE}, and most of that is used. The rest should go to records that cannot wait. */
     LAST_RESERVE
@@ -134,5 +134,26 @@ public interface EngineLog {
    */
   default long removalBytes() {
     return 0;
+  }
+
+  /**
+   * Returns the disk space that is left for a snapshot, or for records that add data and their tables. Does not block.
+   * Preview: this method may change in any release.
+   *
+   * @return bytes; negative if that much is missing; {@code Long.MAX_VALUE} if there is plenty, or it is not known
+   */
+  default long roomBytes() {
+    return Long.MAX_VALUE;
+  }
+
+  /**
+   * Returns the disk space that is left for records of any kind and their tables, with {@link #allowReserve}. A little
+   * more is there for the records that let a replicator {@link #release} its log. Does not block. Preview: this method
+   * may change in any release.
+   *
+   * @return bytes; negative if that much is missing; {@code Long.MAX_VALUE} if there is plenty, or it is not known
+   */
+  default long recordBytes() {
+    return Long.MAX_VALUE;
   }
 }

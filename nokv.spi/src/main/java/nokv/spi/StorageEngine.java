@@ -414,6 +414,17 @@ public interface StorageEngine extends AutoCloseable {
   }
 
   /**
+   * Like {@link #stage()}, and reserves disk space for the versions until they are installed or discarded. By default,
+   * nothing is reserved. Preview: this method may change in any release.
+   *
+   * @param bytes their expected size on the disk
+   * @return as for {@link #stage()}. Fails with {@link nokv.api.DiskFullException} if they do not fit
+   */
+  default @Nullable CompletionStage<StagedVersions> stage(long bytes) {
+    return stage();
+  }
+
+  /**
    * Physically removes all versions of a range, durably and without tombstones, as if they had never been written. The
    * cost is little more than rewriting the tables that extend beyond the range. Nothing may read or write the range
    * until the stage completes. After a failure, some versions may be gone.

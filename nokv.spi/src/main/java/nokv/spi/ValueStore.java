@@ -242,6 +242,15 @@ public interface ValueStore extends AutoCloseable {
   List<Segment> victims(long maxBytes);
 
   /**
+   * Limits the size of segments, because the disk has little space: the live values of a segment must fit beside it
+   * when it is collected. With a limit, the store should also keep no files for reuse. Called regularly, by any thread;
+   * must not block. Preview: this method may change in any release.
+   *
+   * @param bytes the size at which the current and later segments should end; {@code Long.MAX_VALUE} = no limit
+   */
+  default void limitSegments(long bytes) {}
+
+  /**
    * Returns the sealed segment with the largest share of garbage, regardless of the space objective. Used when the disk
    * is full.
    *

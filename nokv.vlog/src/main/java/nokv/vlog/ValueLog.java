@@ -291,6 +291,11 @@ final class ValueLog implements ValueStore {
   }
 
   @Override
+  public void limitSegments(long bytes) {
+    for (ValueLogBucket bucket : buckets) bucket.spaceLimit = bytes;
+  }
+
+  @Override
   public List<Segment> urgentVictims() {
     // A segment without live values is freed anyway.
     return segments().stream().filter(segment -> segment.sealed() && garbage(segment) >= LEAST_GARBAGE)

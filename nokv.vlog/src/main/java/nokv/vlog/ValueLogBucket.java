@@ -49,8 +49,6 @@ final class ValueLogBucket implements AutoCloseable {
    * least this size.
    */
   private static final long SMALLEST_FULL_BYTES = 16 << 20;
-  /** The disk is considered nearly full below this much free space. */
-  private static final long SCARCE_BYTES = 2L << 30;
   /** Minimum garbage for ending a segment early, unless a quarter of the segment size is less. */
   private static final long LEAST_GARBAGE_BYTES = 1 << 20;
 
@@ -62,8 +60,8 @@ final class ValueLogBucket implements AutoCloseable {
   private long activeLimit;
   private final Runnable onFull;
   private final SegmentRecycler recycler;
-  /** True if the disk was nearly full when the current segment was created. */
-  private volatile boolean scarce;
+  /** See {@link nokv.spi.ValueStore#limitSegments}. */
+  volatile long spaceLimit = Long.MAX_VALUE;
   private final ConcurrentSkipListMap<Integer, ValueLogSegment> segments = new ConcurrentSkipListMap<>();
   private final Arena arena = Arena.ofShared();
   private final BufferPool buffers;
@@ -191,7 +189,7 @@ final class ValueLogBucket implements AutoCloseable {
     segment.file.close();
     // A recycled file keeps its size, so small ones would multiply the segments.
     boolean large = segment.end() >= Math.min(segmentBytes, SMALLEST_FULL_BYTES) / 2;
-    if (scarce || !large || !recycler.offer(segment)) vfs.delete(path(segment.number));
+    if (spaceLimit != Long.MAX_VALUE || !large || !recycler.offer(segment)) vfs.delete(path(segment.number));
     segments.remove(segment.number);
   }
 
@@ -204,7 +202,8 @@ final class ValueLogBucket implements AutoCloseable {
           + Integer.MAX_VALUE);
     ValueLogSegment segment = active;
     if (segment == null
-        || (segment.end() + buffered + length > activeLimit && segment.end() + buffered > SegmentHeader.BYTES))
+        || (segment.end() + buffered + length > Math.min(activeLimit, spaceLimit)
+            && segment.end() + buffered > SegmentHeader.BYTES))
       segment = roll();
     var pointer = new ValuePointer(number, segment.number, segment.end() + buffered, (int) length);
     ValueRecord.header(header, headerView, crc, segment.salt, family, key, value);
@@ -304,16 +303,10 @@ final class ValueLogBucket implements AutoCloseable {
     return created;
   }
 
-  /**
-   * Returns the maximum size of the next segment. It is small if the disk is nearly full, because collecting a segment
-   * needs space for its live values.
-   */
+  /** Returns the maximum size of the next segment, which grows with the bucket. */
   private long nextSegmentLimit() {
     long bytes = segments.values().stream().mapToLong(ValueLogSegment::end).sum();
-    long full = Math.min(segmentBytes, Math.max(SMALLEST_FULL_BYTES, bytes / 8));
-    long free = vfs.freeBytes(directory);
-    scarce = free < SCARCE_BYTES;
-    return scarce ? Math.min(full, Math.max(SMALLEST_FULL_BYTES / 16, (free + bytes) / 32)) : full;
+    return Math.min(segmentBytes, Math.max(SMALLEST_FULL_BYTES, bytes / 8));
   }
 
   private void syncDirectory() {

@@ -150,7 +150,7 @@ final class SegmentRecyclerTest {
   void oldFilesAndThoseOnANearlyFullDiskAreDeletedAtOnce() {
     clock.advance(Duration.ofSeconds(6));
     store.drop(0, 1);
-    disk.capacity(100 << 20);
+    store.limitSegments(100 << 20);
     append(VALUES_PER_SEGMENT + 1);
     store.drop(0, 4);
     assertEquals(List.of("000002.vlog", "000003.vlog", "000005.vlog"), disk.list(BUCKET));

@@ -3,19 +3,20 @@ package nokv.engine.lsm;
 import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
 
 /**
  * Measures how far flushes and compactions lag. A growing backlog passes three stages: background work stops yielding
  * the disk, then heavy writers are delayed, and at last {@link MemtableWriter} delays all. Thread-safe.
  */
-record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet versions, DiskSpace space)
+record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet versions, DiskLedger space)
     implements
       DiskPacer.Urgency {
   /** The first stage. */
   @Override
   public double urgency(DiskPacer.Priority priority) {
     if (priority == DiskPacer.Priority.COPY) return 0;
-    if (space.isShort()) return 1;
+    if (space.isFull()) return 1;
     SuperVersion now = versions.current();
     return priority == DiskPacer.Priority.FLUSH
         ? progress(memtables(now), 1, heavyMemtables())
@@ -24,7 +25,7 @@ record Backlog(EngineOptions options, EngineMemory.Share memory, VersionSet vers
 
   /** The second stage: 0 before it, and 1 at its end. A job that finds no space frees nothing for a waiting writer. */
   double pressure() {
-    if (space.isShort()) return 0;
+    if (space.isFull()) return 0;
     SuperVersion now = versions.current();
     double memtables = memtables(now);
     // Each memtable will be a run.

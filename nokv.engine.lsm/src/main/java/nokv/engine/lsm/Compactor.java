@@ -37,6 +37,8 @@ import nokv.engine.lsm.pacing.HeavyWriteThrottle;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.MergingIterator;
 import nokv.engine.lsm.table.RangeTombstone;
@@ -44,7 +46,6 @@ import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.spi.Environment;
 import nokv.spi.HistogramTimer;
 import nokv.spi.ValueStore;
-import nokv.spi.VfsException;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -73,7 +74,7 @@ final class Compactor {
   private final ValueSeparation separation;
   private final CollectionRounds rounds;
   private final StoreState state;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final TableEditor tables;
   private final CompactionQueue queue;
   private final Supplier<RetentionWatermarks> retention;
@@ -81,7 +82,6 @@ final class Compactor {
   private final GarbageState garbage;
   private final MemtableWriter memtableWriter;
   private final CompactionRateLimiter rateLimiter;
-  private final CompactionRoom room;
   private final Counter compactions;
   private final Counter moves;
   private final Counter collections;
@@ -90,13 +90,9 @@ final class Compactor {
   private final Counter entriesDropped;
   private final Counter valueBytesMoved;
   private final Timer time;
-  /** On a full disk, alternates between garbage collection and compaction when one of them finds no space. */
-  private volatile boolean garbageFirst = true;
-  /** True if a purge found no space, so that another kind of job is next. */
-  private volatile boolean purgeFailed;
 
   Compactor(Environment environment, EngineOptions options, VersionSet versions, ValueStore values, StoreState state,
-      DiskSpace space, TableEditor tables, CompactionQueue queue, Supplier<RetentionWatermarks> retention,
+      DiskLedger space, TableEditor tables, CompactionQueue queue, Supplier<RetentionWatermarks> retention,
       SubcompactionBoundaries boundaries, GarbageState garbage, MemtableWriter memtableWriter,
       HeavyWriteThrottle heavyWrites) {
     this.environment = environment;
@@ -106,7 +102,6 @@ final class Compactor {
     this.rounds = new CollectionRounds(values);
     this.state = state;
     this.space = space;
-    this.room = space.compactions;
     this.tables = tables;
     this.queue = queue;
     this.retention = retention;
@@ -131,48 +126,58 @@ final class Compactor {
   Runnable next() {
     // Every job rewrites tables, also one that collects values.
     if (versions.current().levels.all().isEmpty()) return null;
-    var purge = space.needsFreeing() && !purgeFailed ? queue.nextPurge(garbage.tablesToPurge()) : null;
-    if (purge != null) return claimedTask(purge, this::purge);
-    purgeFailed = false;
-    boolean freeing = space.needsFreeing() && garbageFirst;
-    CompactionQueue.ClaimedPlan claimed = queue.next(this::garbageTables, this::segmentsToCollect, freeing);
-    if (claimed != null && !room.admits(claimed.plan())) {
-      queue.release(claimed.claim());
-      garbageFirst = !freeing;
-      return null;
-    }
-    return claimedTask(claimed, job -> {
-      try {
-        run(job, room.newCheck(job));
-      } catch (CompactionRoom.ExhaustedException e) {
-        garbageFirst = !freeing;
-        room.onGivenUp();
-      } catch (VfsException | DiskFullException e) {
-        garbageFirst = !freeing;
-        throw e;
-      }
-    });
+    boolean freeing = space.needsFreeing();
+    var claimed = freeing ? queue.nextPurge(garbage.tablesToPurge().keySet(), this::fits) : null;
+    if (claimed == null) claimed = queue.next(this::garbageTables, this::segmentsToCollect, freeing, this::fits);
+    return claimedTask(claimed, this::runIfItFits);
   }
 
-  private void purge(CompactionPlan job) {
+  /** Does not wait for the disk, so the job reserves its space only when it starts. */
+  private boolean fits(CompactionPlan job) {
+    if (garbage.isPostponed(job.firstTable())) return false;
+    if (isMove(job) || expectedBytes(job) < space.roomForJob(writer(job))) return true;
+    space.onShortage();
+    return false;
+  }
+
+  private long expectedBytes(CompactionPlan job) {
+    if (job.reason() == CompactionReason.PURGE) {
+      return garbage.tablesToPurge().getOrDefault(job.firstTable(), job.inputBytes());
+    }
+    return isMove(job) ? 0 : job.worstBytes();
+  }
+
+  private DiskWriter writer(CompactionPlan job) {
+    return switch (job.reason()) {
+      case PURGE, RANGE_REQUESTED, RANGE_ERASED -> DiskWriter.FREEING_JOB;
+      case GARBAGE, VALUE_COLLECTION -> space.isFull() ? DiskWriter.FREEING_JOB : DiskWriter.LARGE_JOB;
+      case LEVEL_TOO_LARGE, SCANS -> DiskWriter.LARGE_JOB;
+    };
+  }
+
+  private void runIfItFits(CompactionPlan job) {
+    var reservation = space.tryReserve(writer(job), expectedBytes(job), isMove(job) ? 0 : job.worstBytes());
+    if (reservation == null) return;
     try {
-      replace(job, () -> {});
-    } catch (VfsException | DiskFullException e) {
-      purgeFailed = true;
-      throw e;
+      run(job, reservation);
+    } catch (DiskFullException e) {
+      if (!reservation.isExhausted()) throw e;
+      garbage.postpone(job.firstTable());
     }
   }
 
   /** Returns a job that compacts a span to its last level, or null while a claim is in its way. */
   @Nullable
   Runnable compactRange(Span span) {
-    return queue.isEmpty(span) ? () -> {} : claimedTask(queue.nextForRange(span), this::run);
+    if (queue.isEmpty(span)) return () -> {};
+    // Its input may be mostly garbage, so it is tried whatever its size.
+    return claimedTask(queue.nextForRange(span), job -> run(job, space.reserve(writer(job), job.worstBytes())));
   }
 
   /** See {@link CompactionQueue#nextForScans}. */
   @Nullable
   Runnable compactForScans(Set<Long> scanned, Predicate<CompactionPlan> test) {
-    return claimedTask(queue.nextForScans(scanned, test), this::run);
+    return claimedTask(queue.nextForScans(scanned, job -> fits(job) && test.test(job)), this::runIfItFits);
   }
 
   /** Returns a task that runs a job on the tables of a span, if it has any; null while a claim is in its way. */
@@ -181,15 +186,15 @@ final class Compactor {
     return queue.isEmpty(span) ? () -> {} : claimedTask(queue.nextForExcise(span), job);
   }
 
-  private void run(CompactionPlan job) {
-    run(job, () -> {});
+  private void run(CompactionPlan job, DiskLedger.Reservation reservation) {
+    try (reservation) {
+      if (isMove(job)) move(job);
+      else replace(job, reservation);
+    }
   }
 
-  /** @param check runs regularly while the job writes, and may end it */
-  private void run(CompactionPlan job, Runnable check) {
-    boolean holdsGarbage = garbage.tablesToCompact().contains(job.inputs().getFirst().table().number());
-    if (job.isTrivialMove() && !changesCompression(job) && !holdsGarbage) move(job);
-    else replace(job, check);
+  private boolean isMove(CompactionPlan job) {
+    return job.isTrivialMove() && !changesCompression(job) && !garbage.tablesToCompact().contains(job.firstTable());
   }
 
   /** True if the levels use different compressions: the table must then be rewritten instead of moved. */
@@ -205,6 +210,8 @@ final class Compactor {
       } finally {
         queue.release(claimed.claim());
       }
+      // The next job may need their space.
+      tables.deleteObsolete();
       tables.dropUnusedSegments();
       garbage.scheduleScan();
     };
@@ -241,8 +248,10 @@ final class Compactor {
 
   /** Empty while writers are throttled: a collection's writes would throttle them further. */
   private Set<SegmentId> segmentsToCollect() {
-    if (space.needsFreeing()) return rounds.urgent();
-    return memtableWriter.isThrottled() ? Set.of() : rounds.next(versions.layout(), space.spareBytes());
+    if (space.needsFreeing()) return rounds.urgent(space.roomForJob(DiskWriter.FREEING_JOB));
+    return memtableWriter.isThrottled()
+        ? Set.of()
+        : rounds.next(versions.layout(), space.roomForAppends(DiskWriter.NEW_DATA));
   }
 
   private void move(CompactionPlan job) {
@@ -258,15 +267,15 @@ final class Compactor {
     }
   }
 
-  private void replace(CompactionPlan job, Runnable check) {
+  private void replace(CompactionPlan job, DiskLedger.Reservation reservation) {
     long start = environment.clock().nanos();
     // Sampled before the super version is entered: every later write has a version above it.
     RetentionWatermarks watermarks = retention.get();
     int stripe = SuperVersion.stripe();
     SuperVersion superVersion = versions.enter(stripe);
-    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
+    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION, reservation)) {
       List<TableAtLevel> inputs = inputs(superVersion, job);
-      CompactionRunner runner = runner(job, superVersion, inputs, watermarks, edit, check);
+      CompactionRunner runner = runner(job, superVersion, inputs, watermarks, edit);
       List<TableFile> outputs;
       List<TableAtLevel> read = withoutDeletedTables(inputs, watermarks);
       try (InternalIterator input = inputIterator(superVersion, read)) {
@@ -321,7 +330,7 @@ final class Compactor {
   }
 
   private CompactionRunner runner(CompactionPlan job, SuperVersion superVersion, List<TableAtLevel> inputs,
-      RetentionWatermarks watermarks, TableEditor.Edit edit, Runnable check) {
+      RetentionWatermarks watermarks, TableEditor.Edit edit) {
     List<TableFile> older = olderTables(job, superVersion);
     boolean olderInMemory = hasMemtableOutOfOrder(superVersion);
     var elision = new TombstoneElision(
@@ -329,8 +338,8 @@ final class Compactor {
     List<RangeTombstone> deletes = rangeDeletes(inputs);
     ObsoleteVersionFilter survivors;
     if (job.reason() == CompactionReason.PURGE) {
-      var lookups = new PurgeLookups(superVersion.levels, inputs.getFirst(), older);
-      survivors = new ObsoleteVersionFilter(watermarks, lookups, olderInMemory ? elision : lookups);
+      survivors = purgeFilter(watermarks, new PurgeLookups(superVersion.levels, inputs.getFirst(), older),
+          olderInMemory ? elision : null);
     } else {
       survivors = new ObsoleteVersionFilter(watermarks,
           CompactionRunner.tombstoneCheck(RangeTombstoneIndex.of(deletes)), elision);
@@ -339,7 +348,7 @@ final class Compactor {
     boolean outOfOrder = inputs.stream().anyMatch(input -> input.table().meta.outOfOrder())
         && elision.overlaps(job.span());
     long tableBytes = Math.min(job.outputLevel() == 0 ? Long.MAX_VALUE : options.levels().tableBytes(),
-        space.maxTableBytes());
+        space.maxFileBytes());
     LevelLayout layout = superVersion.levels.layout();
     var cuts = new TreeSet<KeyBound>();
     if (job.firstLevel() == 0) cuts.addAll(boundaries.boundaries(layout));
@@ -349,10 +358,13 @@ final class Compactor {
     var target = new CompactionRunner.OutputOptions(tableBytes, inputs.getFirst().table().meta.order(), outOfOrder,
         options.compression(job.outputLevel()), List.copyOf(cuts));
     return edit.runner(survivors, surviving, target, separation.forCompaction(job.relocatedSegments()),
-        bytes -> {
-          check.run();
-          rateLimiter.acquire(bytes, state::isClosed);
-        });
+        bytes -> rateLimiter.acquire(bytes, state::isClosed));
+  }
+
+  /** @param elision decides which tombstones stay; null = the lookups do */
+  private static ObsoleteVersionFilter purgeFilter(RetentionWatermarks watermarks, PurgeLookups lookups,
+      @Nullable TombstoneElision elision) {
+    return new ObsoleteVersionFilter(watermarks, lookups, elision != null ? elision : lookups);
   }
 
   /**

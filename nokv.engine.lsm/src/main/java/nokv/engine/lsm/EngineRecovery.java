@@ -29,6 +29,7 @@ import nokv.engine.lsm.read.BatchRangeDeletes;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.repair.LostFileDirectory;
+import nokv.engine.lsm.space.Ballast;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.table.TableReader;
@@ -118,13 +119,9 @@ final class EngineRecovery {
     if (isNewStore) directory.create();
     var owned = new ArrayList<AutoCloseable>();
     owned.add(closeOnFailure(directory.lock(readOnly)));
-    if (!readOnly) {
-      DiskSpace.releaseForOpening(directory);
-      DiskSpace.deleteDamagedReserve(directory);
-    }
     // On a full disk, the table of a memtable must fit into what is left.
-    long free = directory.vfs().freeBytes(directory.path());
-    maxReplayedBytes = Math.min(options.memtableBytes(), Math.clamp(free / 2, 64 << 10, MAX_REPLAYED_MEMTABLE_BYTES));
+    long free = readOnly ? Long.MAX_VALUE : Ballast.prepareOpening(directory);
+    maxReplayedBytes = Math.min(options.memtableBytes(), Math.clamp(free / 2, 16 << 10, MAX_REPLAYED_MEMTABLE_BYTES));
     EngineMemory.Share memory = closeOnFailure(EngineMemory.join(environment.memory(), options, memtables));
     owned.add(memory);
     owned.add(closeOnFailure(memtables));

@@ -28,6 +28,8 @@ import nokv.engine.lsm.read.RowCache;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.ValueCache;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.table.Fetcher;
 import nokv.engine.lsm.wal.CommitQueue;
@@ -60,17 +62,24 @@ final class EngineStats implements AutoCloseable {
     gauges.whenRead(add);
   }
 
-  void addWrites(Manifest manifest, MemtableWriter memtableWriter, HotKeyTracker hotKeys, DiskSpace space) {
+  /** @param measureDisk does so in the background. An idle store has no timer, so its readers keep the figure fresh */
+  void addWrites(Manifest manifest, MemtableWriter memtableWriter, HotKeyTracker hotKeys, DiskLedger space,
+      Runnable measureDisk) {
     further.put("flush", () -> Map.of("flushed_sequence", manifest.flushedSequence()));
     further.put("write", () -> {
       var figures = new HashMap<String, Object>();
       figures.put("visible_sequence", memtableWriter.visible());
       figures.put("max_version", memtableWriter.maxVersion());
+      figures.put("admitted", space.admittedWriters().stream().map(DiskWriter::toString).toList());
       // The node's health shows what has this name.
       if (space.warning() instanceof String warning) figures.put("warning", warning);
       return figures;
     });
-    gauges.gauge("write.disk_full", () -> space.isShort() ? 1 : 0);
+    gauges.gauge("write.disk_full", () -> space.isFull() ? 1 : 0);
+    gauges.gauge("write.available_bytes", () -> {
+      measureDisk.run();
+      return space.availableBytes();
+    });
     further.put("hot_keys", hotKeys::stats);
   }
 

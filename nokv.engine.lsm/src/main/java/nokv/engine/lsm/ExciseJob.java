@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
-import nokv.api.DiskFullException;
 import nokv.engine.lsm.compaction.CompactionPlan;
 import nokv.engine.lsm.compaction.CompactionRunner;
 import nokv.engine.lsm.compaction.FilteringIterator;
@@ -16,6 +15,8 @@ import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.table.RangeTombstone;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
 import nokv.engine.lsm.table.ValueHeader;
@@ -27,7 +28,7 @@ import nokv.engine.lsm.table.ValueHeader;
  *
  * @param spans at least one; ascending, without overlaps
  */
-record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables, List<Span> spans) {
+record ExciseJob(EngineOptions options, VersionSet versions, DiskLedger space, TableEditor tables, List<Span> spans) {
   /** The tables that leave, and those that hold their entries outside the ranges. */
   record Result(List<TableAtLevel> removed, List<TableAtLevel> rewritten) {
     static final Result NONE = new Result(List.of(), List.of());
@@ -39,26 +40,32 @@ record ExciseJob(EngineOptions options, VersionSet versions, TableEditor tables,
   }
 
   /** @param job its inputs are all tables that overlap {@link #cover}, and are claimed */
-  void run(CompactionPlan job, DiskSpace space) {
-    List<CompactionPlan.Input> rewritten = job.inputs().stream().filter(input -> !contains(input.table()))
-        .sorted(Comparator.comparingLong(input -> input.table().bytes())).toList();
-    if (space.hasRoom(rewritten.stream().mapToLong(input -> input.table().bytes()).sum())) {
+  void run(CompactionPlan job) {
+    if (rewrittenBytes(job.inputs()) <= space.roomForJob(DiskWriter.FREEING_JOB)) {
       run(job.inputs());
       return;
     }
     // Each edit frees space for the next, or for the next attempt.
-    space.release(new DiskFullException("erasing a range needs space to rewrite tables"));
     List<CompactionPlan.Input> dropped = job.inputs().stream().filter(input -> contains(input.table())).toList();
     if (!dropped.isEmpty()) run(dropped);
-    for (CompactionPlan.Input input : rewritten) run(List.of(input));
+    job.inputs().stream().filter(input -> !contains(input.table()))
+        .sorted(Comparator.comparingLong(input -> input.table().bytes())).forEach(input -> run(List.of(input)));
+  }
+
+  /** Returns the size of the tables that reach beyond the ranges. */
+  long rewrittenBytes(List<CompactionPlan.Input> inputs) {
+    return inputs.stream().map(CompactionPlan.Input::table).filter(table -> !contains(table))
+        .mapToLong(TableMeta::diskBytes).sum();
   }
 
   private void run(List<CompactionPlan.Input> inputs) {
-    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION)) {
+    try (var edit = tables.begin(DiskPacer.Priority.COMPACTION,
+        space.reserve(DiskWriter.FREEING_JOB, rewrittenBytes(inputs)))) {
       Result result = prepare(inputs, edit);
       edit.sync(false);
       edit.installAndInvalidateCaches(result.removed, result.rewritten, List.of());
     }
+    tables.deleteObsolete();
   }
 
   /** Like {@link #run}, but the caller syncs and installs the edit. */

@@ -18,6 +18,8 @@ import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.MergingIterator;
 import nokv.engine.lsm.table.RangeTombstone;
@@ -38,7 +40,7 @@ final class Flusher {
   private final EngineOptions options;
   private final VersionSet versions;
   private final ValueSeparation separation;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final TableEditor tables;
   private final @Nullable LogRecycler log;
   private final Supplier<RetentionWatermarks> retention;
@@ -51,12 +53,13 @@ final class Flusher {
   private final Timer time;
   /** Not the metric, which engines may share. */
   private final AtomicLong tableBytes = new AtomicLong();
+  private volatile boolean hasWaited;
 
   /**
    * @param log null if the store was opened read-only, so that nothing is flushed
    * @param listeners receive the last sequence that is in tables, after each flush
    */
-  Flusher(Environment environment, EngineOptions options, VersionSet versions, ValueStore values, DiskSpace space,
+  Flusher(Environment environment, EngineOptions options, VersionSet versions, ValueStore values, DiskLedger space,
       TableEditor tables, @Nullable LogRecycler log, Supplier<RetentionWatermarks> retention,
       SubcompactionBoundaries boundaries, FlushRateEstimator flushRate, GarbageState garbage,
       List<LongConsumer> listeners) {
@@ -88,16 +91,18 @@ final class Flusher {
     List<FlushableMemtable> sealed = versions.current().sealed;
     if (log == null || sealed.isEmpty()) return null;
     // On a full disk one at a time: each flush frees log segments, whose space the next one needs.
-    List<FlushableMemtable> flushed = !space.isShort() ? sealed : List.of(sealed.getLast());
+    List<FlushableMemtable> flushed = !space.isFull() ? sealed : List.of(sealed.getLast());
     return () -> run(flushed, log);
   }
 
   private void run(List<FlushableMemtable> sealed, LogRecycler log) {
     long start = environment.clock().nanos();
     long sequence = sealed.getFirst().maxSequence();
-    flushRate.begin(sealed.stream().mapToLong(FlushableMemtable::bytes).sum());
+    long bytes = sealed.stream().mapToLong(FlushableMemtable::bytes).sum();
+    DiskLedger.Reservation reservation = reserve(bytes);
+    flushRate.begin(bytes);
     boolean done = false;
-    try (var edit = tables.begin(DiskPacer.Priority.FLUSH)) {
+    try (var edit = tables.begin(DiskPacer.Priority.FLUSH, reservation)) {
       ManifestChange.Flushed flushed = log.flushed(sequence, log.firstNeededAfter(sealed));
       List<TableFile> written = write(sealed, sequence, edit);
       edit.sync(true);
@@ -119,13 +124,25 @@ final class Flusher {
     listeners.forEach(listener -> listener.accept(sequence));
   }
 
+  /**
+   * A flush that may not fit waits once, for the log and the tables that are about to go. Then it tries: its tables are
+   * smaller than the memtables, and nothing else can free their log.
+   */
+  private DiskLedger.Reservation reserve(long bytes) {
+    boolean waits = !hasWaited;
+    hasWaited = true;
+    var reservation = space.reserve(DiskWriter.FLUSH, waits ? bytes : 0, bytes);
+    hasWaited = false;
+    return reservation;
+  }
+
   private List<TableFile> write(List<FlushableMemtable> sealed, long sequence, TableEditor.Edit edit) {
     var deletes = new ArrayList<RangeTombstone>();
     for (FlushableMemtable buffer : sealed) deletes.addAll(buffer.rangeTombstones().all());
     var survivors = new ObsoleteVersionFilter(retention.get(),
         CompactionRunner.tombstoneCheck(RangeTombstoneIndex.of(deletes)), (family, key) -> true);
     boolean outOfOrder = sealed.stream().anyMatch(FlushableMemtable::outOfOrder);
-    var target = new CompactionRunner.OutputOptions(space.maxTableBytes(), sequence, outOfOrder,
+    var target = new CompactionRunner.OutputOptions(space.maxFileBytes(), sequence, outOfOrder,
         options.compression(0), boundaries.boundaries(versions.layout()));
     var runner = edit.runner(survivors, deletes, target, separation.forFlush(), bytes -> {});
     var sources = new ArrayList<InternalIterator>();

@@ -48,13 +48,16 @@ final class GarbageCounter {
   /**
    * @param tree garbage in tables, in the unit of {@link TableFile#rawBytes}
    * @param values garbage in the value store
+   * @param dead the part of {@code tree} that a purge of the table itself would free: overwritten and expired entries
    * @param hidden what purges would free, by the numbers of the tables: the part of {@code tree} that is in older
    *     tables, and the table's own tombstones that hide nothing
    * @param thorough false if only {@code values} is complete, and from a limited sample
    * @param work the cost of counting, in entries passed
    */
-  record Count(GarbageForecast tree, GarbageForecast values, Map<Long, Long> hidden, boolean thorough, long work) {
-    static final Count NOTHING = new Count(new GarbageForecast(), new GarbageForecast(), Map.of(), false, 0);
+  record Count(GarbageForecast tree, GarbageForecast values, GarbageForecast dead, Map<Long, Long> hidden,
+      boolean thorough, long work) {
+    static final Count NOTHING = new Count(new GarbageForecast(), new GarbageForecast(), new GarbageForecast(),
+        Map.of(), false, 0);
 
     long nextAfter(long watermark) {
       return Math.min(tree.nextAfter(watermark), values.nextAfter(watermark));
@@ -66,6 +69,7 @@ final class GarbageCounter {
   private final boolean thorough;
   private final GarbageForecast tree = new GarbageForecast();
   private final GarbageForecast values = new GarbageForecast();
+  private final GarbageForecast dead = new GarbageForecast();
   private final Map<Long, Long> hidden = new HashMap<>();
   private final ValueHeader header = new ValueHeader();
   private final PointLookup lookup = new PointLookup();
@@ -78,6 +82,9 @@ final class GarbageCounter {
   /** The counted table, if a purge could drop its tombstones. */
   private @Nullable TableFile purgeable;
   private boolean oldestIsDelete;
+  // The oldest entry of the remembered key: when it has expired, unless a newer one replaces it; and its size.
+  private long oldestExpiresAt;
+  private long oldestBytes;
   private byte[] key = new byte[64];
   private int keyLength;
   private long keys;
@@ -120,9 +127,9 @@ final class GarbageCounter {
     } catch (CorruptException | VfsException e) {
       // An estimate is no reason to make the store read-only.
       LOG.warn("cannot estimate the garbage in a table: {}", e.getMessage());
-      return new Count(new GarbageForecast(), new GarbageForecast(), Map.of(), thorough, work);
+      return new Count(new GarbageForecast(), new GarbageForecast(), new GarbageForecast(), Map.of(), thorough, work);
     }
-    return new Count(tree, values, hidden, thorough, work);
+    return new Count(tree, values, dead, hidden, thorough, work);
   }
 
   /** The larger the values below are, the more keys are looked up: a single key may hide much of the store. */
@@ -189,6 +196,11 @@ final class GarbageCounter {
         if (header.isPointer()) values.add(at, header.pointer().length());
       }
       if (header.kind() != Kind.PUT && header.kind() != Kind.DELETE) continue;
+      oldestBytes = (long) entry.keyLength() + entry.valueLength();
+      if (inTable) dead.add(replacedAt, oldestBytes);
+      oldestExpiresAt = replacedAt == GarbageForecast.NEVER && header.kind() == Kind.PUT
+          ? GarbageForecast.droppedAt(entry.version(), header, replacedAt)
+          : GarbageForecast.NEVER;
       replacedAt = entry.version();
       oldestIsDelete = header.kind() == Kind.DELETE;
     }
@@ -222,6 +234,8 @@ final class GarbageCounter {
     if (!inMemtable && table == null) {
       if (purgeable != null && oldestIsDelete) {
         hidden.merge(purgeable.meta.number(), keysPerLookup * keyLength, Long::sum);
+      } else if (purgeable != null) {
+        dead.add(oldestExpiresAt, keysPerLookup * oldestBytes);
       }
       return;
     }

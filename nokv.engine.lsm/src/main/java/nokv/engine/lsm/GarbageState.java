@@ -1,9 +1,9 @@
 package nokv.engine.lsm;
 
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.read.VersionSet;
@@ -26,7 +26,8 @@ final class GarbageState {
   private volatile Map<Long, Long> valueBytesByTable = Map.of();
   private volatile long valueBytesInMemtables;
   private volatile Set<Long> tablesToCompact = Set.of();
-  private volatile List<Long> tablesToPurge = List.of();
+  private volatile Map<Long, Long> tablesToPurge = Map.of();
+  private final Set<Long> postponed = ConcurrentHashMap.newKeySet();
 
   GarbageState(Environment environment, JobScheduler scheduler, VersionSet versions) {
     this.environment = environment;
@@ -66,6 +67,7 @@ final class GarbageState {
     // The scan may miss a watermark that rises meanwhile.
     awaitedWatermark = Long.MIN_VALUE;
     changed = false;
+    postponed.clear();
     return writtenBytes.get();
   }
 
@@ -104,12 +106,24 @@ final class GarbageState {
     return tablesToCompact;
   }
 
-  void setTablesToPurge(List<Long> numbers) {
-    tablesToPurge = numbers;
+  void setTablesToPurge(Map<Long, Long> survivingBytes) {
+    tablesToPurge = survivingBytes;
   }
 
-  /** Numbers of the tables to purge on a full disk, the best first. Some may have been replaced already. */
-  List<Long> tablesToPurge() {
+  /**
+   * The tables to purge on a full disk, the best first: by their numbers, the estimated size of what stays. Some may
+   * have been replaced already.
+   */
+  Map<Long, Long> tablesToPurge() {
     return tablesToPurge;
+  }
+
+  /** Called when a job has used up its space. It waits for the next scan, and other jobs get their turn. */
+  void postpone(long firstTable) {
+    postponed.add(firstTable);
+  }
+
+  boolean isPostponed(long firstTable) {
+    return postponed.contains(firstTable);
   }
 }

@@ -4,13 +4,16 @@ import static java.util.stream.Collectors.toSet;
 import static nokv.engine.lsm.table.GarbageForecast.BYTES_PER_FREED_BYTE;
 
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.function.ToDoubleFunction;
 import nokv.engine.lsm.GarbageCounter.Count;
 import nokv.engine.lsm.compaction.RetentionWatermarks;
 import nokv.engine.lsm.level.Levels;
@@ -20,6 +23,8 @@ import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.table.GarbageForecast;
 import nokv.spi.Clock;
 import nokv.spi.ValueStore;
@@ -69,14 +74,14 @@ final class GarbageTracker {
   /** A purge must free this part of its table, and more than the overhead of a file. */
   private static final int PURGED_PART = 64;
   private static final long MIN_PURGED_BYTES = 4 << 10;
-  private static final int MAX_PURGES_PER_SCAN = 16;
+  private static final int MAX_PURGES_PER_SCAN = 64;
 
   private final Clock clock;
   private final EngineOptions options;
   private final VersionSet versions;
   private final ValueStore values;
   private final StoreState state;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final TableEditor tables;
   private final LogRecycler log;
   private final ManualFlush manualFlush;
@@ -101,7 +106,7 @@ final class GarbageTracker {
   private long scansUntilCount;
 
   GarbageTracker(Clock clock, EngineOptions options, VersionSet versions, ValueStore values, StoreState state,
-      DiskSpace space, TableEditor tables, LogRecycler log, ManualFlush manualFlush, JobScheduler scheduler,
+      DiskLedger space, TableEditor tables, LogRecycler log, ManualFlush manualFlush, JobScheduler scheduler,
       Supplier<RetentionWatermarks> retention, GarbageState garbage) {
     this.clock = clock;
     this.options = options;
@@ -137,15 +142,13 @@ final class GarbageTracker {
     measureWrites(garbage.beginScan());
     awaitedWatermark = GarbageForecast.NEVER;
     flushing = false;
-    space.forgetOldRefusals();
-    boolean full = space.isShort();
+    boolean lacksSpace = space.onTimer();
     boolean urgent = space.needsFreeing();
-    space.restore();
-    if (full) freeLog();
-    boolean repeat = log.shrinkIfQuiet(manualFlush::sealActive) || urgent || !isIdle();
+    if (urgent) log.freeLog(space.isFull() ? manualFlush::sealActive : () -> {});
+    boolean repeat = log.shrinkIfQuiet(manualFlush::sealActive) || lacksSpace || !isIdle();
     boolean hasValues = referencedValueBytes() > 0;
     var due = new HashSet<Long>();
-    garbage.setTablesToPurge(List.of());
+    garbage.setTablesToPurge(Map.of());
     if (hasValues || isQuiet() || urgent) repeat |= !findGarbage(due, urgent);
     else garbage.setValueBytes(Map.of(), 0);
     garbage.setTablesToCompact(due);
@@ -174,13 +177,6 @@ final class GarbageTracker {
     long bytes = 0;
     for (ValueStore.Segment segment : values.segments()) bytes += segment.bytes() - segment.discardedBytes();
     return bytes;
-  }
-
-  /** Memtables pin log segments, which take at least as much space as the memtables' tables will. */
-  private void freeLog() {
-    FlushableMemtable active = versions.current().active;
-    if (active.entries() > 0 || !active.rangeTombstones().isEmpty()) manualFlush.sealActive();
-    log.releaseFlushed();
   }
 
   /** Adds the numbers of the tables to compact. Returns false if a source has yet to be counted. */
@@ -292,7 +288,8 @@ final class GarbageTracker {
     if (inTables.exceeds(tolerated(input, live)) || (urgent && inTables.values > 0)) due.addAll(valueBytes.keySet());
     // One flush is cheap, but every few of them cause a compaction.
     Bytes perFlush = tolerated(input / options.levels().level0Trigger(), live);
-    flushing = inActive.exceeds(perFlush) || (urgent && inActive.values > 0);
+    flushing = inActive.exceeds(perFlush) || (urgent && inActive.values > 0)
+        || (space.isFull() && inActive.tree >= MIN_PURGED_BYTES);
     if (flushing) manualFlush.sealActive();
   }
 
@@ -325,22 +322,27 @@ final class GarbageTracker {
     }
   }
 
-  private List<Long> tablesToPurge(Levels levels, RetentionWatermarks watermarks) {
+  private Map<Long, Long> tablesToPurge(Levels levels, RetentionWatermarks watermarks) {
     var hidden = new HashMap<Long, Long>();
     for (TableFile table : levels.all()) {
-      if (table.meta.maxVersion() > watermarks.minWatermark(table.meta.span())) continue;
-      tableCounts.getOrDefault(table.meta.number(), Count.NOTHING).hidden()
-          .forEach((number, bytes) -> hidden.merge(number, bytes, Long::sum));
+      Count count = tableCounts.getOrDefault(table.meta.number(), Count.NOTHING);
+      long watermark = watermarks.minWatermark(table.meta.span());
+      hidden.merge(table.meta.number(), count.dead().bytesAt(watermark), Long::sum);
+      if (table.meta.maxVersion() > watermark) continue;
+      count.hidden().forEach((number, bytes) -> hidden.merge(number, bytes, Long::sum));
     }
-    var survivingShares = new HashMap<Long, Double>();
-    for (TableFile table : levels.all()) {
-      long bytes = hidden.getOrDefault(table.meta.number(), 0L);
-      if (bytes < Math.max(MIN_PURGED_BYTES, table.rawBytes() / PURGED_PART)) continue;
-      double share = Math.max(0, 1 - (double) bytes / table.rawBytes());
-      if (share * table.meta.bytes() <= space.freeBytes()) survivingShares.put(table.meta.number(), share);
+    ToDoubleFunction<TableFile> share = table -> Math.max(0,
+        1 - (double) hidden.getOrDefault(table.meta.number(), 0L) / table.rawBytes());
+    long room = Math.max(0, space.roomForJob(DiskWriter.FREEING_JOB));
+    var survivingBytes = new LinkedHashMap<Long, Long>();
+    for (TableFile table : levels.all().stream().sorted(Comparator.comparingDouble(share)).toList()) {
+      long freed = hidden.getOrDefault(table.meta.number(), 0L);
+      long surviving = (long) (share.applyAsDouble(table) * table.meta.bytes());
+      if (freed < Math.max(MIN_PURGED_BYTES, table.rawBytes() / PURGED_PART) || surviving > room) continue;
+      survivingBytes.put(table.meta.number(), surviving);
+      if (survivingBytes.size() == MAX_PURGES_PER_SCAN) break;
     }
-    return survivingShares.entrySet().stream().sorted(Map.Entry.comparingByValue()).limit(MAX_PURGES_PER_SCAN)
-        .map(Map.Entry::getKey).toList();
+    return survivingBytes;
   }
 
   /** Returns the garbage that is not worth a job with so many bytes of tables as its input. */

@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.engine.lsm.compaction.CompactionQueue;
 import nokv.engine.lsm.compaction.CompactionRunner;
@@ -18,6 +19,8 @@ import nokv.engine.lsm.manifest.KeyBound;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.manifest.Span;
+import nokv.engine.lsm.pacing.DiskPacer;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.spi.ValueStore;
 import nokv.spi.Vfs;
@@ -38,6 +41,7 @@ final class IngestJob {
   private final EngineOptions options;
   private final ValueStore values;
   private final StoreState state;
+  private final DiskLedger space;
   private final TableEditor tables;
   private final CompactionQueue compactions;
   private final MemtableWriter memtableWriter;
@@ -50,11 +54,12 @@ final class IngestJob {
    * @param sequence assigned to this ingest alone; greater than the sequences of all existing versions of the same keys
    * @param keysAreNew true if the store has no versions of these keys
    */
-  IngestJob(EngineOptions options, ValueStore values, StoreState state, TableEditor tables,
+  IngestJob(EngineOptions options, ValueStore values, StoreState state, DiskLedger space, TableEditor tables,
       CompactionQueue compactions, MemtableWriter memtableWriter, long sequence, boolean keysAreNew) {
     this.options = options;
     this.values = values;
     this.state = state;
+    this.space = space;
     this.tables = tables;
     this.compactions = compactions;
     this.memtableWriter = memtableWriter;
@@ -79,12 +84,12 @@ final class IngestJob {
   }
 
   private void run(Consumer<TableEditor.Edit> writing) {
-    try (var edit = tables.begin()) {
+    try (var edit = tables.begin(DiskPacer.Priority.COPY, space.reserveForImport(0))) {
       try {
         writing.accept(edit);
         edit.sync(true);
       } catch (VfsException e) {
-        if (e.kind() == VfsException.Cause.NO_SPACE) throw DiskSpace.diskFull(e);
+        if (space.onJobFailure(e) instanceof DiskFullException full) throw full;
         state.fail(e);
         throw e;
       }

@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import nokv.api.ClosedException;
 import nokv.api.DiskFullException;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.spi.Environment;
 import nokv.spi.VfsException;
 import nokv.spi.txn.Stages;
@@ -28,9 +29,8 @@ import org.slf4j.LoggerFactory;
  * level 0 in the order of their age. Other jobs run in parallel, one fewer than there are threads: with two threads or
  * more, a flush never waits for a long compaction.
  *
- * A job that fails for lack of disk space or file descriptors has changed nothing and is retried: at once if the
- * reserve can be released, otherwise after a pause. Any other failure makes the store read-only, and no job runs after
- * it.
+ * A job that fails for lack of disk space or file descriptors has changed nothing, and is retried after a pause. Any
+ * other failure makes the store read-only, and no job runs after it.
  *
  * Writes schedule jobs, and jobs use the write path: the log, its sequences and the memtables. This cycle is inherent.
  * So the write path is built with the scheduler, the jobs are built with the write path, and `start` completes the
@@ -47,7 +47,7 @@ final class JobScheduler implements AutoCloseable {
   private final Environment environment;
   private final int parallelJobs;
   private final StoreState state;
-  private final DiskSpace space;
+  private final DiskLedger space;
 
   private final Deque<Request> requests = new ArrayDeque<>();
   private final List<CompletableFuture<Void>> flushWaiters = new ArrayList<>();
@@ -56,13 +56,14 @@ final class JobScheduler implements AutoCloseable {
   /** Tasks that are executing. Tasks still queued in the executor check the store's state when they start. */
   private int activeTasks;
   private boolean pausing;
+  private volatile @Nullable DiskFullException flushFailure;
   /** True if a job that is due goes before the next request. Otherwise a stream of requests would stop compactions. */
   private boolean requestEnded;
   private Supplier<@Nullable Runnable> flushSource = () -> null;
   private Supplier<@Nullable Runnable> jobSource = () -> null;
   private volatile Runnable garbageScan = () -> {};
 
-  JobScheduler(Environment environment, int parallelJobs, StoreState state, DiskSpace space) {
+  JobScheduler(Environment environment, int parallelJobs, StoreState state, DiskLedger space) {
     this.environment = environment;
     this.parallelJobs = parallelJobs;
     this.state = state;
@@ -115,7 +116,7 @@ final class JobScheduler implements AutoCloseable {
   /** Returns false if no job is due, or none may start. */
   private boolean startJob() {
     // On a full disk a flush runs alone: it needs less space than a compaction, and frees log segments.
-    if (runningJobs >= parallelJobs || (flushing && space.isShort())) return false;
+    if (runningJobs >= parallelJobs || (flushing && space.isFull())) return false;
     Runnable job = jobSource.get();
     if (job == null) return false;
     runningJobs++;
@@ -178,6 +179,12 @@ final class JobScheduler implements AutoCloseable {
     return state.isClosed() ? new ClosedException("the store was closed") : state.jobFailure();
   }
 
+  /** Returns the failure of the last flush if it had no space, otherwise null. */
+  @Nullable
+  DiskFullException flushFailure() {
+    return flushFailure;
+  }
+
   /** True if a flush or another job is running or waits for a thread. */
   synchronized boolean isBusy() {
     return flushing || runningJobs > 0;
@@ -208,13 +215,11 @@ final class JobScheduler implements AutoCloseable {
   }
 
   private void runFlush(Runnable flush) {
-    boolean spent = space.releasedFailure() != null;
     Throwable error = runGuarded(flush);
-    if (spent && error instanceof DiskFullException) space.releaseRest();
     var waiters = new ArrayList<CompletableFuture<Void>>();
     synchronized (this) {
       flushing = false;
-      space.setFlushFailure(error instanceof DiskFullException e ? e : null);
+      flushFailure = error instanceof DiskFullException e ? e : null;
       takeFlushWaiters(waiters);
     }
     wakeAndComplete(waiters, error);
@@ -251,8 +256,7 @@ final class JobScheduler implements AutoCloseable {
     }
     try {
       work.run();
-      space.restore();
-      if (space.releasedFailure() == null) space.reportSpace();
+      space.review();
       return null;
     } catch (Throwable e) {
       return handleFailure(e);
@@ -268,15 +272,14 @@ final class JobScheduler implements AutoCloseable {
 
   private Throwable handleFailure(Throwable error) {
     if (error instanceof ClosedException) return error;
-    if (error instanceof VfsException e && e.kind() == VfsException.Cause.NO_SPACE) error = DiskSpace.diskFull(e);
     if (error instanceof VfsException e && e.kind() == VfsException.Cause.NO_DESCRIPTORS) {
       LOG.warn("no file descriptor for a background job, which will be retried: {}", error.getMessage());
       pauseAndRetry();
       return error;
     }
-    if (error instanceof DiskFullException full) {
-      if (!space.release(full)) pauseAndRetry();
-      return error;
+    if (space.onJobFailure(error) instanceof DiskFullException full) {
+      pauseAndRetry();
+      return full;
     }
     return state.fail(error);
   }
@@ -290,10 +293,7 @@ final class JobScheduler implements AutoCloseable {
         pausing = false;
         // Under the lock: the threads end only after the store is closed.
         if (state.isClosed()) return;
-        environment.background().execute(() -> {
-          runGuarded(space::restore);
-          wake();
-        });
+        environment.background().execute(this::wake);
       }
     });
   }

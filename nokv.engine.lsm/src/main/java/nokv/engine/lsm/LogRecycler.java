@@ -10,6 +10,7 @@ import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.EngineLog;
@@ -33,7 +34,7 @@ final class LogRecycler {
   private final Manifest manifest;
   private final VersionSet versions;
   private final JobScheduler scheduler;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final StoreState state;
   private final Wal wal;
   private final CommitQueue queue;
@@ -48,8 +49,8 @@ final class LogRecycler {
 
   /** @param replicatorRecords positions of the replicator's records in the log */
   LogRecycler(Environment environment, EngineOptions options, Manifest manifest, VersionSet versions,
-      JobScheduler scheduler, DiskSpace space, StoreState state, Wal wal, CommitQueue queue,
-      GarbageState garbage, List<EngineLog.Position> replicatorRecords) {
+      JobScheduler scheduler, DiskLedger space, StoreState state, Wal wal, CommitQueue queue,
+      MemtableWriter commits, GarbageState garbage, List<EngineLog.Position> replicatorRecords) {
     this.environment = environment;
     this.manifest = manifest;
     this.versions = versions;
@@ -61,7 +62,7 @@ final class LogRecycler {
     this.garbage = garbage;
     usualBytes = 2 * Math.max(options.memtableBudget(), options.walSegmentBytes());
     backlogWarnings = environment.metrics().counter("wal.backlog_warnings");
-    replicatorLog = new ReplicatorLog(wal, queue, space, garbage::scheduleScan, replicatorRecords,
+    replicatorLog = new ReplicatorLog(wal, queue, space, commits, replicatorRecords,
         this::firstNeededByMemtables, this::releaseSegments);
   }
 
@@ -104,7 +105,7 @@ final class LogRecycler {
    */
   void recycle() {
     wal.recycleBelow(manifest.walSegment());
-    if (space.isShort()) wal.releaseSpares();
+    if (space.needsFreeing()) wal.releaseSpares();
     long held = wal.bytes();
     if (held < usualBytes) {
       warningBytes = usualBytes;
@@ -125,27 +126,31 @@ final class LogRecycler {
    * @return true if there is log that may be freed later
    */
   boolean shrinkIfQuiet(Runnable sealActive) {
-    if (!space.isShort()) wal.limitSegments(space.maxFlushableBytes());
-    manifest.limitSize(space.maxTableBytes());
     long written = wal.bytesWritten();
     quietCalls = written - bytesAtLastCall < QUIET_BYTES ? quietCalls + 1 : 0;
     bytesAtLastCall = written;
-    NavigableMap<Long, Long> ends = wal.segments().tailMap(versions.current().active.firstSegment, true);
-    // The last segment stays in any case.
-    ends.pollLastEntry();
-    boolean large = ends.values().stream().mapToLong(Long::longValue).sum() > space.storeBytes() / QUIET_PART_OF_STORE;
+    boolean large = bytesOfActive() > space.dataBytes() / QUIET_PART_OF_STORE;
     if (quietCalls < CALLS_UNTIL_QUIET) return large || wal.hasSpares();
     wal.releaseSpares();
     if (large) sealActive.run();
     return large;
   }
 
+  /** Returns the size of the segments that a flush of the active memtable would free. */
+  private long bytesOfActive() {
+    NavigableMap<Long, Long> ends = wal.segments().tailMap(versions.current().active.firstSegment, true);
+    // The last segment stays in any case.
+    ends.pollLastEntry();
+    return ends.values().stream().mapToLong(Long::longValue).sum();
+  }
+
   /**
-   * Frees all log that is in tables, because the disk is full, the segment in use included: it may be as large as a
-   * memtable. Called about every second.
+   * Frees all log but one small segment, because the disk is full. Called about every second.
+   *
+   * @param sealActive flushes the active memtable
    */
-  void releaseFlushed() {
-    wal.limitSegments(0);
+  void freeLog(Runnable sealActive) {
+    if (!versions.current().active.isEmpty() && bytesOfActive() > 0) sealActive.run();
     wal.releaseSpares();
     queue.rotateIfFull();
     releaseSegments();

@@ -59,6 +59,8 @@ import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.ValueCache;
 import nokv.engine.lsm.read.ValueReader;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.EngineBatch;
@@ -97,7 +99,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   private final TableFileManager tableFiles;
   private final VersionSet versions;
   private final StoreState state;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final JobScheduler scheduler;
   private final PointReader reader;
   private final Prefetcher prefetcher;
@@ -145,10 +147,8 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     this.wal = wal;
     this.ownedResources = ownedResources;
     state = new StoreState(wal);
-    space = new DiskSpace(tableFiles.directory(), wal == null ? 0 : options.reserveBytes(),
-        () -> bytesOnDisk(versions, values), () -> unflushedBytes(versions.current()), environment.clock(),
-        environment.events(),
-        environment.metrics().counter("write.reserve_spent"));
+    space = new DiskLedger(environment, tableFiles.directory(), wal == null ? 0 : options.reserveBytes(),
+        new LedgerView());
     scheduler = new JobScheduler(environment, options.parallelJobs(), state, space);
     backlog = new Backlog(options, memory, versions, space);
     tableFiles.pacer().start(backlog);
@@ -165,7 +165,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     var flushRate = new FlushRateEstimator(environment.clock(), memory::memtableBytes);
     LongSupplier segment = wal == null ? () -> 0 : () -> wal.position().segment();
     memtableWriter = new MemtableWriter(environment, options, memory, versions, scheduler, space, flushRate, hotKeys,
-        rowCache, garbage, segment, lastSequence, maxVersion);
+        rowCache, garbage, segment, values.thresholdBytes(), lastSequence, maxVersion);
     compactions = new CompactionQueue(options.levels(), versions::layout);
     var appendLock = new ReentrantLock();
     commitQueue = wal == null
@@ -179,12 +179,13 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     Supplier<RetentionWatermarks> watermarks = retention::get;
     compactor = new Compactor(environment, options, versions, values, state, space, tables, compactions, watermarks,
         boundaries, garbage, memtableWriter, heavyWrites);
-    staging = new TableStaging(environment, options, values, state, versions, tables, scheduler, compactions, compactor,
+    staging = new TableStaging(environment, options, values, state, versions, space, tables, scheduler, compactions,
+        compactor,
         memtableWriter);
     logRecycler = wal == null || commitQueue == null
         ? null
         : new LogRecycler(environment, options, manifest, versions, scheduler, space, state, wal, commitQueue,
-            garbage, replicatorRecords);
+            memtableWriter, garbage, replicatorRecords);
     var flusher = new Flusher(environment, options, versions, values, space, tables, logRecycler, watermarks,
         boundaries, flushRate, garbage, flushListeners);
     stats = new EngineStats(environment.metrics());
@@ -200,12 +201,12 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     scanCompactions = new ScanCompactions(environment, options, versions, space, scheduler, memtableWriter, manualFlush,
         flusher, compactor);
     scheduler.start(flusher::next, scanCompactions::nextJob, tracker::run);
-    space.restore();
+    space.review();
     memory.attach(rowCache, commitQueue, versions, manualFlush);
   }
 
   private void addStats() {
-    stats.addWrites(manifest, memtableWriter, hotKeys, space);
+    stats.addWrites(manifest, memtableWriter, hotKeys, space, () -> scheduler.runOn(environment.io(), space::refresh));
     stats.addValues(values, garbage);
     stats.addTree(versions, compactions, state);
     stats.addCaches(tableFiles.cache(), rowCache, valueCache);
@@ -228,17 +229,44 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     else environment.timer().schedule(SHORT_LOG_DELAY, scheduler::wake);
   }
 
-  private static long unflushedBytes(SuperVersion current) {
-    long bytes = current.active.bytes();
-    for (FlushableMemtable sealed : current.sealed) bytes += sealed.bytes();
-    return bytes;
-  }
+  private final class LedgerView implements DiskLedger.Store {
+    @Override
+    public long dataBytes() {
+      long bytes = 0;
+      for (int level = 0; level < LevelLayout.LEVELS; level++) bytes += versions.layout().bytes(level);
+      for (ValueStore.Segment segment : values.segments()) bytes += segment.bytes();
+      return bytes;
+    }
 
-  private static long bytesOnDisk(VersionSet versions, ValueStore values) {
-    long bytes = 0;
-    for (int level = 0; level < LevelLayout.LEVELS; level++) bytes += versions.layout().bytes(level);
-    for (ValueStore.Segment segment : values.segments()) bytes += segment.bytes();
-    return bytes;
+    @Override
+    public long logBytes() {
+      return wal == null ? 0 : wal.bytes();
+    }
+
+    @Override
+    public long memtableBytes() {
+      SuperVersion current = versions.current();
+      long bytes = current.active.bytes();
+      for (FlushableMemtable sealed : current.sealed) bytes += sealed.bytes();
+      return bytes;
+    }
+
+    @Override
+    public long obsoleteBytes() {
+      return tableFiles.obsoleteBytes();
+    }
+
+    @Override
+    public void startTimer() {
+      if (wal != null) garbage.scheduleScan();
+    }
+
+    @Override
+    public void limitFiles(long bytes) {
+      if (wal != null) wal.limitSegments(bytes);
+      manifest.limitSize(bytes, space.isScarce() ? space::makeRoom : null);
+      values.limitSegments(bytes);
+    }
   }
 
   // Reads
@@ -403,7 +431,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   @Override
   public long write(EngineBatch batch) {
     CommitQueue commits = writable(commitQueue);
-    admit(batch);
+    hotKeys.admit(batch);
     return MemoryOnly.isActive() ? MemoryOnly.callOutside(() -> commits.write(batch)) : commits.write(batch);
   }
 
@@ -411,27 +439,11 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   public CompletionStage<Long> writeAsync(EngineBatch batch) {
     CommitQueue commits = writable(commitQueue);
     try {
-      admit(batch);
-    } catch (BusyException | DiskFullException e) {
+      hotKeys.admit(batch);
+    } catch (BusyException e) {
       return CompletableFuture.failedFuture(e);
     }
     return MemoryOnly.isActive() ? MemoryOnly.callOutside(() -> commits.writeAsync(batch)) : commits.writeAsync(batch);
-  }
-
-  /**
-   * Checks the limits for new writes.
-   *
-   * @throws BusyException a key of the batch exceeds its write limit
-   * @throws DiskFullException the disk is full and the batch frees no space
-   */
-  private void admit(EngineBatch batch) {
-    hotKeys.admit(batch);
-    try {
-      space.admit(batch);
-    } catch (DiskFullException e) {
-      garbage.scheduleScan();
-      throw e;
-    }
   }
 
   @Override
@@ -488,7 +500,13 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     ReadOnlyException failed = state.jobFailure();
     if (failed != null) throw new ReadOnlyException("the store is read-only: " + failed.getMessage(), failed);
     try {
-      manifest.edit(List.of(change));
+      try {
+        manifest.edit(List.of(change));
+      } catch (DiskFullException e) {
+        // Timestamps depend on it, so it gets space from the ballast.
+        if (!space.onNoSpace(DiskWriter.FLUSH, 0, e)) throw e;
+        manifest.edit(List.of(change));
+      }
     } catch (ReadOnlyException e) {
       state.fail(e);
       throw e;
@@ -590,7 +608,12 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
 
   @Override
   public CompletionStage<StagedVersions> stage() {
-    return takeSequence().thenApply(sequence -> staging.begin(sequence,
+    return stage(0);
+  }
+
+  @Override
+  public CompletionStage<StagedVersions> stage(long bytes) {
+    return takeSequence().thenCompose(sequence -> staging.begin(sequence, bytes,
         () -> awaitIngestDelay().thenCompose(over -> flush()).thenCompose(flushed -> takeSequence())));
   }
 
@@ -608,7 +631,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   }
 
   private IngestJob ingestJob(long sequence, boolean keysAreNew) {
-    return new IngestJob(options, values, state, tables, compactions, memtableWriter, sequence,
+    return new IngestJob(options, values, state, space, tables, compactions, memtableWriter, sequence,
         keysAreNew);
   }
 
@@ -621,9 +644,9 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
 
   @Override
   public CompletionStage<Void> erase(int family, KeyRange range) {
-    var job = new ExciseJob(options, versions, tables, List.of(span(family, range)));
+    var job = new ExciseJob(options, versions, space, tables, List.of(span(family, range)));
     return flush().thenCompose(
-        flushed -> scheduler.request(() -> compactor.excise(job.cover(), plan -> job.run(plan, space))));
+        flushed -> scheduler.request(() -> compactor.excise(job.cover(), job::run)));
   }
 
   // State

@@ -10,6 +10,8 @@ import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.RowCache;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.wal.CommitTarget;
 import nokv.spi.EngineBatch;
 import nokv.spi.Environment;
@@ -36,12 +38,15 @@ final class MemtableWriter implements CommitTarget {
   private final EngineMemory.Share memory;
   private final VersionSet versions;
   private final JobScheduler scheduler;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final FlushRateEstimator flushRate;
   private final HotKeyTracker hotKeys;
   private final RowCache rowCache;
   private final GarbageState garbage;
   private final LongSupplier walSegment;
+  /** The size from which a value is written to the value store. */
+  private final int threshold;
+  private volatile DiskWriter recordWriter = DiskWriter.LARGE_JOB;
   private volatile boolean sealRequested;
   private volatile long visible;
   private volatile long maxVersion;
@@ -50,8 +55,8 @@ final class MemtableWriter implements CommitTarget {
 
   /** @param walSegment the current log segment */
   MemtableWriter(Environment environment, EngineOptions options, EngineMemory.Share memory, VersionSet versions,
-      JobScheduler scheduler, DiskSpace space, FlushRateEstimator flushRate, HotKeyTracker hotKeys, RowCache rowCache,
-      GarbageState garbage, LongSupplier walSegment, long visible, long maxVersion) {
+      JobScheduler scheduler, DiskLedger space, FlushRateEstimator flushRate, HotKeyTracker hotKeys, RowCache rowCache,
+      GarbageState garbage, LongSupplier walSegment, int threshold, long visible, long maxVersion) {
     this.environment = environment;
     this.options = options;
     this.memory = memory;
@@ -63,6 +68,7 @@ final class MemtableWriter implements CommitTarget {
     this.rowCache = rowCache;
     this.garbage = garbage;
     this.walSegment = walSegment;
+    this.threshold = threshold;
     this.visible = visible;
     this.maxVersion = maxVersion;
   }
@@ -92,14 +98,14 @@ final class MemtableWriter implements CommitTarget {
     SuperVersion superVersion = versions.current();
     FlushableMemtable active = superVersion.active;
     boolean full = active.bytes() > 0 && active.bytes() + bytes > Math.min(memory.memtableBytes(),
-        space.maxFlushableBytes());
+        space.maxMemtableBytes());
     if (!full && !sealRequested) return null;
     if (active.isEmpty()) {
       sealRequested = false;
       return null;
     }
     if (superVersion.sealed.size() > options.memtables()) {
-      DiskFullException noSpace = space.flushFailure();
+      DiskFullException noSpace = scheduler.flushFailure();
       if (noSpace != null) {
         throw new DiskFullException("memtables are full and cannot be flushed: " + noSpace.getMessage(), noSpace);
       }
@@ -112,15 +118,36 @@ final class MemtableWriter implements CommitTarget {
     return null;
   }
 
-  @Override
-  public boolean releaseReservedSpace(DiskFullException cause) {
-    return space.release(cause);
+  /** See {@link nokv.spi.EngineLog#allowReserve}. Thread-safe. */
+  void allowReserveForRecords(boolean allowed) {
+    recordWriter = allowed ? DiskWriter.FREEING_JOB : DiskWriter.LARGE_JOB;
   }
 
   @Override
-  public void onDiskFull(DiskFullException cause, long bytes) {
-    space.onWriteRefused(cause, bytes);
-    garbage.scheduleScan();
+  public boolean admitsAtOnce(long bytes) {
+    return space.fitsAtOnce(bytes);
+  }
+
+  @Override
+  public void admit(@Nullable EngineBatch batch, long bytes) {
+    if (space.chargeAtOnce(bytes)) return;
+    if (batch == null) space.charge(recordWriter, bytes, bytes);
+    else space.charge(DiskWriter.of(batch), bytes, bytes - separatedBytes(batch));
+  }
+
+  private long separatedBytes(EngineBatch batch) {
+    return batch.entries().stream().mapToLong(entry -> entry.value().length).filter(length -> length >= threshold)
+        .sum();
+  }
+
+  @Override
+  public void onWritten() {
+    space.settle();
+  }
+
+  @Override
+  public boolean onNoSpace(DiskFullException cause, long bytes, boolean hasRecords) {
+    return space.onNoSpace(hasRecords ? recordWriter : DiskWriter.REMOVAL, bytes, cause);
   }
 
   /** True if writers are throttled because flush or compaction lags. */

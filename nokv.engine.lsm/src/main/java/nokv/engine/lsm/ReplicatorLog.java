@@ -6,8 +6,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
 import nokv.api.CorruptException;
-import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.EngineLog;
@@ -22,25 +23,24 @@ final class ReplicatorLog implements EngineLog {
 
   private final Wal wal;
   private final CommitQueue queue;
-  private final DiskSpace space;
-  private final Runnable onRefused;
+  private final DiskLedger space;
+  private final MemtableWriter commits;
   private final Runnable onRelease;
   private final LongSupplier firstNeededByMemtables;
   private List<Position> recoveredPositions;
   private volatile long firstNeededSegment;
 
   /**
-   * @param onRefused called when records are refused for space
    * @param recoveredPositions positions of the replicator's records at opening
    * @param firstNeededByMemtables the first segment that a memtable needs
    * @param onRelease recycles segments that are no longer needed
    */
-  ReplicatorLog(Wal wal, CommitQueue queue, DiskSpace space, Runnable onRefused, List<Position> recoveredPositions,
+  ReplicatorLog(Wal wal, CommitQueue queue, DiskLedger space, MemtableWriter commits, List<Position> recoveredPositions,
       LongSupplier firstNeededByMemtables, Runnable onRelease) {
     this.wal = wal;
     this.queue = queue;
     this.space = space;
-    this.onRefused = onRefused;
+    this.commits = commits;
     this.recoveredPositions = recoveredPositions;
     this.firstNeededByMemtables = firstNeededByMemtables;
     this.onRelease = onRelease;
@@ -64,12 +64,6 @@ final class ReplicatorLog implements EngineLog {
             + record.type() + ", expected " + FIRST_REPLICATOR_TYPE + " to " + LAST_REPLICATOR_TYPE));
       }
     }
-    try {
-      space.admit(records);
-    } catch (DiskFullException e) {
-      onRefused.run();
-      return CompletableFuture.failedFuture(e);
-    }
     synchronized (this) {
       // Pin the current segment before the records are written, so that no flush recycles it meanwhile.
       if (firstNeededSegment == NONE) firstNeededSegment = wal.segments().lastKey();
@@ -79,17 +73,27 @@ final class ReplicatorLog implements EngineLog {
 
   @Override
   public void allowReserve(boolean allowed) {
-    space.allowRecords(allowed);
+    commits.allowReserveForRecords(allowed);
   }
 
   @Override
   public Space space() {
-    return space.forRecords();
+    return space.space();
   }
 
   @Override
   public long removalBytes() {
-    return space.removalBytes();
+    return Math.max(0, space.roomForAppends(DiskWriter.REMOVAL) / 2); // each record is written to a table, too
+  }
+
+  @Override
+  public long recordBytes() {
+    return space.isScarce() ? space.roomForAppends(DiskWriter.UPKEEP) : Long.MAX_VALUE;
+  }
+
+  @Override
+  public long roomBytes() {
+    return space.isScarce() ? space.roomForAppends(DiskWriter.LARGE_JOB) : Long.MAX_VALUE;
   }
 
   @Override

@@ -12,6 +12,7 @@ import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.read.AbstractCursor;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.spi.Environment;
 import org.jspecify.annotations.Nullable;
 
@@ -48,7 +49,7 @@ final class ScanCompactions {
   private final Environment environment;
   private final EngineOptions options;
   private final VersionSet versions;
-  private final DiskSpace space;
+  private final DiskLedger space;
   private final JobScheduler scheduler;
   private final MemtableWriter memtableWriter;
   private final ManualFlush manualFlush;
@@ -65,7 +66,7 @@ final class ScanCompactions {
   /** The tables at the opening, less the inputs of the jobs so far. Changed under the lock of the scheduler. */
   private volatile long balanceBytes;
 
-  ScanCompactions(Environment environment, EngineOptions options, VersionSet versions, DiskSpace space,
+  ScanCompactions(Environment environment, EngineOptions options, VersionSet versions, DiskLedger space,
       JobScheduler scheduler, MemtableWriter memtableWriter, ManualFlush manualFlush, Flusher flusher,
       Compactor compactor) {
     this.environment = environment;

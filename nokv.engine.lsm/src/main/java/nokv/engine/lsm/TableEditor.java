@@ -18,6 +18,7 @@ import nokv.engine.lsm.read.EmptyRangeCache;
 import nokv.engine.lsm.read.FlushableMemtable;
 import nokv.engine.lsm.read.RowCache;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.RangeTombstone;
 
@@ -40,14 +41,13 @@ final class TableEditor {
     this.valueSegments = valueSegments;
   }
 
-  /** Begins the edit of a job that brings data from elsewhere. */
-  Edit begin() {
-    return begin(DiskPacer.Priority.COPY);
-  }
-
-  /** Begins the edit of one job, whose writes yield the disk to clients. */
-  Edit begin(DiskPacer.Priority priority) {
-    return new Edit(valueSegments.newJobWriter(files.pacer().lane(priority)));
+  /**
+   * Begins the edit of one job, whose writes yield the disk to clients.
+   *
+   * @param space is closed with the edit
+   */
+  Edit begin(DiskPacer.Priority priority, DiskLedger.Reservation space) {
+    return new Edit(valueSegments.newJobWriter(files.pacer().lane(priority)), space);
   }
 
   /** Deletes replaced tables that no reader holds any more, and value segments that only they referred to. */
@@ -70,11 +70,13 @@ final class TableEditor {
   final class Edit implements AutoCloseable {
     /** The values that the job appends and drops. */
     final JobValueWriter values;
+    private final DiskLedger.Reservation space;
     private final List<TableFile> written = new ArrayList<>();
     private final List<Edit> parts = new ArrayList<>(List.of(this));
 
-    private Edit(JobValueWriter values) {
+    private Edit(JobValueWriter values, DiskLedger.Reservation space) {
       this.values = values;
+      this.space = space;
     }
 
     /** Declares that this edit also installs the tables of another, which keeps them if this one is given up. */
@@ -83,7 +85,8 @@ final class TableEditor {
     }
 
     /**
-     * A writer for some of the tables, to be passed to {@link #write}. It stops when the store is closed.
+     * A writer for some of the tables, to be passed to {@link #write}. It stops when the store is closed, or its space
+     * is used up.
      *
      * @param rangeTombstones the surviving ones
      */
@@ -91,6 +94,7 @@ final class TableEditor {
         CompactionRunner.OutputOptions outputOptions, CompactionRunner.ValueMoves moves, LongConsumer onProgress) {
       return new CompactionRunner(files, versionFilter, rangeTombstones, outputOptions, moves, values, bytes -> {
         state.requireOpen();
+        space.onWritten(bytes);
         onProgress.accept(bytes);
       });
     }
@@ -158,8 +162,10 @@ final class TableEditor {
 
     @Override
     public void close() {
-      written.forEach(files::discard);
-      values.close();
+      try (space) {
+        written.forEach(files::discard);
+        values.close();
+      }
     }
   }
 }

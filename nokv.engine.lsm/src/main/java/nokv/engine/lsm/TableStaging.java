@@ -10,11 +10,13 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import nokv.api.BusyException;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.ReadOnlyException;
@@ -28,8 +30,11 @@ import nokv.engine.lsm.manifest.KeyBound;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.ManifestChange;
 import nokv.engine.lsm.manifest.Span;
+import nokv.engine.lsm.pacing.DiskPacer;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.DiskWriter;
 import nokv.engine.lsm.table.InternalIterator;
 import nokv.engine.lsm.table.InternalKey;
 import nokv.engine.lsm.table.RangeTombstoneIndex;
@@ -59,6 +64,7 @@ final class TableStaging implements AutoCloseable {
   private final ValueStore values;
   private final StoreState state;
   private final VersionSet versions;
+  private final DiskLedger space;
   private final TableEditor tables;
   private final JobScheduler scheduler;
   private final CompactionQueue compactions;
@@ -67,13 +73,14 @@ final class TableStaging implements AutoCloseable {
   private final Set<StagedTables> unfinished = ConcurrentHashMap.newKeySet();
 
   TableStaging(Environment environment, EngineOptions options, ValueStore values, StoreState state, VersionSet versions,
-      TableEditor tables, JobScheduler scheduler, CompactionQueue compactions, Compactor compactor,
+      DiskLedger space, TableEditor tables, JobScheduler scheduler, CompactionQueue compactions, Compactor compactor,
       MemtableWriter memtableWriter) {
     this.environment = environment;
     this.options = options;
     this.values = values;
     this.state = state;
     this.versions = versions;
+    this.space = space;
     this.tables = tables;
     this.scheduler = scheduler;
     this.compactions = compactions;
@@ -83,12 +90,16 @@ final class TableStaging implements AutoCloseable {
 
   /**
    * @param sequence assigned to the staged versions alone
+   * @param bytes the expected size; 0 = not known
    * @param flush flushes all earlier writes, and completes with another such sequence
    */
-  StagedVersions begin(long sequence, Supplier<CompletionStage<Long>> flush) {
-    var staged = new StagedTables(sequence, flush);
-    unfinished.add(staged);
-    return staged;
+  CompletionStage<StagedVersions> begin(long sequence, long bytes, Supplier<CompletionStage<Long>> flush) {
+    var begun = new AtomicReference<StagedVersions>();
+    return run(() -> {
+      var staged = new StagedTables(sequence, space.reserveForImport(bytes), flush);
+      unfinished.add(staged);
+      begun.set(staged);
+    }).thenApply(done -> begun.get());
   }
 
   /** Discards what is not installed. Called after the scheduler has closed. */
@@ -104,7 +115,7 @@ final class TableStaging implements AutoCloseable {
       try {
         work.run();
       } catch (VfsException e) {
-        if (e.kind() == VfsException.Cause.NO_SPACE) throw DiskSpace.diskFull(e);
+        if (space.onJobFailure(e) instanceof DiskFullException full) throw full;
         if (e.kind() == VfsException.Cause.NO_DESCRIPTORS)
           throw new BusyException("cannot open a table: " + e.getMessage());
         throw state.fail(e);
@@ -148,12 +159,13 @@ final class TableStaging implements AutoCloseable {
   private final class StagedTables implements StagedVersions {
     private final long sequence;
     private final Supplier<CompletionStage<Long>> flush;
-    private final TableEditor.Edit staged = tables.begin();
+    private final TableEditor.Edit staged;
     private final CompactionRunner runner;
     /** Null until {@link #finish} has succeeded. */
     private @Nullable List<TableFile> finished;
 
-    StagedTables(long sequence, Supplier<CompletionStage<Long>> flush) {
+    StagedTables(long sequence, DiskLedger.Reservation reservation, Supplier<CompletionStage<Long>> flush) {
+      staged = tables.begin(DiskPacer.Priority.COPY, reservation);
       this.sequence = sequence;
       this.flush = flush;
       runner = runner(staged, sequence, LevelLayout.LAST_LEVEL,
@@ -197,18 +209,20 @@ final class TableStaging implements AutoCloseable {
       var spans = new ArrayList<Span>();
       return run(() -> spans.addAll(occupied(ranges))).thenCompose(examined -> {
         // Without old contents, there is no need to wait for running compactions.
-        if (spans.isEmpty()) return run(() -> commit(null, edit -> ExciseJob.Result.NONE, records, recordSequence));
-        var job = new ExciseJob(options, versions, tables, spans);
+        if (spans.isEmpty()) return run(() -> commit(null, 0, edit -> ExciseJob.Result.NONE, records, recordSequence));
+        var job = new ExciseJob(options, versions, space, tables, spans);
         return scheduler.request(() -> compactor.excise(job.cover(),
-            plan -> commit(plan.span(), edit -> job.prepare(plan.inputs(), edit), records, recordSequence)));
+            plan -> commit(plan.span(), job.rewrittenBytes(plan.inputs()), edit -> job.prepare(plan.inputs(), edit),
+                records, recordSequence)));
       });
     }
 
     /** @param claimed the part of the last level that the caller has claimed */
-    private void commit(@Nullable Span claimed, Function<TableEditor.Edit, ExciseJob.Result> excise,
+    private void commit(@Nullable Span claimed, long rewrittenBytes,
+        Function<TableEditor.Edit, ExciseJob.Result> excise,
         List<EngineBatch.Entry> records, long recordSequence) {
       var claims = new ArrayList<Object>();
-      try (var edit = tables.begin()) {
+      try (var edit = tables.begin(DiskPacer.Priority.COPY, space.reserve(DiskWriter.FREEING_JOB, rewrittenBytes))) {
         ExciseJob.Result excised = excise.apply(edit);
         var added = new ArrayList<>(excised.rewritten());
         edit.write(runner(edit, recordSequence, 0, CompactionRunner.ValueMoves.NONE),

@@ -4,6 +4,7 @@ import java.util.Set;
 import nokv.engine.lsm.compaction.CompactionRunner.ValueMoves;
 import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.SegmentId;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.engine.lsm.table.Compression;
 import nokv.spi.ValueStore;
 
@@ -11,7 +12,7 @@ import nokv.spi.ValueStore;
  * Decides whether jobs move medium values to the value store. Such a value is too small to be worth a second sync in
  * its commit, but compactions would rewrite it many times. Thread-safe.
  */
-record ValueSeparation(EngineOptions options, ValueStore values, DiskSpace space) {
+record ValueSeparation(EngineOptions options, ValueStore values, DiskLedger space) {
   ValueMoves forFlush() {
     return new ValueMoves(values.thresholdBytes(), mediumThreshold(), Set.of());
   }
@@ -34,12 +35,12 @@ record ValueSeparation(EngineOptions options, ValueStore values, DiskSpace space
 
   /** A smaller store is rewritten only about once, and scans are fastest if the cached blocks hold the values. */
   private boolean isStoreLarge() {
-    return space.storeBytes() > Math.max(options.cacheBytes(), options.levels().levelBytes());
+    return space.dataBytes() > Math.max(options.cacheBytes(), options.levels().levelBytes());
   }
 
   /** Overwritten values keep their space for longer in the value store, which must not be what fills the disk. */
   private boolean hasRoomForGarbage() {
-    return space.spareBytes() > space.storeBytes() / 2;
+    return !space.isScarce() && space.availableBytes() > space.dataBytes() / 2;
   }
 
   /** Writers never wait for value collection. They do wait for compactions, which bounds the garbage in the tree. */

@@ -4,7 +4,7 @@
  * <table>
  * <caption>Where to start</caption>
  * <tr><td>opening</td><td>{@code LsmEngineProvider}, {@code EngineOptions}, {@code EngineRecovery}</td></tr>
- * <tr><td>writes and their limits</td><td>{@code MemtableWriter}, {@code EngineMemory}, {@code DiskSpace}</td></tr>
+ * <tr><td>writes and their limits</td><td>{@code MemtableWriter}, {@code EngineMemory}, {@code DiskLedger}</td></tr>
  * <tr><td>background work</td><td>{@code JobScheduler}, {@code Flusher}, {@code Compactor},
  * {@code TableEditor}</td></tr>
  * <tr><td>garbage</td><td>{@code GarbageTracker}, {@code LogRecycler}</td></tr>

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * bound passes it when too much was written since, which ends its reads. It still keeps the versions within the limit,
  * for streams that are opened later.
  *
- * While there are neither writes nor read points, the engine receives the present instead of the newest version, so
- * that expired entries are removed from disk. Nothing is overwritten meanwhile, so `retentionBound` stays.
+ * While there are neither writes nor read points, the engine receives the present, less the retention, instead of the
+ * newest version, so that expired entries are removed from disk. Nothing is overwritten meanwhile, so `retentionBound` stays.
  *
  * Invariant: `retentionBound` ≤ the timestamp of every read point that has not ended, and ≤ the newest visible version.
  */
@@ -163,13 +163,13 @@ final class SnapshotList {
     synchronized (this) {
       endExpired();
       // Read the present first: commits that are not visible yet get a later version.
-      long present = list.newer == list && keepMillis == 0 ? present() : 0;
-      bound = oldestNeeded(versions.visible());
-      if (keepMillis > 0) bound = Math.min(bound, Timestamp.of(Math.max(0, versions.now() - keepMillis), 0));
+      long present = list.newer == list ? present() : 0;
+      long kept = keepMillis > 0 ? Timestamp.of(Math.max(0, versions.now() - keepMillis), 0) : Long.MAX_VALUE;
+      bound = Math.min(oldestNeeded(versions.visible()), kept);
       // Read after the list: a feed keeps its versions before the snapshot at its position is closed.
       long held = feeds.oldest();
       bound = Math.min(bound, held);
-      expired = Math.min(Math.max(bound, present), held);
+      expired = Math.min(Math.max(bound, Math.min(present, kept)), held);
       if (expired <= reportedBound) return;
       reportedBound = expired;
       retentionBound = Math.max(retentionBound, bound);

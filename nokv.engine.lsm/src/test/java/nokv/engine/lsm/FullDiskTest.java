@@ -31,6 +31,7 @@ import nokv.spi.Clock;
 import nokv.spi.EngineBatch;
 import nokv.spi.EngineLog;
 import nokv.spi.EventLog;
+import nokv.spi.VfsFiles;
 import nokv.testkit.ManualClock;
 import nokv.testkit.Seeds;
 import nokv.testkit.StoredFiles;
@@ -130,7 +131,7 @@ class FullDiskTest {
       var _ = node.engine.flush();
       node.runTasks();
       appendUntilRefused(node);
-      assertTrue(disk.freeBytes("db") > 64 << 10, disk.freeBytes("db") + " bytes are free");
+      assertTrue(unusedBytes(disk) > 64 << 10, unusedBytes(disk) + " bytes are unused");
     }
   }
 
@@ -151,7 +152,7 @@ class FullDiskTest {
       }
       assertEquals(EngineLog.Space.LAST_RESERVE, node.engine.log().space());
       assertTrue(node.environment.metrics().counter("wal.bytes").getCount() - before > reserve / 4);
-      assertTrue(disk.freeBytes("db") > reserve / 8, disk.freeBytes("db") + " of " + reserve + " bytes are free");
+      assertTrue(unusedBytes(disk) > reserve / 8, unusedBytes(disk) + " of " + reserve + " bytes are unused");
     }
   }
 
@@ -169,9 +170,14 @@ class FullDiskTest {
         if (attempt % 50 == 0) node.fireTimers();
       }
       assertTrue(accepted > 20, accepted + " accepted");
-      assertTrue(disk.freeBytes("db") > 100 << 10, disk.freeBytes("db") + " bytes are free");
+      assertTrue(unusedBytes(disk) > 100 << 10, unusedBytes(disk) + " bytes are unused");
       assertTrue(delete(node, new EngineBatch().delete(0, "key0".getBytes(), ++version, 0)));
     }
+  }
+
+  /** The ballast keeps its space until a writer needs it. */
+  private static long unusedBytes(MemVfs disk) {
+    return disk.freeBytes("db") + (disk.exists("db/RESERVE") ? VfsFiles.size(disk, "db/RESERVE") : 0);
   }
 
   private static void appendUntilRefused(SingleThreadedNode node) {
@@ -232,20 +238,6 @@ class FullDiskTest {
       assertNull(warning(node));
       assertTrue(put(node, 1, 100));
     }
-  }
-
-  @Test
-  void theReserveShrinksWithTheStore() {
-    var disk = MemVfs.plain();
-    disk.createDirectories("db");
-    var storeBytes = new AtomicLong(1L << 30);
-    var reserve = new DiskSpace(new StoreDirectory(disk, "db"), 64 << 20, storeBytes::get, () -> 0,
-        Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter());
-    reserve.restore();
-    assertEquals(16 << 20, StoredFiles.read(disk, "db/RESERVE").length);
-    storeBytes.set(64 << 20);
-    reserve.restore();
-    assertEquals(1 << 20, StoredFiles.read(disk, "db/RESERVE").length);
   }
 
   /**
@@ -526,76 +518,6 @@ class FullDiskTest {
     for (int key = 0; key < 150; key++) {
       assertArrayEquals(expected.get(key), node.engine.get(0, ("key" + key).getBytes(), Timestamp.MAX),
           where + ": key" + key);
-    }
-  }
-
-  @Test
-  void removalsLeaveSpaceForTheirFlushHoweverOftenTheDiskIsMeasured() {
-    var disk = MemVfs.plain();
-    disk.createDirectories("db");
-    disk.capacity(8 << 20);
-    var unflushed = new AtomicLong();
-    var space = new DiskSpace(new StoreDirectory(disk, "db"), 1 << 20, () -> 1L << 30, unflushed::get,
-        Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter());
-    space.restore();
-    long others = (8 << 20) - disk.freeBytes("db");
-    disk.capacity(others);
-    assertTrue(space.release(new DiskFullException("full")));
-    var pop = new EngineBatch().delete(0, new byte[500], 1, 0).put(0, new byte[1], 1, 0, 0, new byte[20]);
-    for (int refusals = 0; refusals < 100;) {
-      try {
-        space.admit(pop);
-        disk.capacity(others - unflushed.addAndGet(pop.byteSize()));
-      } catch (DiskFullException e) {
-        refusals++;
-        space.restore();
-      }
-    }
-    assertTrue(unflushed.get() > 200 << 10 && disk.freeBytes("db") > unflushed.get(), unflushed + " bytes to flush");
-  }
-
-  @Test
-  void writesCannotUseTheReleasedReserve() {
-    var disk = MemVfs.plain();
-    disk.createDirectories("db");
-    var reserve = new DiskSpace(new StoreDirectory(disk, "db"), 1 << 20, () -> 1L << 30, () -> 0,
-        Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter());
-    assertFalse(reserve.release(new DiskFullException("full")), "there is none yet");
-    reserve.restore();
-    assertEquals(1 << 20, StoredFiles.read(disk, "db/RESERVE").length);
-    assertTrue(reserve.release(new DiskFullException("full")));
-    assertTrue(reserve.releasedFailure().getMessage().contains("RESERVE"));
-    assertEquals(1 << 17, StoredFiles.read(disk, "db/RESERVE").length, "the next opening has its part");
-    EngineBatch removal = new EngineBatch().put(0, new byte[1], 1, 0, 0, new byte[10_000]);
-    removal.markAsRemoval();
-    assertTrue(admits(reserve, removal));
-    disk.capacity((1 << 17) + 1000);
-    reserve.restore();
-    assertThrows(DiskFullException.class,
-        () -> reserve.admit(new EngineBatch().put(0, new byte[1], 1, 0, 0, new byte[1])));
-    assertThrows(DiskFullException.class, () -> reserve.admit(new EngineBatch().delete(0, new byte[1], 1, 0)
-        .put(0, new byte[1], 1, 0, 0, new byte[10_000])));
-    int deletes = 0;
-    for (; admits(reserve, new EngineBatch().delete(0, new byte[100], 1, 0)); deletes++) {
-      assertTrue(deletes < 10_000, "deletes may use all of the reserve");
-    }
-    assertTrue(deletes > 1000, deletes + " deletes");
-    disk.capacity(2 << 20);
-    reserve.restore();
-    assertTrue(reserve.releasedFailure() == null && StoredFiles.read(disk, "db/RESERVE").length == 1 << 20);
-    assertEquals(1 << 20, StoredFiles.read(disk, "db/RESERVE").length);
-    assertTrue(
-        new DiskSpace(new StoreDirectory(disk, "db"), 1 << 20, () -> 1L << 30, () -> 0,
-            Clock.SYSTEM, new EventLog(Clock.SYSTEM), new Counter()).release(new DiskFullException("full")),
-        "it is found again at the next opening");
-  }
-
-  private static boolean admits(DiskSpace reserve, EngineBatch batch) {
-    try {
-      reserve.admit(batch);
-      return true;
-    } catch (DiskFullException e) {
-      return false;
     }
   }
 

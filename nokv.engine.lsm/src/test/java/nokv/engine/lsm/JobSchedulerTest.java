@@ -3,6 +3,8 @@ package nokv.engine.lsm;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.Counter;
@@ -16,6 +18,8 @@ import nokv.api.ClosedException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
 import nokv.engine.lsm.level.StoreDirectory;
+import nokv.engine.lsm.space.DiskLedger;
+import nokv.engine.lsm.space.FakeStore;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
 import nokv.testkit.ManualClock;
@@ -28,8 +32,8 @@ class JobSchedulerTest {
   private final ManualClock clock = new ManualClock();
   private final Environment environment = clock.environment(background::add, background::add, 1);
   private final StoreState state = new StoreState(null);
-  private final DiskSpace space = new DiskSpace(new StoreDirectory(MemVfs.plain(), "db"), 0, () -> 0, () -> 0,
-      Clock.SYSTEM, environment.events(), new Counter());
+  private final DiskLedger space = new DiskLedger(environment, new StoreDirectory(MemVfs.plain(), "/"), 0,
+      new FakeStore());
   private final JobScheduler scheduler = new JobScheduler(environment, 1, state, space);
   private final Queue<Runnable> flushes = new ArrayDeque<>();
 
@@ -90,14 +94,14 @@ class JobSchedulerTest {
     var first = scheduler.nextFlush();
     runAll(background);
     assertFailed(DiskFullException.class, first);
-    assertTrue(space.isShort());
+    assertNotNull(scheduler.flushFailure());
     flushes.add(() -> {});
     var retried = scheduler.nextFlush();
     assertFalse(retried.isDone(), "no pause");
     clock.runWaitingTimers();
     runAll(background);
     assertTrue(retried.isDone() && !retried.isCompletedExceptionally());
-    assertFalse(space.isShort());
+    assertNull(scheduler.flushFailure());
 
     flushes.add(() -> {
       throw new DiskFullException("full");

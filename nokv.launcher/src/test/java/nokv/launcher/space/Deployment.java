@@ -15,6 +15,7 @@ import java.util.stream.IntStream;
 import jdk.management.VirtualThreadSchedulerMXBean;
 import nokv.testkit.Await;
 import nokv.testkit.FreePorts;
+import nokv.vfs.MemVfs;
 
 /** The servers of one history, and their time. */
 final class Deployment implements AutoCloseable {
@@ -40,6 +41,8 @@ final class Deployment implements AutoCloseable {
   final SkippingClock clock;
   /** The node, or the stores. */
   final List<Server> servers = new ArrayList<>();
+  /** The size of the disk of each server that starts from now on; 0 = the real disk. */
+  long diskBytes;
   private final Deque<Server> created = new ArrayDeque<>();
   private final Path directory;
   private final Random seeds;
@@ -82,6 +85,10 @@ final class Deployment implements AutoCloseable {
 
   private Server create(Path workdir, Long storeId, String settings) throws IOException {
     created.push(new Server(workdir, storeId, settings, clock, seeds.nextLong()));
+    if (diskBytes > 0) {
+      created.getFirst().smallDisk = MemVfs.plain();
+      created.getFirst().smallDisk.capacity(diskBytes);
+    }
     return created.getFirst();
   }
 

@@ -14,6 +14,7 @@ import nokv.spi.VfsProvider;
 /** The files of one process. After its kill, nothing changes them. A kill loses no write, so syncs are left out. */
 final class KillableDisk extends ForwardingVfs {
   private final AtomicLong written = new AtomicLong();
+  private volatile VfsException refusal;
   private volatile long killedAtBytes = Long.MAX_VALUE;
 
   KillableDisk(Vfs inner) {
@@ -48,6 +49,20 @@ final class KillableDisk extends ForwardingVfs {
     return written.get() >= killedAtBytes;
   }
 
+  /** Returns the last failure of an operation that has found the disk full, or null. */
+  VfsException refusal() {
+    return refusal;
+  }
+
+  private void counting(Runnable operation) {
+    try {
+      operation.run();
+    } catch (VfsException e) {
+      if (e.kind() == VfsException.Cause.NO_SPACE) refusal = e;
+      throw e;
+    }
+  }
+
   private void requireAlive(String path) {
     if (isKilled()) throw new VfsException(VfsException.Cause.IO, path + ": the process was killed", null);
   }
@@ -59,8 +74,13 @@ final class KillableDisk extends ForwardingVfs {
       @Override
       public void write(long position, MemorySegment source) {
         requireAlive(path);
-        super.write(position, source);
+        counting(() -> super.write(position, source));
         written.addAndGet(source.byteSize());
+      }
+
+      @Override
+      public void allocate(long size) {
+        counting(() -> super.allocate(size));
       }
 
       @Override

@@ -13,6 +13,7 @@ import nokv.api.KeyRange;
 import nokv.api.KvStore;
 import nokv.api.NoKVException;
 import nokv.config.HoconTopologyReader;
+import nokv.service.Health;
 import nokv.service.host.ServiceHost;
 import nokv.spi.Environment;
 import nokv.spi.Node;
@@ -20,6 +21,7 @@ import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.VfsProvider;
 import nokv.testkit.FreePorts;
+import nokv.vfs.MemVfs;
 
 /** A node, or a store of a cluster, with its services and Redis front. It runs in this process, with small files. */
 final class Server implements AutoCloseable {
@@ -35,6 +37,8 @@ final class Server implements AutoCloseable {
   final int port = FreePorts.free();
   final String adminAddress = "127.0.0.1:" + FreePorts.free();
   final Path directory;
+  /** Replaces the real disk from the next start on; null = it does not. */
+  MemVfs smallDisk;
   private final SkippingClock clock;
   private final Random seeds;
   private final NodeConfig config;
@@ -64,7 +68,9 @@ final class Server implements AutoCloseable {
   private void openStore() {
     threads = Environment.system(2, MEMORY_BYTES, new MetricRegistry());
     Environment environment = clock.in(threads.environment(), seeds.nextLong());
-    disk = new KillableDisk(PLUGINS.get(VfsProvider.class, "os").openForNode(environment, config, PLUGINS));
+    disk = new KillableDisk(smallDisk != null
+        ? smallDisk
+        : PLUGINS.get(VfsProvider.class, "os").openForNode(environment, config, PLUGINS));
     host = new ServiceHost(Node.assemble(config, environment, PLUGINS.with(VfsProvider.class, disk.provider())),
         ServiceHost.servicesOfServer(config, PLUGINS));
     host.openStore();
@@ -72,6 +78,11 @@ final class Server implements AutoCloseable {
 
   KvStore store() {
     return host.store();
+  }
+
+  /** Returns true if its health has no warning, such as that of a missing or lagging replica. */
+  boolean isHealthy() {
+    return host.health().equals(new Health("ok", null));
   }
 
   KillableDisk disk() {

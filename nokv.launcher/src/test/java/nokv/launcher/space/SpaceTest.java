@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import nokv.history.FullDiskProperty;
 import nokv.launcher.space.Deployment.Form;
 import nokv.launcher.space.History.Step;
 import nokv.launcher.space.Requests.Type;
@@ -19,11 +20,13 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Goal: once background work rests, a store holds about the records and bytes of a fresh store with the same data, and
- * every request was answered in time. Method: a random {@link History}, then a {@link SpaceCheck}.
+ * every request was answered in time. Method: a random {@link History}, then a {@link SpaceCheck}. Removals also free
+ * full disks, see {@link SmallDisks}.
  */
 @Tag("extended")
 final class SpaceTest {
@@ -72,6 +75,33 @@ final class SpaceTest {
   @Timeout(900)
   void aClusterKeepsNoGarbage() throws IOException {
     check(Form.PRIMARY, 5, "", History::takeAllSteps);
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void halfOfTheDataCanBeRemovedFromAFullNode(FullDiskProperty.Load load) throws IOException {
+    fillDisks(Form.NODE, load, load.ordinal());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"PRIMARY, SMALL_VALUES, 1", "SPREAD, LARGE_VALUES, 2"})
+  @Timeout(900)
+  void halfOfTheDataCanBeRemovedFromAFullCluster(Form form, FullDiskProperty.Load load, long seed) throws IOException {
+    fillDisks(form, load, seed);
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @EnumSource
+  void halfOfTheDataCanBeRemovedFromFullDisksForManySeeds(Form form) {
+    FullDiskProperty.Load[] loads = FullDiskProperty.Load.values();
+    LongRun.forSeeds(10, seed -> fillDisks(form, loads[Math.floorMod(seed, loads.length)], seed));
+  }
+
+  private void fillDisks(Form form, FullDiskProperty.Load load, long seed) throws IOException {
+    try (var deployment = new Deployment(form, Files.createTempDirectory(directory, "seed"), seed)) {
+      new SmallDisks(deployment, seed).check(load);
+    }
   }
 
   @Tag("long")

@@ -13,10 +13,10 @@ import nokv.raftstore.proto.DiskReport;
 import nokv.raftstore.proto.SnapshotProgress;
 import nokv.raftstore.proto.SnapshotReport;
 import nokv.raftstore.proto.StoreReport;
+import nokv.raftstore.store.liveness.DiskRoom;
 import nokv.raftstore.store.rank.OwnRank;
 import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.rank.Symptom;
-import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.StorageEngine;
@@ -68,9 +68,12 @@ public final class DiskMonitor {
     long free;
     long data;
     try {
+      // Reading this makes the engine of an idle store measure its disk.
+      metric("write.available_bytes");
       // Under a quota, or if the rest is kept for removals, the file system reports space that takes no new data.
-      boolean full = metric("write.disk_full") == 1 || engine.log().space() != EngineLog.Space.ENOUGH;
-      free = full ? 0 : Math.clamp(engine.vfs().freeBytes(directory), 0, MAX_FREE_BYTES);
+      long room = Math.min(DiskRoom.of(engine.log()).dataBytes(), engine.vfs().freeBytes(directory));
+      OwnRank.Status own = rank.status();
+      free = own.rank() == Rank.CANNOT_WRITE && own.cause() == Symptom.FULL ? 0 : Math.clamp(room, 0, MAX_FREE_BYTES);
       data = engine.approximateBytes(KeyRange.ALL);
     } catch (NoKVException e) {
       // The engine reports a failed disk.
@@ -101,7 +104,7 @@ public final class DiskMonitor {
     warning = String.join("; ", warnings);
   }
 
-  /** An engine without these metrics is never found slow, nor limited by a quota. */
+  /** An engine without these metrics is never found slow. */
   private long metric(String key) {
     return switch (environment.metrics().getMetrics().get(key)) {
       case Gauge<?> gauge when gauge.getValue() instanceof Number value -> value.longValue();

@@ -47,8 +47,9 @@ public final class RaftLogs {
     return new RaftLogs(engine, cacheBytes);
   }
 
-  public boolean isDiskFull() {
-    return log.space().compareTo(EngineLog.Space.RESERVE) >= 0;
+  /** Returns the size of the entries that the disk has space for. Each is written to a table, too. */
+  public long roomBytes() {
+    return log.recordBytes() / 2;
   }
 
   private void replay(Position position, EngineLog.Record record) {

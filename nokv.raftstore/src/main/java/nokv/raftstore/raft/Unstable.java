@@ -115,6 +115,7 @@ final class Unstable {
       entries.subList((int) (from - offset), entries.size()).clear();
       offsetInProgress = Math.min(offsetInProgress, from);
     }
+    assert offsetInProgress <= from : "new entries are handed to the log, also where they replace others";
     entries.addAll(newEntries);
   }
 }

@@ -99,7 +99,7 @@ record LocalRegionAccess(StoreLoop loop, PeerRegistry peers, DiskHealth disk,
 
   @Override
   public @Nullable RegionException spaceRefusal(Region region, Prewrite prewrite) {
-    return disk.reserve.refusal(region, prewrite);
+    return disk.space.refusal(region, prewrite);
   }
 
   @Override

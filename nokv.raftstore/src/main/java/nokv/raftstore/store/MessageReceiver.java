@@ -227,6 +227,7 @@ final class MessageReceiver {
     if (note.getSleep()) peer.ticker.onLeaderSleeps(note);
     else if (note.getCommittedIndex() == 0) receiveRemoved(peer, note);
     else peer.onCommitReported(note.getCommittedIndex(), note.getCommittedTerm());
+    if (note.getRoomBytes() > 0) disk.outdated.onOffer(peer, note);
     if (note.getHoldBytes() > 0) peer.snapshots.onAnnounced(note.getCommittedIndex(), note.getHoldBytes());
   }
 

@@ -96,28 +96,33 @@ final class SnapshotReceiver {
     boolean meant = identities.accepts(header.getMessage());
     RegionPeer peer = meant ? peers.findRegistered(region) : null;
     if (peer == null && meant && loop.stopReason() == null) peer = peers.createEmpty(header.getMessage());
-    String unwritable = disk.problem();
+    String unwritable = disk.takesPart() ? null : disk.problem();
     IncomingSnapshot earlier = admitted.get(region);
     if (admission.stream.broken) {
       refuse(admission, "has lost the stream");
-    } else if (unwritable != null) {
-      refuse(admission, "takes no snapshots while it cannot write: " + unwritable);
-    } else if ((earlier != null && earlier.stream != null && !isStalled(earlier)) || !isNeeded(header, peer)) {
-      refuse(admission, "does not need a snapshot of region " + region + " now");
-    } else if (earlier == null && hasTurn()) {
-      var snapshot = new IncomingSnapshot(header,
-          safePoint.raise(header.getSafePoint()).thenCompose(raised -> snapshotInstaller.stage(header)));
-      admitted.put(region, snapshot);
-      publish(0);
-      admission.stream.attach(snapshot, admission.done);
-    } else {
-      // Its sender has given it up, or no longer leads.
-      if (earlier != null) end(earlier);
-      waiting.add(admission);
-      loop.postLater(MAX_WAIT, () -> {
-        if (waiting.remove(admission)) refuse(admission, "is receiving other snapshots");
-      });
-    }
+    } else
+      if (peer != null && admitted.isEmpty() && isNeeded(header, peer)
+          && disk.outdated.offerIfInTheWay(peer, header.getMessage().getFrom(), header.getBytes())) {
+            refuse(admission, "has no space for a snapshot of region " + region + " beside its old copy");
+          } else
+        if (unwritable != null) {
+          refuse(admission, "takes no snapshots while it cannot write: " + unwritable);
+        } else if ((earlier != null && earlier.stream != null && !isStalled(earlier)) || !isNeeded(header, peer)) {
+          refuse(admission, "does not need a snapshot of region " + region + " now");
+        } else if (earlier == null && hasTurn()) {
+          var snapshot = new IncomingSnapshot(header,
+              safePoint.raise(header.getSafePoint()).thenCompose(raised -> snapshotInstaller.stage(header)));
+          admitted.put(region, snapshot);
+          publish(0);
+          admission.stream.attach(snapshot, admission.done);
+        } else {
+          // Its sender has given it up, or no longer leads.
+          if (earlier != null) end(earlier);
+          waiting.add(admission);
+          loop.postLater(MAX_WAIT, () -> {
+            if (waiting.remove(admission)) refuse(admission, "is receiving other snapshots");
+          });
+        }
   }
 
   private boolean isStalled(IncomingSnapshot snapshot) {
@@ -172,7 +177,7 @@ final class SnapshotReceiver {
 
   private void awaitResume(IncomingSnapshot snapshot, long entries, Duration left) {
     if (snapshot.stream != null || snapshot.entries() != entries || !snapshot.isOpen()) return;
-    if (!left.isPositive() || disk.problem() != null || loop.stopReason() != null) end(snapshot);
+    if (!left.isPositive() || !disk.takesPart() || loop.stopReason() != null) end(snapshot);
     else loop.postLater(CHECK_INTERVAL, () -> awaitResume(snapshot, entries, left.minus(CHECK_INTERVAL)));
   }
 

@@ -19,8 +19,9 @@ import nokv.raftstore.proto.StoreIdentity;
 import nokv.raftstore.store.apply.Applier;
 import nokv.raftstore.store.apply.ApplyRound;
 import nokv.raftstore.store.disk.DiskHealth;
-import nokv.raftstore.store.disk.DiskReserve;
+import nokv.raftstore.store.disk.MajoritySpace;
 import nokv.raftstore.store.disk.LogTruncator;
+import nokv.raftstore.store.disk.OutdatedCopies;
 import nokv.raftstore.store.history.FeedHistory;
 import nokv.raftstore.store.history.RecentWrites;
 import nokv.raftstore.store.history.SafePoint;
@@ -154,13 +155,14 @@ public final class Store implements AutoCloseable {
                     installed -> loop.post(() -> peer.onInstalled(installed)),
                     error -> loop.post(() -> registry.stopBroken(peer, error)),
                     commit -> registry.catchUpSource(commit.step().getOther())))));
-    var reserve = new DiskReserve(loop, options, engine.log(), liveness, peers, events);
-    logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness, reserve);
+    var space = new MajoritySpace(loop, options, engine.log(), liveness, peers, events);
+    logTruncator = new LogTruncator(loop, options, engine, logs, logWriter, peers, liveness, space);
     primary = new PrimaryTracker(loop, options, peers, liveness, stores, leaders, events);
     replicas = new ReplicaMonitor(loop, environment.timer(), options, peers, liveness, stores);
     diskMonitor = new DiskMonitor(environment, storeId, engine, config.directory(),
         new OwnRank(options.electionTicks()), this::receivedSnapshots);
-    disk = new DiskHealth(loop, options, logWriter, liveness, peers, reserve, diskMonitor, events);
+    disk = new DiskHealth(loop, options, logWriter, liveness, peers, space,
+        new OutdatedCopies(loop, options, engine, logWriter, peers), diskMonitor, events);
     var stalls = new CommitStalls(loop, options, peers, liveness);
     mover = new LeaderMover(loop, options, peers, liveness, disk, stalls, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment);
@@ -415,7 +417,7 @@ public final class Store implements AutoCloseable {
   public Map<String, Object> stats() {
     if (disk.problem() instanceof String problem) return Map.of("unwritable", problem);
     if (peers.lastBroken instanceof String broken) return Map.of("warning", broken);
-    if (disk.reserve.warning() instanceof String refusal) return Map.of("warning", refusal);
+    if (disk.space.warning() instanceof String refusal) return Map.of("warning", refusal);
     return agreement.problem() instanceof String problem ? Map.of("warning", problem) : Map.of();
   }
 

@@ -203,7 +203,7 @@ final class FullClusterTest {
     for (int second = 0; second < 10; second++) {
       script.pass(Duration.ofSeconds(1));
       assertNull(add());
-      assertFalse(full.store.disk.reserve.isInUse());
+      assertFalse(full.store.disk.space.isLacking());
     }
   }
 

@@ -79,7 +79,8 @@ final class RanksTest {
 
   @Test
   void theLeaderGoesToTheStoreWithTheBestRank() {
-    script.store(2).fillDisk();
+    createReserves();
+    script.store(2).limitDisk(0);
     writeFor(5);
     assertEquals(StoreRank.RANK_SLOW, statusOf(2).getRank());
     script.store(1).hangLog(true);
@@ -88,14 +89,22 @@ final class RanksTest {
     script.store(1).hangLog(false);
   }
 
+  /** On a large disk, so small a store has none. */
+  private void createReserves() {
+    script.cluster.stores.forEach(store -> store.limitDisk(8 << 20));
+    writeFor(3);
+  }
+
   @Test
   void disksThatFillTogetherMoveNoLeader() {
+    createReserves();
     for (SimulatedStore store : script.cluster.stores) {
-      store.fillDisk();
+      store.limitDisk(0);
       writeFor(1);
     }
     writeFor(20);
-    assertEquals(StoreRank.RANK_SLOW, statusOf(1).getRank());
+    assertTrue(script.store(1).store.disk.space.isLacking());
+    assertEquals(StoreRank.RANK_SOUND, statusOf(1).getRank());
     assertEquals(0, elections());
   }
 

@@ -128,13 +128,12 @@ final class StalledLeadersTest {
     script.store(1).hangLog(false);
   }
 
-  /** With the reserve of its disk, it can still vote for the better store. */
   @Test
-  void aLeaderWithAFullDiskHandsOverOnceIfAFollowerIsDown() {
+  void aLeaderWithAFullDiskStaysIfAFollowerIsDown() {
     script.store(3).crash();
     writeWithBadDisk("full");
-    assertEquals(2, script.leader(1));
-    assertEquals(1, elections());
+    assertEquals(1, script.leader(1));
+    assertEquals(0, elections());
   }
 
   /** The campaign of the follower that lags must not bring the former leader back. */

@@ -17,25 +17,25 @@ import nokv.simulation.Operator.Change;
  * almost never combine. A focus changes the {@link Settings} that the seed has drawn; no other class asks for it.
  */
 enum Focus {
-  NONE(2, settings -> {
+  NONE(6, settings -> {
     settings.trials = Settings.MANY_TRIALS;
     settings.illnesses = 1;
   }),
   /** Each change of the regions follows the last at once, and stores leave at its steps. */
-  STORM(6, settings -> {
+  STORM(18, settings -> {
     storm(settings);
     settings.favourChanges(Change.SPLIT, Change.SPLIT, Change.MERGE, Change.MERGE, Change.MERGE, Change.TRANSFER);
     if (settings.oneIn(2)) settings.favourChanges(Change.MERGE, Change.SPLIT, Change.MOVE_PEER, Change.REMOVE_PEER);
   }),
   /** The same for peers and whole stores. */
-  STORM_OF_STORES(4, settings -> {
+  STORM_OF_STORES(12, settings -> {
     storm(settings);
     settings.stores = settings.oneOf(4, 4, 5);
     settings.favourChanges(Change.MOVE_PEER, Change.MOVE_PEER, Change.ADD_PEER, Change.REMOVE_PEER, Change.TRANSFER,
         Change.SPLIT, Change.MERGE, Change.MERGE, Change.DRAIN_STORE, Change.REMOVE_STORE, Change.ADD_STORE);
   }),
   /** Leaders fall behind a short log. */
-  SNAPSHOTS(2, settings -> {
+  SNAPSHOTS(6, settings -> {
     settings.shortenLog();
     settings.brokenStreams = settings.oneOf(0, 6, 12);
     settings.spaceOutFaults();
@@ -45,7 +45,7 @@ enum Focus {
     settings.trials = Settings.MANY_TRIALS;
   }),
   /** Stores miss many splits, merges and moves. */
-  REGIONS(1, settings -> {
+  REGIONS(3, settings -> {
     if (settings.oneIn(2)) settings.shortenLog();
     settings.spaceOutFaults();
     settings.changeIntervalNanos = settings.draw(150 * MILLI, 400 * MILLI);
@@ -55,7 +55,7 @@ enum Focus {
     settings.illnesses = 1;
   }),
   /** Transactions over several regions outlast their locks, and then go on, or are abandoned. */
-  LOCKS(2, settings -> {
+  LOCKS(6, settings -> {
     // The lifetime of a lock is fixed, and a request must be able to outlast it.
     settings.haste = 1;
     settings.isPatient = true;
@@ -66,7 +66,7 @@ enum Focus {
     settings.favourOperations(Operation.TRANSACTION, Operation.BATCH, Operation.READ_TOGETHER);
   }),
   /** Readers and writers keep meeting on a few keys, whose leaders keep changing. */
-  CONTENTION(3, settings -> {
+  CONTENTION(9, settings -> {
     contend(settings);
     settings.longKeys = settings.oneOf(0, 2);
     settings.lateHandOvers = settings.oneOf(0, 2, 4);
@@ -75,7 +75,7 @@ enum Focus {
     settings.favourChanges(Change.TRANSFER);
   }),
   /** Keys expire while they are read and renewed, and while timestamps wait for a disk. */
-  EXPIRY(2, settings -> {
+  EXPIRY(6, settings -> {
     contend(settings);
     settings.expires = true;
     settings.pursue(Probe.TIMESTAMP_TAKEOVER, Fault.SLOW_DISKS_OF_ALL, Fault.STALLED_DISK, Fault.PAUSE, Fault.KILL);
@@ -83,7 +83,7 @@ enum Focus {
     settings.favourChanges(Change.TRANSFER);
   }),
   /** A client follows a feed through splits and merges. */
-  FEED(1, settings -> {
+  FEED(3, settings -> {
     storm(settings);
     settings.hasFeed = true;
     settings.drawLoad(10 * SECOND, 20 * SECOND, 60, 200);
@@ -91,7 +91,7 @@ enum Focus {
     settings.favourChanges(Change.SPLIT, Change.MERGE, Change.MERGE);
   }),
   /** The server of timestamps loses its lease without noticing, or starts on a clock that is behind. */
-  TIMESTAMPS(1, settings -> {
+  TIMESTAMPS(3, settings -> {
     settings.spaceOutFaults();
     settings.pursue(Probe.TIMESTAMP_TAKEOVER, Fault.PAUSE, Fault.PAUSE, Fault.STALLED_THREADS, Fault.STALLED_DISK,
         Fault.RESTART_OF_ALL_IN_THE_PAST);
@@ -99,26 +99,32 @@ enum Focus {
     settings.illnesses = 1;
   }),
   /** Clients go on deleting while no majority has space. */
-  SPACE(1, settings -> {
+  SPACE(3, settings -> {
     settings.spaceOutFaults();
     settings.hasReserve = true;
     settings.pursue(null, Fault.FULL_DISKS_OF_ALL, Fault.FULL_DISKS_OF_ALL, Fault.SMALL_DISK);
     settings.favourOperations(Operation.DELETE, Operation.DELETE, Operation.PUT);
   }),
+  /** After a short load, a client fills all disks, and removes half of its data. */
+  FILLED(1, Focus::fillDisks),
   /** After a short load, one store after the other stays ill. */
-  LIVENESS(2, settings -> {
+  LIVENESS(6, settings -> {
     settings.shortenLog();
     settings.drawLoad(SECOND, 3 * SECOND, 10, 10);// Only such reads wait for a stalled disk.
     settings.coldReads = settings.oneOf(1, 2, 10);
     settings.illnesses = 12;
   }),
   /** Three stores and a gateway have Redis fronts. */
-  REDIS(1, Focus::addRedis),
+  REDIS(3, Focus::addRedis),
   /** A single node follows the cluster. */
-  STANDBY(1, settings -> settings.hasStandby = true),
+  STANDBY(3, settings -> settings.hasStandby = true),
   /** A single node runs instead of a cluster. */
-  NODE(10, settings -> settings.isOnNode = true),
-  NODE_WITH_REDIS(2, settings -> {
+  NODE(30, settings -> settings.isOnNode = true),
+  FILLED_NODE(3, settings -> {
+    settings.isOnNode = true;
+    fillDisks(settings);
+  }),
+  NODE_WITH_REDIS(6, settings -> {
     settings.isOnNode = true;
     addRedis(settings);
   });
@@ -175,6 +181,17 @@ enum Focus {
     settings.spaceOutFaults();
     settings.drawLoad(6 * SECOND, 10 * SECOND, 300, 400);
     settings.changeIntervalNanos = settings.draw(150 * MILLI, 400 * MILLI);
+  }
+
+  private static void fillDisks(Settings settings) {
+    settings.fillsDisks = true;
+    // The space of a removal returns after minutes at worst, and idle stores cost less with long timeouts.
+    settings.haste = 1;
+    settings.stores = 3;
+    // The search for garbage would take minutes with the tiny caches.
+    settings.coldReads = 0;
+    settings.changes.clear();
+    settings.drawLoad(SECOND, 3 * SECOND, 10, 10);
   }
 
   private static void addRedis(Settings settings) {

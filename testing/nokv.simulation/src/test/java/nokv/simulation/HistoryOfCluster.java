@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  *    while a region of healthy stores seems to be stuck.
  * 3. The faults end. Every request of a living client or of the operator must get its answer.
  * 4. Liveness: the cluster must serve with all stores and, if the Settings ask for it, beside one that stays ill.
+ *    Some histories then fill all disks, see FullDisks.
  * 5. The replicas must become equal, and no commit may be incomplete.
  */
 
@@ -94,6 +95,7 @@ final class HistoryOfCluster extends History {
 
   private void audit() {
     new Liveness(cluster).check();
+    if (settings.fillsDisks) fillDisks();
     await(() -> cluster.raft.disagreement(Cluster.storesOf(cluster.stores)));
     if (cluster.standby != null) awaitStandby(cluster.standby);
     if (feed != null) feed.awaitEnd(this);
@@ -106,6 +108,23 @@ final class HistoryOfCluster extends History {
         world.fail("the product has not called " + probe.method + "; adapt Probe." + probe);
     }
     world.end();
+  }
+
+  private void fillDisks() {
+    await(() -> cluster.raft.disagreement(Cluster.storesOf(cluster.stores)));
+    var disks = new FullDisks(world, cluster.stores.stream().map(store -> store.disk).toList(),
+        () -> new FullDisks.Caller(cluster.auditor.process, cluster.auditor.store),
+        () -> cluster.any(List.of(Fault.STOP, Fault.KILL, Fault.POWER_CUT)).begin(cluster, cluster.any(cluster.stores),
+            0));
+    long[] moves = {-1};
+    disks.onCalm = () -> moves[0] = illLeaderMoves();
+    disks.check();
+    if (moves[0] >= 0 && illLeaderMoves() > moves[0]) world.fail("a leader moves although all disks are equally full");
+    await(() -> cluster.raft.canLoseAnyStore(Cluster.storesOf(cluster.stores)) ? null : "a replica does not catch up");
+  }
+
+  private long illLeaderMoves() {
+    return tally.count(Probe.ILL_LEADER_HANDS_OVER) + tally.count(Probe.LEADER_STEPS_DOWN);
   }
 
   private void awaitStandby(Machine standby) {

@@ -49,6 +49,8 @@ final class HistoryOfNode extends History {
   /** What was known when the last complete backup began. */
   private List<Ledger.State> backedUp = List.of();
   private Server server;
+  /** True once new processes start no clients. */
+  private boolean isResting;
 
   HistoryOfNode(World world, Settings settings) {
     super(world, settings);
@@ -73,7 +75,7 @@ final class HistoryOfNode extends History {
   }
 
   private void direct() {
-    for (int i = 0; i < PROCESSES; i++) {
+    for (int i = 0; i < (settings.fillsDisks ? 1 : PROCESSES); i++) {
       server = new Server();
       Fault fault = FAULTS.get(world.random.nextInt(FAULTS.size()));
       if (fault != Fault.POWER_CUT_IN_RECOVERY) {
@@ -88,7 +90,24 @@ final class HistoryOfNode extends History {
     server = new Server();
     awaitWrites();
     if (redis != null) finish(redis);
+    if (settings.fillsDisks) checkFullDisk();
     world.end();
+  }
+
+  private void checkFullDisk() {
+    isResting = true;
+    restart();
+    new FullDisks(world, List.of(disk), () -> new FullDisks.Caller(server.process, server.node.store()), () -> {
+      restart();
+      return () -> {};
+    }).check();
+  }
+
+  private void restart() {
+    end(world.oneIn(2));
+    server = new Server();
+    server.lacksSpace = true;
+    await(() -> server.hasStarted ? null : "the node does not start on a full disk");
   }
 
   private void work() {
@@ -215,6 +234,7 @@ final class HistoryOfNode extends History {
       check(store, known());
       ledgers.forEach(Ledger::forgetUnknown);
       hasStarted = true;
+      if (isResting) return;
       if (redis != null) redis.onStarted(process, node);
       for (Ledger ledger : ledgers) {
         repeat(1, () -> {

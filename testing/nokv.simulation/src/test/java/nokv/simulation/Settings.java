@@ -88,6 +88,8 @@ final class Settings {
   int trials = 6;
   /** How often {@link Liveness} makes a store ill. */
   int illnesses;
+  /** True if the history ends with {@link FullDisks}. */
+  boolean fillsDisks;
 
   /** True if each start of a process draws other timeouts and modes. */
   private final boolean optionsDiffer;
@@ -269,7 +271,7 @@ final class Settings {
     options.put("raft.mailbox_size", oneOf("32KiB", "8MiB", "8MiB"));
     options.put("raft.commands_size", oneOf("32KiB", "5MiB", "5MiB"));
     options.put("raft.region_max_size", oneOf("1MiB", "256MiB"));
-    options.put("raft.region_max_load", oneOf("0", "0", "20"));
+    options.put("raft.region_max_load", fillsDisks ? "0" : oneOf("0", "0", "20"));
     options.put("raft.io_threads", oneOf("1", "1", "3"));
     if (!isPatient) {
       options.put("raft.request_deadline", millis(2000));
@@ -283,10 +285,10 @@ final class Settings {
     options.put("engine.block_cache_size", oneOf("64KiB", "1MiB"));
     options.put("engine.level0_compaction_trigger", oneOf("1", "2", "4"));
     options.put("engine.level_size", size(32 << 10, 512 << 10));
-    options.put("engine.table_size", size(8 << 10, 128 << 10));
+    options.put("engine.table_size", size(fillsDisks ? 32 << 10 : 8 << 10, 128 << 10));
     options.put("engine.wal_segment_size", size(4 << 10, hasShortLog ? 8 << 10 : 128 << 10));
     options.put("engine.manifest_size", size(1 << 10, 64 << 10));
-    options.put("engine.reserve_size", hasReserve ? "64KiB" : "0");
+    options.put("engine.reserve_size", fillsDisks ? "64MiB" : hasReserve ? "64KiB" : "0");
     options.put("vlog.threshold", size(64, 64 << 10));
     options.put("vlog.segment_size", "64KiB");
   }

@@ -21,6 +21,7 @@ public final class CollectionRounds {
   private static final long DUE_BYTES = 256L << 20;
   /** A round is enlarged up to this part of the value store. Its live values take their space twice until it ends. */
   private static final int PART_OF_STORE = 8;
+  private static final int SPARE_PER_ROUND = 4;
   /** A segment with a smaller share of garbage is collected only if the value store names it. */
   private static final double MIN_GARBAGE = 0.1;
 
@@ -34,11 +35,11 @@ public final class CollectionRounds {
   /**
    * Returns the segments of the current round, or begins the next; empty = none is due.
    *
-   * @param spareBytes free space, of which a larger round may take a part
+   * @param spareBytes the space that new data could take. A round takes a part of it, unless it has one segment
    */
   public synchronized Set<SegmentId> next(LevelLayout layout, long spareBytes) {
-    if (spareBytes > 0 && referringBytes(layout, current) > 0) return current;
-    var round = new ArrayList<>(values.victims(DUE_BYTES));
+    if (referringBytes(layout, current) > 0) return current;
+    var round = new ArrayList<>(values.victims(Math.clamp(spareBytes / SPARE_PER_ROUND, 1, DUE_BYTES)));
     if (!round.isEmpty()) enlarge(round, referringBytes(layout, ids(round)), spareBytes);
     current = ids(round);
     return current;
@@ -47,7 +48,7 @@ public final class CollectionRounds {
   private void enlarge(List<Segment> round, long tableBytes, long spareBytes) {
     Set<SegmentId> due = ids(round);
     long garbage = round.stream().mapToLong(Segment::discardedBytes).sum();
-    long room = Math.min(bytes(values.segments()) / PART_OF_STORE, spareBytes / 4) - bytes(round);
+    long room = Math.min(bytes(values.segments()) / PART_OF_STORE, spareBytes / SPARE_PER_ROUND) - bytes(round);
     for (Segment segment : candidates()) {
       if (due.contains(id(segment))) continue;
       if (garbage >= tableBytes || segment.bytes() > room) return;
@@ -57,9 +58,18 @@ public final class CollectionRounds {
     }
   }
 
-  /** Returns a round for a full disk: one segment, which frees the space for the next. */
-  public Set<SegmentId> urgent() {
-    return ids(values.urgentVictims());
+  /**
+   * Returns a round for a full disk: one segment, which frees the space for the next. Its live values must fit into
+   * {@code roomBytes}, because a round that stops halfway has only taken space.
+   */
+  public Set<SegmentId> urgent(long roomBytes) {
+    List<Segment> named = values.urgentVictims();
+    if (named.stream().allMatch(segment -> liveBytes(segment) <= roomBytes)) return ids(named);
+    return ids(candidates().stream().filter(segment -> liveBytes(segment) <= roomBytes).limit(1).toList());
+  }
+
+  private static long liveBytes(Segment segment) {
+    return segment.bytes() - segment.discardedBytes();
   }
 
   /** Returns the size of the tables that a round has yet to rewrite. */

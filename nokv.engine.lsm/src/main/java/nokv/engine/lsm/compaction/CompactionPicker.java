@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * of level 0: a few keys that are overwritten constantly do not cause rewrites of all others. From any other level the
  * table with the lowest ratio of overlapping bytes below to its own bytes is picked, as in RocksDB's
  * {@code kMinOverlappingRatio}; the ratio of a table that consists mostly of tombstones counts half. If every level is
- * within its target, tables that are mostly garbage are rewritten.
+ * within its target, tables that are mostly garbage are rewritten. A job that does not fit on the disk is passed over;
+ * one of level 0 first tries fewer tables.
  */
 final class CompactionPicker {
   private static final int MAX_LEVEL0_BYTES_IN_TABLES = 64;
@@ -34,14 +35,14 @@ final class CompactionPicker {
 
   /** Returns the next job, or null if none is needed or possible. */
   @Nullable
-  CompactionPlan pick(LevelLayout shape, InProgressCompactions claims) {
+  CompactionPlan pick(LevelLayout shape, InProgressCompactions claims, Predicate<CompactionPlan> fits) {
     var oversized = new ArrayList<Integer>();
     for (int level = 0; level < LevelLayout.LAST_LEVEL; level++)
       if (sizes.score(shape, level) >= 1) oversized.add(level);
     if (oversized.size() > 1) oversized.sort(Comparator.comparingDouble(level -> -sizes.score(shape, level)));
     for (int level : oversized) {
-      CompactionPlan job = level == 0 ? pickLevel0(shape, claims, true) : pickLevel(shape, claims, level);
-      if (job != null) return job;
+      CompactionPlan job = level == 0 ? pickLevel0(shape, claims, true, fits) : pickLevel(shape, claims, level);
+      if (job != null && fits.test(job)) return job;
     }
     return null;
   }
@@ -52,17 +53,18 @@ final class CompactionPicker {
    * without an overlap it is rewritten at its own level.
    */
   @Nullable
-  CompactionPlan pickGarbage(LevelLayout shape, InProgressCompactions claims, Set<Long> garbage) {
+  CompactionPlan pickGarbage(LevelLayout shape, InProgressCompactions claims, Set<Long> garbage,
+      Predicate<CompactionPlan> fits) {
     if (garbage.isEmpty()) return null;
     if (shape.level(0).stream().anyMatch(table -> garbage.contains(table.number()))) {
-      CompactionPlan job = pickLevel0(shape, claims, false);
-      if (job != null) return job;
+      CompactionPlan job = pickLevel0(shape, claims, false, fits);
+      if (job != null && fits.test(job)) return job;
     }
     for (int level = 1; level < LevelLayout.LEVELS; level++) {
       for (TableMeta table : shape.level(level)) {
         if (!garbage.contains(table.number())) continue;
         CompactionPlan job = mergeDown(shape, level, table, CompactionReason.GARBAGE);
-        if (claims.isFree(job.span(), level, job.outputLevel())) return job;
+        if (claims.isFree(job.span(), level, job.outputLevel()) && fits.test(job)) return job;
       }
     }
     return null;
@@ -73,13 +75,14 @@ final class CompactionPicker {
    * little is written.
    */
   @Nullable
-  CompactionPlan pickGarbageOnFullDisk(LevelLayout shape, InProgressCompactions claims, Set<Long> garbage) {
+  CompactionPlan pickGarbageOnFullDisk(LevelLayout shape, InProgressCompactions claims, Set<Long> garbage,
+      Predicate<CompactionPlan> fits) {
     for (TableMeta table : shape.level(0)) {
       if (!garbage.contains(table.number())) continue;
       CompactionPlan job = mergeLevel0(shape, table, CompactionReason.GARBAGE);
-      if (claims.isFree(job.span(), 0, job.outputLevel())) return job;
+      if (claims.isFree(job.span(), 0, job.outputLevel()) && fits.test(job)) return job;
     }
-    return pickGarbage(shape, claims, garbage);
+    return pickGarbage(shape, claims, garbage, fits);
   }
 
   /** Returns the first job that passes a test and merges one of these tables into a deeper level, or null. */
@@ -101,8 +104,11 @@ final class CompactionPicker {
   }
 
   private CompactionPlan mergeLevel0(LevelLayout shape, TableMeta table, CompactionReason reason) {
+    return intoBase(shape, level0Closure(shape, table.span()), reason);
+  }
+
+  private CompactionPlan intoBase(LevelLayout shape, List<TableMeta> chosen, CompactionReason reason) {
     int base = sizes.baseLevel(shape);
-    List<TableMeta> chosen = level0Closure(shape, table.span());
     var inputs = new ArrayList<>(CompactionPlan.inputs(0, chosen));
     inputs.addAll(CompactionPlan.inputs(base, shape.overlapping(base, CompactionPlan.coveringSpan(chosen))));
     return CompactionPlan.compaction(inputs, base, reason);
@@ -119,7 +125,8 @@ final class CompactionPicker {
   }
 
   /** @param mayStay true if the result may be a table of level 0 */
-  private @Nullable CompactionPlan pickLevel0(LevelLayout shape, InProgressCompactions claims, boolean mayStay) {
+  private @Nullable CompactionPlan pickLevel0(LevelLayout shape, InProgressCompactions claims, boolean mayStay,
+      Predicate<CompactionPlan> fits) {
     int base = sizes.baseLevel(shape);
     List<TableMeta> oldestFirst = shape.level(0).reversed();
     for (int seed = 0; seed < oldestFirst.size(); seed++) {
@@ -136,9 +143,12 @@ final class CompactionPicker {
           ? CompactionPlan.coveringSpan(chosen)
           : CompactionPlan.coveringSpan(chosen).cover(CompactionPlan.coveringSpan(below));
       if (!claims.isFree(wholeSpan, 0, base)) continue;
-      var inputs = new ArrayList<>(CompactionPlan.inputs(0, chosen));
-      inputs.addAll(CompactionPlan.inputs(base, below));
-      return CompactionPlan.compaction(inputs, base, CompactionReason.LEVEL_TOO_LARGE);
+      CompactionPlan job = intoBase(shape, chosen, CompactionReason.LEVEL_TOO_LARGE);
+      // The newer tables can stay.
+      for (int count = chosen.size() / 2; count > 0 && !fits.test(job); count /= 2) {
+        job = intoBase(shape, chosen.subList(0, count), CompactionReason.LEVEL_TOO_LARGE);
+      }
+      return job;
     }
     return null;
   }

@@ -6,6 +6,7 @@ import java.util.Set;
 import nokv.engine.lsm.manifest.SegmentId;
 import nokv.engine.lsm.manifest.Span;
 import nokv.engine.lsm.manifest.TableMeta;
+import nokv.engine.lsm.manifest.ValueSegmentReference;
 
 /**
  * One compaction: input tables that are replaced by new tables with the same entries, without the obsolete ones.
@@ -46,6 +47,19 @@ public record CompactionPlan(List<Input> inputs, int outputLevel, CompactionReas
 
   public long inputBytes() {
     return inputs.stream().mapToLong(input -> input.table().bytes()).sum();
+  }
+
+  /** Returns what the job writes at most: its tables, and the values that it moves. */
+  public long worstBytes() {
+    return inputs.stream().mapToLong(input -> input.table().diskBytes()).sum()
+        + inputs.stream().flatMap(input -> input.table().valueReferences().stream())
+            .filter(values -> relocatedSegments.contains(new SegmentId(values.bucket(), values.segment())))
+            .mapToLong(ValueSegmentReference::bytes).sum();
+  }
+
+  /** Returns the number of the first table, which stands for the job. */
+  public long firstTable() {
+    return inputs.getFirst().table().number();
   }
 
   /** The smallest span that contains the tables. */

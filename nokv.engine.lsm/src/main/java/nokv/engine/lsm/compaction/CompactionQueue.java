@@ -1,6 +1,7 @@
 package nokv.engine.lsm.compaction;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -38,38 +39,42 @@ public final class CompactionQueue {
    * @param garbage numbers of tables whose entries are mostly obsolete
    * @param victims segments of the value store to collect
    * @param full true if the disk is full: jobs that free space then run before jobs that restore level sizes
+   * @param fits returns true if the disk has space for a job
    */
   public synchronized @Nullable ClaimedPlan next(Supplier<Set<Long>> garbage, Supplier<Set<SegmentId>> victims,
-      boolean full) {
+      boolean full, Predicate<CompactionPlan> fits) {
     LevelLayout now = layout.get();
-    CompactionPlan job = full ? picker.pickGarbageOnFullDisk(now, claims, garbage.get()) : null;
-    if (job == null && full) job = valueCollection(now, victims.get());
-    if (job == null) job = picker.pick(now, claims);
-    if (job == null) job = picker.pickGarbage(now, claims, garbage.get());
-    return claim(job != null ? job : valueCollection(now, victims.get()));
+    CompactionPlan job = full ? picker.pickGarbageOnFullDisk(now, claims, garbage.get(), fits) : null;
+    if (job == null && full) job = valueCollection(now, victims.get(), fits);
+    if (job == null) job = picker.pick(now, claims, fits);
+    if (job == null) job = picker.pickGarbage(now, claims, garbage.get(), fits);
+    return claim(job != null ? job : valueCollection(now, victims.get(), fits));
   }
 
-  private @Nullable CompactionPlan valueCollection(LevelLayout shape, Set<SegmentId> victims) {
+  private @Nullable CompactionPlan valueCollection(LevelLayout shape, Set<SegmentId> victims,
+      Predicate<CompactionPlan> fits) {
     if (victims.isEmpty()) return null;
     for (int level = LevelLayout.LAST_LEVEL; level >= 0; level--) {
       for (TableMeta table : shape.level(level)) {
-        if (CollectionRounds.refers(table, victims) && claims.isFree(table.span(), level, level))
-          return new CompactionPlan(List.of(new CompactionPlan.Input(level, table)), level,
-              CompactionReason.VALUE_COLLECTION, victims);
+        if (!CollectionRounds.refers(table, victims) || !claims.isFree(table.span(), level, level)) continue;
+        var job = new CompactionPlan(List.of(new CompactionPlan.Input(level, table)), level,
+            CompactionReason.VALUE_COLLECTION, victims);
+        if (fits.test(job)) return job;
       }
     }
     return null;
   }
 
-  /** Returns a job that rewrites the first live and unclaimed one of these tables at its level, or null. */
-  public synchronized @Nullable ClaimedPlan nextPurge(List<Long> numbers) {
+  /** Returns a job that rewrites the first of these tables at its level that is live, unclaimed and fits; or null. */
+  public synchronized @Nullable ClaimedPlan nextPurge(Collection<Long> numbers, Predicate<CompactionPlan> fits) {
     LevelLayout now = layout.get();
     for (long number : numbers) {
       for (int level = 0; level < LevelLayout.LEVELS; level++) {
         for (TableMeta table : now.level(level)) {
           if (table.number() != number || !claims.isFree(table.span(), level, level)) continue;
-          return claim(
-              CompactionPlan.compaction(CompactionPlan.inputs(level, List.of(table)), level, CompactionReason.PURGE));
+          var job = CompactionPlan.compaction(CompactionPlan.inputs(level, List.of(table)), level,
+              CompactionReason.PURGE);
+          if (fits.test(job)) return claim(job);
         }
       }
     }

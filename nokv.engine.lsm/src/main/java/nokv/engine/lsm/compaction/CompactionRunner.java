@@ -64,6 +64,7 @@ public final class CompactionRunner {
   }
 
   private static final int ENTRIES_BETWEEN_REPORTS = 256;
+  private static final long MOVED_BETWEEN_REPORTS = 256 << 10;
 
   private final TableFileManager files;
   private final ObsoleteVersionFilter versionFilter;
@@ -85,8 +86,10 @@ public final class CompactionRunner {
   private long entriesKept;
   private int boundariesPassed;
   private long finishedBytes;
-  private long separatedBytes;
+  private long movedBytes;
   private long reportedBytes;
+  /** The value of {@link #movedBytes} after which the next report is due. */
+  private long nextReportAt = MOVED_BETWEEN_REPORTS;
 
   /**
    * @param rangeTombstones the surviving ones
@@ -132,7 +135,7 @@ public final class CompactionRunner {
   /** Writes one part of an input that arrives over time. End with {@link #run} or {@link #abandon}. */
   public void add(InternalIterator input) {
     for (boolean valid = input.seekToFirst(); valid; valid = input.next()) {
-      if (++entriesRead % ENTRIES_BETWEEN_REPORTS == 0) reportProgress();
+      if (++entriesRead % ENTRIES_BETWEEN_REPORTS == 0 || movedBytes > nextReportAt) reportProgress();
       IteratorEntry entry = input.entry();
       if (currentKeyLength == 0 || !entry.isOfUserKey(currentKey, currentKeyLength)) startKey(entry);
       processEntry(entry);
@@ -158,9 +161,10 @@ public final class CompactionRunner {
     // Yields to waiting readers and writers. Without it they wait for the rest of a time slice, which can be
     // milliseconds.
     Thread.yield();
-    long bytes = finishedBytes + separatedBytes + (currentTable == null ? 0 : currentTable.bytes());
+    long bytes = finishedBytes + movedBytes + (currentTable == null ? 0 : currentTable.bytes());
     onProgress.accept(bytes - reportedBytes);
     reportedBytes = bytes;
+    nextReportAt = movedBytes + MOVED_BETWEEN_REPORTS;
   }
 
   private void startKey(IteratorEntry entry) {
@@ -197,9 +201,10 @@ public final class CompactionRunner {
     if (header.isPointer() && !moves.relocatedSegments.isEmpty() && moves.relocates(header.pointer())) {
       ValuePointer pointer = header.pointer();
       values.dropped.add(pointer);
+      movedBytes += pointer.length();
       moving.add(table, entry, header, values.relocated(entry.family(), userKey, pointer));
     } else if (!header.isPointer() && kind == Kind.PUT && moves.separates(entry, header.valueLength())) {
-      separatedBytes += header.valueLength();
+      movedBytes += header.valueLength();
       moving.add(table, entry, header, values.separated(entry.family(), userKey, header.value()));
     } else {
       moving.drainTo(table);

@@ -199,6 +199,7 @@ public final class TableFile extends RefCounted {
 
   /** Marks the table as removed from the manifest. */
   public void markObsolete() {
+    if (!obsolete) fileManager.obsoleteBytes.addAndGet(meta.bytes());
     obsolete = true;
   }
 

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import nokv.api.CorruptException;
 import nokv.engine.lsm.manifest.KeyBound;
@@ -39,6 +40,8 @@ public final class TableFileManager {
   private final ValueSegmentRefCounts valueRefCounts;
   private final boolean verify;
   private final Consumer<TableFileManager> onObsolete;
+  /** See {@link #obsoleteBytes()}. */
+  final AtomicLong obsoleteBytes = new AtomicLong();
   /** Tables that are open; guarded by this. */
   private final Set<TableFile> open = new HashSet<>();
   /** Obsolete tables without readers, whose files are still to be deleted; guarded by this. */
@@ -189,6 +192,11 @@ public final class TableFileManager {
     if (isObsolete) onObsolete.accept(this);
   }
 
+  /** Returns the size of the replaced tables whose files are not deleted yet. */
+  public long obsoleteBytes() {
+    return obsoleteBytes.get();
+  }
+
   /** Deletes the files of obsolete tables. Returns true if one of them referred to the value store. */
   public boolean deleteObsolete() {
     List<TableMeta> deleted;
@@ -199,6 +207,7 @@ public final class TableFileManager {
     boolean referred = false;
     for (TableMeta meta : deleted) {
       delete(meta.number());
+      obsoleteBytes.addAndGet(-meta.bytes());
       referred |= !meta.valueReferences().isEmpty();
     }
     return referred;

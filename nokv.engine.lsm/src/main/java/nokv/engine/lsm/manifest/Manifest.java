@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
 import nokv.api.ReadOnlyException;
@@ -31,11 +32,14 @@ import org.jspecify.annotations.Nullable;
  * that the edit adds and those that it removes. Thread-safe.
  */
 public final class Manifest implements AutoCloseable {
+  /** The last block of a new file, and the new CURRENT. */
+  private static final long REWRITE_OVERHEAD_BYTES = 8192;
   private final Vfs vfs;
   private final String directory;
   private final long rewriteBytes;
   private final ManifestState state;
   private volatile long sizeLimit = Long.MAX_VALUE;
+  private volatile @Nullable LongPredicate room;
   private long number;
   private @Nullable VfsFile file;
   private long end;
@@ -333,9 +337,12 @@ public final class Manifest implements AutoCloseable {
   /**
    * Replaces the file at a smaller length than configured, because the disk has little space. {@code Long.MAX_VALUE} =
    * no limit.
+   *
+   * @param ledger returns true if the disk has space for a new file of a size; null = it has
    */
-  public void limitSize(long bytes) {
+  public void limitSize(long bytes, @Nullable LongPredicate ledger) {
     sizeLimit = bytes;
+    room = ledger;
   }
 
   private void append(byte[] record) {
@@ -369,7 +376,9 @@ public final class Manifest implements AutoCloseable {
     long before = number;
     try {
       // A failed attempt takes all the space for a moment, in which other writes fail.
-      if (vfs.freeBytes(directory) > snapshotBytes && startNewFileIfItFits()) {
+      LongPredicate ledger = room;
+      if ((ledger == null || ledger.test(ManifestFormat.encode(state.snapshot()).length + REWRITE_OVERHEAD_BYTES))
+          && startNewFileIfItFits()) {
         vfs.delete(directory + "/" + fileName(before));
       }
     } catch (VfsException e) {

@@ -25,6 +25,7 @@ public record TableMeta(long number, long bytes, Span span, long entries, long d
     long maxVersion, long order, boolean outOfOrder, List<ValueSegmentReference> valueReferences) {
   /** Records of the value store below this size hold medium values: 2 KiB, and room for a key. */
   private static final int MEDIUM_RECORD_BYTES = 2304;
+  private static final long DISK_BLOCK_BYTES = 4096;
 
   /** Estimates the size that the table would have with its medium values, from the last record in each segment. */
   public long weight() {
@@ -33,6 +34,11 @@ public record TableMeta(long number, long bytes, Span span, long entries, long d
       if (values.lastLength() < MEDIUM_RECORD_BYTES) weight += values.bytes();
     }
     return weight;
+  }
+
+  /** Returns the space that the file takes at most, in whole blocks of the disk. */
+  public long diskBytes() {
+    return bytes + DISK_BLOCK_BYTES;
   }
 
   public String fileName() {

@@ -391,6 +391,7 @@ public final class CommitQueue implements AutoCloseable {
 
   private @Nullable List<CommitRequest> writeOrStall(CommitRequest group) {
     try {
+      if (!stopped && wal.failure() == null) writer.admit(group);
       if (stallIfNeeded(group)) return null;
       writeGroup(group);
     } catch (RuntimeException | Error e) {
@@ -453,6 +454,7 @@ public final class CommitQueue implements AutoCloseable {
     long bytes = 0;
     long throttledBytes = 0;
     for (CommitRequest c = group; c != null; c = c.next) {
+      if (c.error != null) continue;
       if (c.batch != null) bytes += c.bytes;
       if (c.throttled) throttledBytes += c.bytes;
     }

@@ -26,6 +26,8 @@ final class CommitRequest {
   CommitRequest next;
   /** True if its thread has waited for the throttle outside the queue. */
   boolean throttled;
+  /** True once the disk's space was checked for it. */
+  boolean admitted;
   boolean prepared;
   long sequence;
   @Nullable
@@ -82,6 +84,12 @@ final class CommitRequest {
   /** Returns true if this commit or a later one of the group has a batch. */
   boolean hasBatch() {
     for (CommitRequest c = this; c != null; c = c.next) if (c.batch != null) return true;
+    return false;
+  }
+
+  /** Returns true if this commit or a later one of the group has records that have not been refused. */
+  boolean hasRecords() {
+    for (CommitRequest c = this; c != null; c = c.next) if (c.error == null && !c.records.isEmpty()) return true;
     return false;
   }
 

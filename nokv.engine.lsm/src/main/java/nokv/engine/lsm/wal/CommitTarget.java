@@ -22,20 +22,30 @@ public interface CommitTarget {
   @Nullable
   CompletionStage<?> makeRoom(long bytes);
 
-  /**
-   * Releases the space reserved for a full disk to the log. Returns true if there was any, so that the write is worth a
-   * retry.
-   */
-  default boolean releaseReservedSpace(DiskFullException cause) {
-    return false;
+  /** Returns true if {@link #admit} would accept so many bytes without waiting for the disk. */
+  default boolean admitsAtOnce(long bytes) {
+    return true;
   }
 
   /**
-   * Called when a group failed because the disk is full. The engine should free garbage.
+   * Charges a commit to the space of the disk, until {@link #onWritten}. Only the leader calls this.
    *
-   * @param bytes size of the group
+   * @param batch null = records of a replicator
+   * @throws DiskFullException the commit must fail
    */
-  default void onDiskFull(DiskFullException cause, long bytes) {}
+  default void admit(@Nullable EngineBatch batch, long bytes) {}
+
+  /** Called by the leader when the admitted commits are written or have failed. */
+  default void onWritten() {}
+
+  /**
+   * Called by the leader when the file system has had no space for a group. Returns true if there is space now.
+   *
+   * @param hasRecords true if the group has records of a replicator
+   */
+  default boolean onNoSpace(DiskFullException cause, long bytes, boolean hasRecords) {
+    return false;
+  }
 
   /** Throttling of writers, in proportion to compaction debt: nanoseconds per byte written; 0 = none. Thread-safe. */
   double delayNanosPerByte();

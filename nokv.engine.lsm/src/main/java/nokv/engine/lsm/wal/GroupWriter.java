@@ -87,10 +87,23 @@ final class GroupWriter {
    */
   boolean canRunInline(CommitRequest commit) {
     if (commit.batch == null || policy == SyncPolicy.ALWAYS || wal.needsRotation(commit.bytes)) return false;
-    if (commit.bytes > MAX_INLINE_BYTES) return false;
+    if (commit.bytes > MAX_INLINE_BYTES || !target.admitsAtOnce(commit.bytes)) return false;
     if (threshold == Integer.MAX_VALUE) return true;
     for (EngineBatch.Entry entry : commit.batch.entries()) if (entry.value().length >= threshold) return false;
     return true;
+  }
+
+  /** Fails the commits of a group for which the disk has no space. A group that has waited may come again. */
+  void admit(CommitRequest group) {
+    for (CommitRequest c = group; c != null; c = c.next) {
+      if (c.admitted || !c.logged || (c.batch == null && c.records.isEmpty())) continue;
+      c.admitted = true;
+      try {
+        target.admit(c.batch, c.bytes);
+      } catch (DiskFullException e) {
+        c.fail(e);
+      }
+    }
   }
 
   /**
@@ -110,17 +123,21 @@ final class GroupWriter {
     } catch (RuntimeException | Error e) {
       if (group.hasBatch()) lastSequence = sequenceBefore;
       Throwable cause = refusal != null ? refusal : rollBack(e);
+      long bytes = loggedBytes(group);
+      boolean hasRecords = group.hasRecords();
       fail(group, cause);
-      if (cause instanceof DiskFullException full) target.onDiskFull(full, bytes(group));
+      target.onWritten();
+      if (cause instanceof DiskFullException full) target.onNoSpace(full, bytes, hasRecords);
     } finally {
       releaseValueMark();
+      target.onWritten();
     }
     makeVisible(group);
   }
 
-  private static long bytes(CommitRequest group) {
+  private static long loggedBytes(CommitRequest group) {
     long bytes = 0;
-    for (CommitRequest c = group; c != null; c = c.next) bytes += c.bytes;
+    for (CommitRequest c = group; c != null; c = c.next) if (c.logged && c.error == null) bytes += c.bytes;
     return bytes;
   }
 
@@ -136,10 +153,8 @@ final class GroupWriter {
   }
 
   private void rotate(CommitRequest group) {
-    long bytes = 0;
-    for (CommitRequest c = group; c != null; c = c.next) if (c.logged) bytes += c.bytes;
     try {
-      if (wal.needsRotation(bytes)) runWithReservedSpace(rotateLog, group);
+      if (wal.needsRotation(loggedBytes(group))) runWithReservedSpace(rotateLog, group);
     } catch (RuntimeException | Error e) {
       throw logFailure(e);
     }
@@ -153,16 +168,14 @@ final class GroupWriter {
   }
 
   /**
-   * Runs a step that writes to the log. If the disk is full, the log gets the space reserved for that case, because
-   * even a delete must be logged before it can free anything. Records of a replicator do not get it here, because
-   * their amount is unlimited.
+   * Runs a step that writes to the log. If another program has just filled the disk, the log gets space from the
+   * ballast: the group may have the delete that frees the disk.
    */
   private void runWithReservedSpace(Runnable step, CommitRequest group) {
     try {
       step.run();
     } catch (DiskFullException e) {
-      for (CommitRequest c = group; c != null; c = c.next) if (!c.records.isEmpty()) throw e;
-      if (!target.releaseReservedSpace(e)) throw e;
+      if (!target.onNoSpace(e, loggedBytes(group), group.hasRecords())) throw e;
       step.run();
     }
   }

@@ -81,7 +81,7 @@ public final class Wal implements AutoCloseable {
   /** The part of a segment that is allocated at once if its size is limited. */
   private static final int PART_ALLOCATED = 4;
   /** The lowest limit for the size of segments. */
-  private static final long SMALL_SEGMENT_BYTES = 256 << 10;
+  private static final long SMALL_SEGMENT_BYTES = 16 << 10;
 
   private final Vfs vfs;
   private final String nodeDirectory;
@@ -398,15 +398,17 @@ public final class Wal implements AutoCloseable {
     } finally {
       if (end.equals(before)) finished.remove(before.segment());
     }
-    if (segmentLimit < segmentBytes) truncateFinished(previous, before.offset());
+    if (segmentLimit < segmentBytes) truncateFinished(before.segment(), previous, before.offset());
   }
 
   /** Frees what was allocated for a finished segment and not used. */
-  private void truncateFinished(VfsFile segment, long size) {
+  @SuppressWarnings("ReferenceEquality")
+  private void truncateFinished(long number, VfsFile segment, long size) {
     try {
       segment.truncate(size);
     } catch (VfsException e) {
-      throw fail("truncating " + segment.path() + " failed", e);
+      // A flush may have recycled the segment meanwhile.
+      if (open.get(number) == segment) throw fail("truncating " + segment.path() + " failed", e);
     }
   }
 

@@ -147,7 +147,7 @@ class ManifestTest {
       manifest.start();
       for (int i = 0; i < 10; i++) manifest.edit(List.of(new SetMetadata("large", new byte[20_000])));
       disk.capacity(215_000);
-      manifest.limitSize(1000);
+      manifest.limitSize(1000, null);
       for (int i = 0; i < 10; i++) manifest.edit(List.of(new SetMetadata("small", key(i))));
       assertEquals(1, disk.list("db").stream().filter(name -> name.startsWith("MANIFEST-")).count());
       disk.capacity(240_000);

@@ -6,10 +6,12 @@ import java.util.List;
 import java.util.Set;
 import nokv.api.DiskFullException;
 import nokv.raftstore.health.DiskMonitor;
+import nokv.raftstore.proto.Peer;
 import nokv.raftstore.raft.Ready;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
 import nokv.raftstore.store.rank.OwnRank;
+import nokv.raftstore.store.rank.Rank;
 import nokv.raftstore.store.rank.Symptom;
 import nokv.raftstore.store.liveness.StoreLiveness;
 import nokv.raftstore.store.loop.RaftLogWriter;
@@ -17,6 +19,7 @@ import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
+import nokv.spi.EngineLog;
 import nokv.spi.EventLog;
 import org.jspecify.annotations.Nullable;
 
@@ -24,12 +27,10 @@ import org.jspecify.annotations.Nullable;
  * Measures the symptoms from which this store's rank follows, and refuses proposals while its disk is full. Used by the
  * store loop only, except for {@link #problem()}.
  *
- * <p>A store that cannot write leaves its groups, and does not campaign. If no majority has space, the stores take part
- * again with the reserve of their disks, see {@link DiskReserve}.
+ * <p>A store that cannot write leaves its groups, and does not campaign. If no majority has space, the leaders refuse
+ * new data before that happens, see {@link MajoritySpace}.
  */
 public final class DiskHealth {
-  /** Election timeouts in which a successor may turn up. Until then, writes are refused as busy, so clients retry. */
-  private static final int TRANSFER_ELECTIONS = 3;
   /** Election timeouts after which a sync of any file, or the applying of an entry, is slow; and after which it hangs. */
   private static final int SLOW_ELECTIONS = 5;
   private static final int HANGING_ELECTIONS = 50;
@@ -37,7 +38,8 @@ public final class DiskHealth {
   private static final Ready.StorageAppend PROBE = new Ready.StorageAppend(null, null, List.of(), true, List.of());
 
   public final OwnRank rank;
-  public final DiskReserve reserve;
+  public final MajoritySpace space;
+  public final OutdatedCopies outdated;
   private final StoreLoop loop;
   private final StoreOptions options;
   private final RaftLogWriter logWriter;
@@ -49,14 +51,14 @@ public final class DiskHealth {
   private volatile @Nullable String problem;
   /** As of the last tick: the reason why entries cannot be stored or applied; null if the disk is not full. */
   private @Nullable DiskFullException diskFull;
-  private long problemTick;
   private boolean takesPart = true;
 
   public DiskHealth(StoreLoop loop, StoreOptions options, RaftLogWriter logWriter, StoreLiveness liveness,
       PeerRegistry peers,
-      DiskReserve reserve, DiskMonitor monitor, EventLog events) {
+      MajoritySpace space, OutdatedCopies outdated, DiskMonitor monitor, EventLog events) {
     rank = monitor.rank();
-    this.reserve = reserve;
+    this.space = space;
+    this.outdated = outdated;
     this.monitor = monitor;
     this.loop = loop;
     this.options = options;
@@ -80,14 +82,18 @@ public final class DiskHealth {
   public @Nullable RegionException proposalError(RegionPeer peer) {
     DiskFullException cause = logWriter.diskFull() != null ? logWriter.diskFull() : diskFull;
     if (cause == null || !peer.leads()) return null;
-    boolean isRecent = takesPart() || loop.ticks() - problemTick < (long) TRANSFER_ELECTIONS * options.electionTicks();
-    boolean handingOver = isRecent && !peer.successors().isEmpty() || peer.succession.isHandingOver();
-    if (handingOver) {
+    // By the rule of leadership, this peer then hands over or steps down.
+    if (peer.region().getPeersList().stream().anyMatch(this::canWrite)) {
       return RegionErrors.busy("the disk of store " + peers.storeId + " is full; region " + peer.region().getId()
           + " is moving to another leader");
     }
     return RegionErrors.diskFull("the disk of store " + peers.storeId + " is full, and no other store can lead: "
         + cause.getMessage());
+  }
+
+  private boolean canWrite(Peer other) {
+    return other.getStoreId() != peers.storeId && !other.getLearner()
+        && liveness.rankOf(other.getStoreId()) instanceof Rank known && known != Rank.CANNOT_WRITE;
   }
 
   private @Nullable DiskFullException findDiskFull() {
@@ -112,13 +118,14 @@ public final class DiskHealth {
   /** Called at each tick. */
   public void check() {
     diskFull = findDiskFull();
-    reserve.check(diskFull != null);
+    space.check();
+    outdated.check();
     checkWritable();
     findSymptoms();
     liveness.setOwnRank(rank.update(symptoms, loop.ticksRun()));
     liveness.onSyncTime(peers.storeId, logWriter.syncMillis());
     symptoms.clear();
-    if (logWriter.needsProbe() && !reserve.isShort()) probeLog();
+    if (logWriter.needsProbe() && space.own() == EngineLog.Space.ENOUGH) probeLog();
   }
 
   private void checkWritable() {
@@ -129,22 +136,22 @@ public final class DiskHealth {
                 + Duration.ofNanos(logWriter.appendingTicks() * options.tick().toNanos()).toSeconds()
                 + " s; it may be waiting for a flush or for another file"
             : null;
-    if (now != null && takesPart) problemTick = loop.ticks();
     takesPart = now == null;
     if (now != null && problem == null) {
       events.report(EventLog.Level.WARNING, "store-unwritable", "store " + peers.storeId
           + " cannot write and transfers its leaders to stores that can: " + now);
-    } else if (now == null && problem != null && !reserve.isInUse()) {
+    } else if (now == null && problem != null && !space.isLacking()) {
       events.report(EventLog.Level.INFO, "store-writable", "store " + peers.storeId + " can write again");
     }
-    problem = now == null && reserve.isInUse()
+    problem = now == null && space.isLacking()
         ? "the disk is full, and no majority has space; only deletes are accepted"
         : now;
   }
 
   private void findSymptoms() {
     if (diskFull != null) symptoms.add(Symptom.FULL);
-    if (reserve.isShort()) symptoms.add(Symptom.NEARLY_FULL);
+    // Disks that fill up together reach their floors at slightly different times, which is no reason to move a leader.
+    if (space.own().compareTo(EngineLog.Space.RESERVE) >= 0 && !space.isLacking()) symptoms.add(Symptom.NEARLY_FULL);
     if (monitor.readsSlowly()) symptoms.add(Symptom.SLOW_READS);
     judge(logWriter.syncTicks(), Symptom.SLOW_LOG, 1, RaftLogWriter.HANGING_ELECTIONS);
     judge(monitor.longestSync().dividedBy(options.tick()), Symptom.SLOW_FILE, SLOW_ELECTIONS, HANGING_ELECTIONS);

@@ -2,6 +2,7 @@ package nokv.raftstore.store.disk;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import nokv.api.KeyRange;
 import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
@@ -13,12 +14,13 @@ import nokv.raftstore.store.loop.StoreLoop;
 import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionPeer;
+import nokv.spi.EngineLog;
 import nokv.spi.StorageEngine;
 
 /**
  * Truncates the raft logs of a store. Above the limit of the store's log, frees its oldest segment: drops the entries
  * there that are in tables, and writes the other records again. A quiet store also frees the segments beyond
- * {@code log_keep} that no follower needs, and one short of space all those. Used by the store loop only.
+ * {@code log_keep} that no follower needs, and one with little space all those. Used by the store loop only.
  */
 public final class LogTruncator {
   private static final int TICKS_BETWEEN_TRUNCATIONS = 20;
@@ -40,7 +42,9 @@ public final class LogTruncator {
   private final RaftLogWriter logWriter;
   private final PeerRegistry peers;
   private final StoreLiveness liveness;
-  private final DiskReserve reserve;
+  private final MajoritySpace space;
+  /** See {@link MajoritySpace#isTight}. */
+  private boolean isTight;
   private long nextTick;
   private long quietSinceTick;
   /** Size of the data, measured after each flush if the leaders are together. */
@@ -50,8 +54,8 @@ public final class LogTruncator {
 
   public LogTruncator(StoreLoop loop, StoreOptions options, StorageEngine engine, RaftLogs logs,
       RaftLogWriter logWriter,
-      PeerRegistry peers, StoreLiveness liveness, DiskReserve reserve) {
-    this.reserve = reserve;
+      PeerRegistry peers, StoreLiveness liveness, MajoritySpace space) {
+    this.space = space;
     this.liveness = liveness;
     this.loop = loop;
     this.options = options;
@@ -66,6 +70,7 @@ public final class LogTruncator {
     peers.flushed(sequence);
     quietSinceTick = loop.ticks();
     flushed = true;
+    if (isTight) nextTick = loop.ticks();
   }
 
   /** Called once per round, before the log writer. */
@@ -77,6 +82,7 @@ public final class LogTruncator {
         .pinnedBytes();
     boolean all = flushed || overLimit;
     var batch = logs.batch();
+    isTight = space.isTight(logs.pinnedBytes());
     if (overLimit) freeOldestSegment(batch);
     else shrinkIfQuiet(batch);
     if (batch.isEmpty()) truncateLongLogs(batch, Math.max(options.keepBytes(), extraBytes));
@@ -123,7 +129,7 @@ public final class LogTruncator {
       } else if (index > Math.max(durableIndex(peer), log.truncatedIndex())) {
         unflushed = true;
       } else {
-        truncate(batch, log, index);
+        truncate(batch, log, isTight ? Math.max(index, unneededIndex(peer)) : index);
       }
     }
     if (unflushed) engine.flush();
@@ -134,14 +140,17 @@ public final class LogTruncator {
   /** Frees the oldest segment if that takes no flush, no copy of entries and no snapshot. */
   private void shrinkIfQuiet(LogBatch batch) {
     long quietTicks = QUIET.toNanos() / options.tick().toNanos();
-    boolean full = reserve.isShort();
-    if (!full && (loop.ticks() - quietSinceTick < quietTicks || liveness.wasAnyAway(quietTicks))) return;
-    if (logs.pinnedBytes() <= Math.max(full ? 0 : options.keepBytes(), QUIET_BYTES_PER_REGION * peers.all().size()))
+    if (!isTight && (loop.ticks() - quietSinceTick < quietTicks || liveness.wasAnyAway(quietTicks))) return;
+    if (logs.pinnedBytes() <= Math.max(isTight ? 0 : options.keepBytes(), QUIET_BYTES_PER_REGION * peers.all().size()))
       return;
     List<RegionLog> pinning = logs.regionsPinningOldestSegment();
     if (pinning.stream().allMatch(this::canLeaveOldestSegment)) {
-      for (RegionLog log : pinning) truncate(batch, log, log.lastIndexOfOldestSegment());
-      if (full) nextTick = loop.ticks() + 1;
+      for (RegionLog log : pinning) {
+        // A disk with little space has small segments, which writes fill faster than they would go one by one.
+        long unneeded = isTight ? unneededIndex(Objects.requireNonNull(peers.findRegistered(log.region()))) : 0;
+        truncate(batch, log, Math.max(log.lastIndexOfOldestSegment(), unneeded));
+      }
+      if (isTight) nextTick = loop.ticks() + 1;
     } else {
       quietSinceTick = loop.ticks();
     }
@@ -149,23 +158,42 @@ public final class LogTruncator {
 
   private boolean canLeaveOldestSegment(RegionLog log) {
     RegionPeer peer = peers.findRegistered(log.region());
-    if (peer == null) return false;
-    long unneeded = peer.snapshots.truncationIndex(Math.min(durableIndex(peer), replicatedIndex(peer)));
-    return log.lastIndexOfOldestSegment() <= Math.max(unneeded, log.truncatedIndex());
+    return peer != null && log.lastIndexOfOldestSegment() <= Math.max(unneededIndex(peer), log.truncatedIndex());
   }
 
-  /** Returns the index that all followers on running stores have, if this peer leads. */
+  /** Returns the index up to which neither a recovery nor a follower needs the entries. */
+  private long unneededIndex(RegionPeer peer) {
+    long index = peer.snapshots.truncationIndex(Math.min(durableIndex(peer), replicatedIndex(peer)));
+    return Math.min(index, peer.log.lastIndex());
+  }
+
+  /** Returns the index that all followers have for which the log is kept, if this peer leads. */
   private long replicatedIndex(RegionPeer peer) {
     long index = Long.MAX_VALUE;
     if (!peer.leads()) return index;
     for (Peer other : peer.region().getPeersList()) {
-      // A follower that is stuck on its full disk must not take the last space of the others.
-      if (reserve.isNearlyUsed() && !liveness.isPresent(other.getStoreId())) continue;
-      if (other.getPeerId() != peer.peerId && liveness.quietTicks(other.getStoreId()) <= 2L * options.electionTicks()) {
-        index = Math.min(index, peer.node.matchIndex(other.getPeerId()));
+      long matched = peer.node.matchIndex(other.getPeerId());
+      if (other.getPeerId() != peer.peerId && keepsLogFor(other.getStoreId(), matched >= peer.log.truncatedIndex())) {
+        index = Math.min(index, matched);
       }
     }
     return index;
+  }
+
+  /*
+   *  this disk                the log is kept for a follower
+   *  has room                 whose store runs
+   *  is tight                 whose store takes part, or runs and has done so lately
+   *  is full                  also one that restarts: its disk is full too, so no snapshot would fit
+   *  has its last reserve     only one that takes part, and needs no snapshot
+   */
+  private boolean keepsLogFor(long store, boolean followsLog) {
+    boolean runs = liveness.quietTicks(store) <= 2L * options.electionTicks();
+    if (!isTight) return runs;
+    EngineLog.Space own = space.own();
+    if (own == EngineLog.Space.LAST_RESERVE) return followsLog && liveness.isPresent(store);
+    Duration longest = runs ? QUIET : followsLog && own != EngineLog.Space.ENOUGH ? CATCH_UP : Duration.ZERO;
+    return liveness.awayTicks(store) <= longest.dividedBy(options.tick());
   }
 
   /** The log is the only copy of the entries that are not in tables. */

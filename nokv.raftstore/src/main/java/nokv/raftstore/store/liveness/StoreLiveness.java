@@ -35,8 +35,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Exchanges signs of life with the other stores and tracks which take part. Used by the store loop only. */
 public final class StoreLiveness {
-  /** The bytes for removals of a store whose disk is far from full. */
-  public static final long ENOUGH_SPACE = Long.MAX_VALUE;
   public static final int SIGNS_PER_ELECTION = 3;
   private static final int MAX_PATIENCE = 3;
   /** Election timeouts without a further mistake after which the patience decreases. */
@@ -63,7 +61,7 @@ public final class StoreLiveness {
     long left = NEVER;
     long returned;
     boolean saysAbsent;
-    long removalBytes = ENOUGH_SPACE;
+    DiskRoom room = DiskRoom.AMPLE;
     /** Null if its release has no ranks. */
     @Nullable
     Rank rank;
@@ -89,7 +87,7 @@ public final class StoreLiveness {
   private final long firstVoteTick;
   private final Map<Long, Contact> contacts = new TreeMap<>();
   private boolean present;
-  private long removalBytes = ENOUGH_SPACE;
+  private DiskRoom ownRoom = DiskRoom.AMPLE;
   private Rank ownRank = Rank.SOUND;
   private long ownSyncMillis;
   /** The tick of the last check, including pauses. */
@@ -137,7 +135,7 @@ public final class StoreLiveness {
     Contact contact = contact(store);
     if (contact.saysAbsent != sign.getAbsent()) loop.resumeTicks();
     contact.saysAbsent = sign.getAbsent();
-    contact.removalBytes = sign.hasRemovalBytes() ? sign.getRemovalBytes() : ENOUGH_SPACE;
+    contact.room = DiskRoom.decode(sign);
     contact.rank = Rank.decode(sign.getRank());
   }
 
@@ -153,10 +151,11 @@ public final class StoreLiveness {
     ownRank = rank;
   }
 
-  /** Sets what the next signs of life say about this store's disk, see {@code DiskReserve}. */
-  public void setRemovalBytes(long bytes) {
-    if (bytes < removalBytes / 2) for (Contact each : contacts.values()) each.signalled = NEVER;
-    removalBytes = bytes;
+  /** Sets what the next signs of life say about this store's disk, see {@code MajoritySpace}. */
+  public void setOwnRoom(DiskRoom room) {
+    boolean hasHalved = room.dataBytes() < ownRoom.dataBytes() / 2 || room.removalBytes() < ownRoom.removalBytes() / 2;
+    if (hasHalved) for (Contact each : contacts.values()) each.signalled = NEVER;
+    ownRoom = room;
   }
 
   /** Called when messages to a store are being lost. */
@@ -232,7 +231,7 @@ public final class StoreLiveness {
     if (!due && absent == contact.signalledAbsent) return;
     contact.signalled = now;
     contact.signalledAbsent = absent;
-    messenger.sendSignOfLife(store, absent, ownRank, removalBytes, agreement.own);
+    messenger.sendSignOfLife(store, absent, ownRank, ownRoom, agreement.own);
   }
 
   // Queries
@@ -253,9 +252,8 @@ public final class StoreLiveness {
     if (contact.state == State.SILENT) return null;
     if (contact.rank != null) return contact.rank;
     // An earlier release is also absent if it merely does not hear this store.
-    boolean isShort = contact.removalBytes != ENOUGH_SPACE;
-    if (contact.saysAbsent) return isShort ? Rank.CANNOT_WRITE : null;
-    return isShort || syncsSlowly(store) ? Rank.SLOW : Rank.SOUND;
+    if (contact.saysAbsent) return contact.room.isFull() ? Rank.CANNOT_WRITE : null;
+    return contact.room.isFull() || syncsSlowly(store) ? Rank.SLOW : Rank.SOUND;
   }
 
   /** Returns the known ranks of the other stores, in a new map. */
@@ -280,26 +278,21 @@ public final class StoreLiveness {
     return syncMillis(store) >= electionMillis;
   }
 
-  /** Returns true if a store is present and not short of space. It may be this one. */
+  /** Returns true if a store is present and its disk is not full. It may be this one. */
   public boolean takesNewData(long store) {
-    return isPresent(store) && (store == storeId ? removalBytes : contact(store).removalBytes) == ENOUGH_SPACE;
+    return isPresent(store) && !(store == storeId ? ownRoom : contact(store).room).isFull();
   }
 
-  /** Returns true if this store, or another that is not silent, is short of disk space. */
-  public boolean isAnyShortOfSpace() {
-    for (Contact each : contacts.values()) {
-      if (each.removalBytes != ENOUGH_SPACE && each.state != State.SILENT) return true;
-    }
-    return removalBytes != ENOUGH_SPACE;
-  }
-
-  /** Returns the bytes for removals of the stores that take part or are short of space. One may be this store. */
-  public Map<Long, Long> removalBytes() {
-    var found = new TreeMap<Long, Long>();
-    if (present || removalBytes != ENOUGH_SPACE) found.put(storeId, present ? removalBytes : 0);
+  /** Returns the room of the stores that take part or are full, this one included; empty = all have plenty. */
+  public Map<Long, DiskRoom> rooms() {
+    boolean scarce = ownRoom.isScarce();
+    for (Contact each : contacts.values()) scarce |= each.room.isScarce() && each.state != State.SILENT;
+    if (!scarce) return Map.of();
+    var found = new TreeMap<Long, DiskRoom>();
+    if (present || ownRoom.isFull()) found.put(storeId, present ? ownRoom : DiskRoom.NONE);
     contacts.forEach((store, contact) -> {
-      if (contact.state == State.PRESENT) found.put(store, contact.removalBytes);
-      else if (contact.state == State.ABSENT && contact.removalBytes != ENOUGH_SPACE) found.put(store, 0L);
+      if (contact.state == State.PRESENT) found.put(store, contact.room);
+      else if (contact.state == State.ABSENT && contact.room.isFull()) found.put(store, DiskRoom.NONE);
     });
     return found;
   }
@@ -344,6 +337,12 @@ public final class StoreLiveness {
   /** Returns the ticks since the last message of another store, or since the start. */
   public long quietTicks(long store) {
     return loop.ticksRun() - Math.max(0, contact(store).heard);
+  }
+
+  /** Returns the ticks since another store has last taken part, or since the start; 0 if it is present. */
+  public long awayTicks(long store) {
+    Contact contact = contact(store);
+    return contact.state == State.PRESENT ? 0 : loop.ticksRun() - Math.max(0, contact.left);
   }
 
   /** Returns true if messages to a store were lost since a value of {@link StoreLoop#ticksRun}. */

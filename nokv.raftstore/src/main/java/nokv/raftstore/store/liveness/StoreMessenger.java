@@ -29,10 +29,10 @@ public final class StoreMessenger {
   }
 
   /** Sends a sign of life, see {@link StoreLiveness}. */
-  void sendSignOfLife(long other, boolean absent, Rank rank, long removalBytes, String options) {
+  void sendSignOfLife(long other, boolean absent, Rank rank, DiskRoom room, String options) {
     var sign = RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
         .setTo(Peer.newBuilder().setStoreId(other)).setAbsent(absent).setRank(rank.encode()).setOptions(options);
-    send(removalBytes == StoreLiveness.ENOUGH_SPACE ? sign : sign.setRemovalBytes(removalBytes));
+    send(room.addTo(sign));
   }
 
   /** See {@link Network#suspect}. */

@@ -10,6 +10,7 @@ import nokv.raftstore.log.LogBatch;
 import nokv.raftstore.log.RaftLogs;
 import nokv.raftstore.log.RegionLog;
 import nokv.raftstore.net.Network;
+import nokv.raftstore.raft.LogEntry;
 import nokv.raftstore.raft.Ready;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.spi.EngineLog;
@@ -19,16 +20,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes the raft logs of all regions of a store. While one append is in progress, the next one is collected, so one
- * sync covers all its regions. If the disk is full, the engine refuses the whole append, which is retried until there
- * is space. Used by the store loop only.
+ * sync covers all its regions. On a full disk, the steps that do not fit wait, in their order. An append that the
+ * engine refuses all the same is retried until there is space. Used by the store loop only.
  */
 public final class RaftLogWriter {
   /** Election timeouts after which an append counts as hanging. */
   public static final int HANGING_ELECTIONS = 5;
 
   private static final Duration RETRY_DELAY = Duration.ofMillis(100);
-  /** A backlog goes into the reserve of a full disk in parts of this size, between which the logs are truncated. */
-  private static final int FULL_DISK_BYTES = 16 << 10;
 
   private record PendingStep(RegionLog log, Ready.StorageAppend append, Runnable stored) {}
 
@@ -39,6 +38,8 @@ public final class RaftLogWriter {
   private final EventLog events;
   private List<PendingStep> pendingSteps = new ArrayList<>();
   private boolean appending;
+  /** True while a round is scheduled in which the pending steps are tried again. */
+  private boolean waitsForRoom;
   /** Ticks that had run when the current append was started or last refused. */
   private long appendTick;
   /** Duration of the last append that was synced. */
@@ -117,19 +118,21 @@ public final class RaftLogWriter {
   /** Appends the collected steps, unless an append is in progress. Called once per round. */
   public void work() {
     if (appending || pendingSteps.isEmpty()) return;
+    int count = fittingSteps();
+    if (count == 0) {
+      onNoRoom();
+      return;
+    }
     var collected = pendingSteps;
     pendingSteps = new ArrayList<>();
+    if (count < collected.size()) {
+      List<PendingStep> rest = collected.subList(count, collected.size());
+      pendingSteps.addAll(rest);
+      rest.clear();
+    }
     var batch = logs.batch();
     boolean syncs = false;
-    boolean full = logs.isDiskFull();
-    for (int i = 0; i < collected.size(); i++) {
-      if (full && batch.bytes() > FULL_DISK_BYTES) {
-        List<PendingStep> rest = collected.subList(i, collected.size());
-        pendingSteps.addAll(rest);
-        rest.clear();
-        break;
-      }
-      PendingStep step = collected.get(i);
+    for (PendingStep step : collected) {
       batch.add(step.log, step.append.entries(), step.append.hardState(), step.append.snapshot(),
           step.append.mustSync());
       syncs |= step.append.mustSync();
@@ -142,6 +145,29 @@ public final class RaftLogWriter {
       }
       collected.forEach(step -> step.stored.run());
     });
+  }
+
+  /** Returns how many of the pending steps the disk has space for. */
+  private int fittingSteps() {
+    long room = logs.roomBytes();
+    if (room == Long.MAX_VALUE / 2) return pendingSteps.size();
+    long bytes = 0;
+    for (int i = 0; i < pendingSteps.size(); i++) {
+      for (LogEntry entry : pendingSteps.get(i).append.entries()) bytes += entry.bytes();
+      if (bytes > Math.max(0, room)) return i;
+    }
+    return pendingSteps.size();
+  }
+
+  /** The steps wait here and not in an append, so that a truncation can pass them and free the log. */
+  private void onNoRoom() {
+    if (diskFull == null) {
+      diskFull = new DiskFullException("store " + storeId + " has no space for the entries of its log; if df shows "
+          + "free space, check the quota. Free some space; the store then continues");
+    }
+    if (waitsForRoom) return;
+    waitsForRoom = true;
+    loop.postLater(RETRY_DELAY, () -> waitsForRoom = false);
   }
 
   /** Appends a batch and calls {@code then} when it is durable. No other append may be in progress. */

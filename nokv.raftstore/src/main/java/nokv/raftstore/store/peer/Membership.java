@@ -20,7 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Membership changes of a region, driven by its leader. Removes peers that have lost their disk. Adds new peers as
+ * Membership changes of a region, driven by its leader. Removes peers that have lost their disk or need room. Adds new peers as
  * learners; the region's descriptor records that they should vote, so any later leader promotes them when they have
  * caught up. Used by the store loop only.
  */
@@ -120,6 +120,28 @@ public final class Membership {
     } else {
       propose(requested, ConfChange.Type.REMOVE, done);
     }
+  }
+
+  /**
+   * Removes a peer whose store has no space to catch up, see {@code OutdatedCopies}. Its
+   * copy is the last resort after a disaster, so the other voters must be a majority, and up to date.
+   */
+  public void removeForRoom(Peer asking) {
+    Region region = peer.region();
+    List<Peer> voters = region.getPeersList().stream().filter(each -> !each.getLearner()).toList();
+    List<Peer> others = voters.stream().filter(each -> each.getPeerId() != asking.getPeerId()).toList();
+    boolean canSpare = 2 * others.size() > voters.size() && others.stream()
+        .allMatch(
+            each -> each.getPeerId() == peer.peerId || (hasCaughtUp(each) && liveness.isPresent(each.getStoreId())));
+    if (!peer.leads() || region.hasMerge() || isUnderWay(promotion) || isUnderWay(removal) || !canSpare
+        || !RegionTransitions.contains(region, asking.getPeerId())
+        || peer.node.matchIndex(asking.getPeerId()) >= peer.node.committed()) {
+      return;
+    }
+    removal = new CompletableFuture<>();
+    var _ = removal.thenAccept(now -> LOG.warn("region {}: removed peer {}, because store {} must erase its outdated "
+        + "copy to have space for a new one", now.getId(), asking.getPeerId(), asking.getStoreId()));
+    propose(asking, ConfChange.Type.REMOVE, removal);
   }
 
   private void propose(Peer changed, ConfChange.Type type, CompletableFuture<Region> done) {

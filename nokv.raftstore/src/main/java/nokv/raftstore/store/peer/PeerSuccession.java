@@ -55,6 +55,11 @@ public final class PeerSuccession {
       var voter = new Voter(other, liveness.rankOf(other.getStoreId()), isReady, peer.membership.hasCaughtUp(other));
       voters.add(other.getStoreId() == primary ? 0 : voters.size(), voter);
     }
+    // The others may have applied a promotion that waits for this leader's disk, and then have a majority without it.
+    if (peer.log.lastChangeIndex() > peer.appliedIndex() && peer.log.lastChangeIndex() <= peer.node.committed()) {
+      peer.region().getPeersList().stream().filter(Peer::getPromote)
+          .forEach(learner -> voters.add(new Voter(learner, liveness.rankOf(learner.getStoreId()), false, false)));
+    }
     return voters;
   }
 

@@ -75,7 +75,7 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
         throw new DiskFullException("a snapshot of " + header.getBytes() + " bytes does not fit on the disk of "
             + directory + ", which has " + free + " bytes left");
       }
-      CompletionStage<StagedVersions> begun = engine.stage();
+      CompletionStage<StagedVersions> begun = engine.stage(header.getBytes());
       if (begun != null) return begun.thenApply(StagedSnapshot.InEngine::new);
       SnapshotFile file = file(header.getRegion().getId());
       file.create();

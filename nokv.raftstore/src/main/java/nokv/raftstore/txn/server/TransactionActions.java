@@ -35,7 +35,7 @@ record TransactionActions(MvccRecords records, SafePoint safePoint) {
           return commitResult(List.of(), commitVersionTooOld(lock));
         MvccRecords.commit(writes, key, lock, commit.getCommitVersion());
       } else if (records.commitVersion(key, commit.getStartVersion()) == 0) {
-        return commitResult(List.of(), missingLockError(key, commit.getStartVersion()));
+        return commitResult(List.of(), missingLockError(commit.getStartVersion()));
       }
     }
     return new WriteResult(writes, Response.newBuilder().setCommit(KeyResult.getDefaultInstance()).build());
@@ -43,12 +43,10 @@ record TransactionActions(MvccRecords records, SafePoint safePoint) {
 
   /**
    * Returns the error for a key that has neither the lock nor a version of the transaction. Below the safe point their
-   * absence proves nothing unless a rollback record exists.
+   * absence proves nothing, see {@link #reportOutcome}.
    */
-  private KeyError missingLockError(RegionOrderedKey key, long start) {
-    return start < safePoint.get() && records.outcome(key, start) == null
-        ? MvccReader.snapshotTooOld(safePoint)
-        : transactionNotFound();
+  private KeyError missingLockError(long start) {
+    return start < safePoint.get() ? MvccReader.snapshotTooOld(safePoint) : transactionNotFound();
   }
 
   private static WriteResult commitResult(List<Entry> writes, KeyError error) {
@@ -104,23 +102,30 @@ record TransactionActions(MvccRecords records, SafePoint safePoint) {
         status.setState(TxnStatus.State.LOCKED).setLock(pushed.toProto(key));
       }
     } else {
-      reportOutcome(key, start, check.getRollbackIfMissing(), status, writes);
+      reportOutcome(key, check, status, writes);
     }
     return new WriteResult(writes, Response.newBuilder().setCheckTxnStatus(status).build());
   }
 
-  private void reportOutcome(RegionOrderedKey key, long start, boolean rollbackIfMissing, TxnStatus.Builder status,
-      List<Entry> writes) {
+  /**
+   * Below the safe point, a committed transaction has no locks left, so a remaining lock can be removed. That decision
+   * is recorded, because the next leader may have a lower safe point, and would accept a late prewrite. Such a record
+   * does not prove that the transaction has not committed earlier.
+   */
+  private void reportOutcome(RegionOrderedKey key, CheckTxnStatus check, TxnStatus.Builder status, List<Entry> writes) {
+    long start = check.getStartVersion();
     long committed = records.commitVersion(key, start);
     OutcomeRecord outcome = committed != 0 ? new OutcomeRecord(committed) : records.outcome(key, start);
     if (outcome != null && outcome.commitVersion() != 0) {
       status.setState(TxnStatus.State.COMMITTED).setCommitVersion(outcome.commitVersion());
+    } else if (start < safePoint.get()) {
+      // A range delete has no locks, so it passes no time. The record would replace that of its commit on other stores.
+      boolean hasLocks = check.getCurrentVersion() != 0;
+      if (outcome == null && hasLocks) MvccRecords.outcome(writes, key, start, OutcomeRecord.ROLLED_BACK);
+      status.setState(TxnStatus.State.ROLLED_BACK).setForgotten(true);
     } else if (outcome != null) {
       status.setState(TxnStatus.State.ROLLED_BACK);
-    } else if (start < safePoint.get()) {
-      // Below the safe point a committed transaction has no locks left, so a remaining lock can safely be removed.
-      status.setState(TxnStatus.State.ROLLED_BACK).setForgotten(true);
-    } else if (rollbackIfMissing) {
+    } else if (check.getRollbackIfMissing()) {
       MvccRecords.outcome(writes, key, start, OutcomeRecord.ROLLED_BACK);
       status.setState(TxnStatus.State.ROLLED_BACK);
     } else {

@@ -44,6 +44,8 @@ public final class SimulatedDisk {
 
   /** Called by a task that is about to change the disk. It may block. */
   public BiConsumer<Operation, String> onOperation = (operation, path) -> {};
+  /** Called when an operation finds the disk full. */
+  public Consumer<VfsException> onNoSpace = refusal -> {};
   /** True once a process has started on it. */
   public boolean hasStore;
   private final World world;
@@ -123,7 +125,8 @@ public final class SimulatedDisk {
     limit(world.between(5, 60) * usedBytes() / 100);
   }
 
-  private long usedBytes() {
+  /** Also lifts any limit, so the caller must set one. */
+  public long usedBytes() {
     long much = 1L << 40;
     files.capacity(much);
     return much - files.freeBytes("/");
@@ -285,14 +288,23 @@ public final class SimulatedDisk {
     @Override
     public void allocate(long size) {
       begin(Operation.RESIZE, path());
-      inner.allocate(size);
+      reporting(() -> inner.allocate(size));
     }
 
     @Override
     public void write(long position, MemorySegment source) {
       begin(Operation.WRITE, path(), new Write(path(), position, source),
           () -> inner.write(position, source.asSlice(0, world.random.nextLong(source.byteSize() + 1))));
-      inner.write(position, source);
+      reporting(() -> inner.write(position, source));
+    }
+
+    private void reporting(Runnable operation) {
+      try {
+        operation.run();
+      } catch (VfsException e) {
+        if (e.kind() == VfsException.Cause.NO_SPACE) onNoSpace.accept(e);
+        throw e;
+      }
     }
 
     @Override

@@ -22,7 +22,7 @@ final class StoreErrorReplies {
 
   static String toErrorReply(NoKVException failure) {
     String code = switch (failure) {
-      case DiskFullException e -> "MISCONF Writes are refused because the disk is full; free some space and try again:";
+      case DiskFullException e -> "MISCONF Writes are refused because the disk is full:";
       case ReadOnlyException e -> "READONLY";
       case ConflictException e ->
         "TRYAGAIN Too many conflicts with other writers of the same keys; nothing was written:";

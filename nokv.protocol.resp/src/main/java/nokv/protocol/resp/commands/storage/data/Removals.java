@@ -16,18 +16,26 @@ public final class Removals {
   private boolean adds;
   private boolean requestRemoves;
   private long requestOtherBytes;
+  private boolean commandRemoves;
 
   void begin() {
     removes = false;
     adds = false;
+    commandRemoves = false;
     requestRemoves = false;
     requestOtherBytes = 0;
   }
 
+  /** Declares that the current command has only removed data, although it can also add some. */
+  public void onRemoved() {
+    commandRemoves = true;
+  }
+
   /** Counts the bytes that a command of the current request has written. */
   public void count(boolean isRemoval, long writtenBytes) {
-    if (isRemoval) requestRemoves |= writtenBytes > 0;
+    if (isRemoval || commandRemoves) requestRemoves |= writtenBytes > 0;
     else requestOtherBytes += writtenBytes;
+    commandRemoves = false;
   }
 
   /** Like {@link #count}, for a command that has moved an element. */

@@ -160,6 +160,7 @@ public final class FieldExpiryCommands {
   }
 
   private static void save(Call call, RedisHash hash, String event) {
+    if (event.equals("hdel")) call.changes.removals.onRemoved();
     call.nameEvents(event);
     hash.save();
   }

@@ -1,0 +1,216 @@
+package nokv.engine.lsm.space;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.lang.foreign.MemorySegment;
+import java.util.List;
+import java.util.Objects;
+import java.util.zip.Deflater;
+import nokv.api.ColumnFamily;
+import nokv.api.DiskFullException;
+import nokv.engine.lsm.level.StoreDirectory;
+import nokv.spi.EngineBatch;
+import nokv.spi.Environment;
+import nokv.spi.EventLog;
+import nokv.spi.ForwardingVfs;
+import nokv.spi.Vfs;
+import nokv.spi.VfsFile;
+import nokv.spi.VfsFiles;
+import nokv.testkit.ManualClock;
+import nokv.vfs.MemVfs;
+import org.junit.jupiter.api.Test;
+
+/** Goal: each class of writers leaves its floor, and the ballast follows. Method: a ledger without an engine. */
+final class DiskLedgerTest {
+  private static final int RESERVE = 1 << 20;
+
+  private final MemVfs disk = MemVfs.plain();
+  private final FakeStore store = new FakeStore();
+  private final Environment environment = new ManualClock().environment(Runnable::run, Runnable::run, 1);
+
+  DiskLedgerTest() {
+    disk.createDirectories("db");
+    store.dataBytes = 1L << 30;
+  }
+
+  private DiskLedger open(Vfs files, long maxReserve) {
+    var directory = new StoreDirectory(files, "db");
+    Ballast.prepareOpening(directory);
+    var ledger = new DiskLedger(environment, directory, maxReserve, store);
+    ledger.review();
+    return ledger;
+  }
+
+  private DiskLedger openWithFree(long bytes) {
+    DiskLedger ledger = open(disk, RESERVE);
+    leaveFree(bytes);
+    ledger.onTimer();
+    return ledger;
+  }
+
+  private void leaveFree(long bytes) {
+    long much = 1L << 40;
+    disk.capacity(much);
+    disk.capacity(much - disk.freeBytes("db") + bytes);
+  }
+
+  private long ballastBytes() {
+    return disk.exists("db/RESERVE") ? VfsFiles.size(disk, "db/RESERVE") : 0;
+  }
+
+  /** Fails if an admitted append finds no space. */
+  private long appendUntilRefused(DiskLedger ledger, DiskWriter writer) {
+    try (VfsFile log = disk.open("db/" + writer, Vfs.Mode.CREATE)) {
+      try {
+        while (true) {
+          if (!ledger.chargeAtOnce(4096)) ledger.charge(writer, 4096, 4096);
+          log.write(log.size(), MemorySegment.ofArray(new byte[4096]));
+          ledger.settle();
+        }
+      } catch (DiskFullException e) {
+        return log.size();
+      }
+    }
+  }
+
+  @Test
+  void eachClassWritesDownToItsFloorAndNoneMeetsTheEndOfTheDisk() {
+    store.memtableBytes = RESERVE / 8;
+    DiskLedger ledger = openWithFree(4 * RESERVE);
+    for (DiskWriter writer : List.of(DiskWriter.NEW_DATA, DiskWriter.REMOVAL, DiskWriter.DELETE, DiskWriter.UPKEEP)) {
+      assertTrue(appendUntilRefused(ledger, writer) > 0, writer.toString());
+      assertEquals((double) writer.floor(RESERVE, store.memtableBytes), (double) ledger.availableBytes(), 8192,
+          writer.toString());
+      assertTrue(ledger.isFull() && store.hasTimer);
+      assertEquals(writer == DiskWriter.NEW_DATA, ballastBytes() == RESERVE, writer.toString());
+    }
+    assertEquals(1, environment.metrics().counter("write.reserve_spent").getCount());
+    leaveFree(4 * RESERVE);
+    ledger.onTimer();
+    assertEquals(RESERVE, ballastBytes());
+    assertEquals(List.of(DiskWriter.values()), ledger.admittedWriters());
+    assertEquals(List.of("disk-free", "disk-full"),
+        environment.events().after(0).stream().map(EventLog.Event::kind).toList());
+  }
+
+  @Test
+  void theBallastServesRemovalsWhenAnotherProgramHasTakenTheRest() {
+    DiskLedger ledger = openWithFree(0);
+    assertEquals(0, appendUntilRefused(ledger, DiskWriter.NEW_DATA));
+    assertEquals(RESERVE, ballastBytes());
+    assertTrue(appendUntilRefused(ledger, DiskWriter.REMOVAL) > RESERVE / 3);
+    leaveFree(0);
+    open(disk, RESERVE);
+    assertTrue(disk.freeBytes("db") > 0, "the next opening has its part");
+  }
+
+  @Test
+  void parallelJobsDoNotCountOnTheSameSpace() {
+    DiskLedger ledger = openWithFree(10 * RESERVE);
+    try (var _ = ledger.reserve(DiskWriter.LARGE_JOB, 6 * RESERVE, 6 * RESERVE)) {
+      assertNull(ledger.tryReserve(DiskWriter.LARGE_JOB, 6 * RESERVE, 6 * RESERVE));
+      assertThrows(DiskFullException.class, () -> ledger.reserveForImport(6 * RESERVE));
+      assertTrue(ledger.needsFreeing() && !ledger.isFull());
+    }
+    Objects.requireNonNull(ledger.tryReserve(DiskWriter.LARGE_JOB, 6 * RESERVE, 6 * RESERVE)).close();
+  }
+
+  @Test
+  void aCompactionDoesNotMakeTheDiskFullAndGivesUpIfItsSpaceIsTaken() {
+    DiskLedger ledger = openWithFree(10 * RESERVE);
+    try (var job = ledger.reserve(DiskWriter.LARGE_JOB, 9 * RESERVE, 9 * RESERVE)) {
+      leaveFree(RESERVE / 2);
+      job.onWritten(19 * RESERVE / 2);
+      assertFalse(ledger.isFull());
+      store.obsoleteBytes = 19 * RESERVE / 2;
+    }
+    assertFalse(ledger.isFull(), "a reader still holds the input");
+    leaveFree(10 * RESERVE);
+    try (var job = ledger.reserve(DiskWriter.LARGE_JOB, 9 * RESERVE, 9 * RESERVE)) {
+      leaveFree(0);
+      assertThrows(DiskFullException.class, () -> job.onWritten(4 * RESERVE));
+      assertTrue(job.isExhausted());
+    }
+  }
+
+  @Test
+  void aQuotaEndsWhenTheBallastProvesThatNewDataFit() {
+    DiskLedger ledger = open(new ForwardingVfs(disk) {
+      @Override
+      public long freeBytes(String path) {
+        return 1L << 40;
+      }
+    }, RESERVE);
+    leaveFree(0);
+    assertTrue(ledger.onNoSpace(DiskWriter.REMOVAL, 100, new DiskFullException("quota")));
+    for (long free : new long[] {RESERVE / 8, RESERVE, RESERVE}) {
+      leaveFree(free);
+      assertTrue(ledger.onTimer() && ledger.isFull());
+      assertNotNull(ledger.warning());
+    }
+    leaveFree(3 * RESERVE);
+    ledger.onTimer();
+    assertFalse(ledger.isFull());
+    assertEquals(RESERVE, ballastBytes());
+  }
+
+  @Test
+  void theReserveShrinksWithTheStoreAndLimitsFilesOnlyWhileSpaceIsScarce() {
+    DiskLedger ledger = open(disk, 64 << 20);
+    assertEquals(16 << 20, ballastBytes());
+    store.dataBytes = 64 << 20;
+    ledger.review();
+    assertEquals(RESERVE, ballastBytes());
+    assertEquals(Long.MAX_VALUE, store.fileLimit);
+    leaveFree(32 << 20);
+    ledger.review();
+    assertEquals(4 * RESERVE, ballastBytes());
+    assertEquals(RESERVE / 2, store.fileLimit);
+  }
+
+  @Test
+  void theBallastCannotBeCompressedEvenIfAnEarlierReleaseHasWrittenIt() {
+    try (VfsFile zeros = disk.open("db/RESERVE", Vfs.Mode.CREATE)) {
+      zeros.allocate(RESERVE);
+    }
+    open(disk, RESERVE);
+    var content = new byte[RESERVE];
+    try (VfsFile file = disk.open("db/RESERVE", Vfs.Mode.READ); var deflater = new Deflater()) {
+      assertEquals(RESERVE, file.read(0, MemorySegment.ofArray(content)));
+      deflater.setInput(content);
+      deflater.finish();
+      assertTrue(deflater.deflate(new byte[2 * RESERVE]) > RESERVE - 1024);
+    }
+  }
+
+  @Test
+  void withoutAReserveOnlyTheFileSystemRefusesAppends() {
+    DiskLedger ledger = open(disk, 0);
+    leaveFree(0);
+    ledger.charge(DiskWriter.NEW_DATA, 100, 100);
+    assertTrue(ledger.isFull());
+    assertFalse(disk.exists("db/RESERVE"));
+  }
+
+  @Test
+  void batchesAreClassedByWhatTheyDoToTheSpace() {
+    assertEquals(DiskWriter.NEW_DATA, DiskWriter.of(put(0, 1)));
+    assertEquals(DiskWriter.REMOVAL, DiskWriter.of(put(0, 1000).delete(0, new byte[1], 1, 0)));
+    assertEquals(DiskWriter.NEW_DATA, DiskWriter.of(put(0, 10_000).delete(0, new byte[1], 1, 0)));
+    EngineBatch marked = put(0, 10_000);
+    marked.markAsRemoval();
+    assertEquals(DiskWriter.REMOVAL, DiskWriter.of(marked));
+    assertEquals(DiskWriter.DELETE, DiskWriter.of(new EngineBatch().delete(0, new byte[10_000], 1, 0)));
+    assertEquals(DiskWriter.UPKEEP, DiskWriter.of(put(ColumnFamily.FEED.id(), 100)));
+    assertEquals(DiskWriter.NEW_DATA, DiskWriter.of(put(ColumnFamily.STANDBY.id(), 10_000)));
+  }
+
+  private static EngineBatch put(int family, int bytes) {
+    return new EngineBatch().put(family, new byte[1], 1, 0, 0, new byte[bytes]);
+  }
+}
