@@ -523,6 +523,7 @@ public interface KvStore extends Reader, AutoCloseable {
    *
    * @param directory a directory that does not exist
    * @throws InvalidArgumentException if the directory exists, or this store is a client of a cluster
+   * @throws DiskFullException if the disk of the directory is full
    */
   default void checkpoint(Path directory) {
     throw new InvalidArgumentException(
@@ -542,6 +543,7 @@ public interface KvStore extends Reader, AutoCloseable {
    * @return the first version of the next incremental backup: this one holds versions from {@code fromVersion}
    *     (inclusive) to the returned one (exclusive)
    * @throws SnapshotTooOldException if versions since {@code fromVersion} may have been dropped; take a full backup
+   * @throws DiskFullException if the disk of the directory is full
    * @throws InvalidArgumentException if the directory is not empty, or {@code fromVersion} is negative or later than
    *     the present
    */

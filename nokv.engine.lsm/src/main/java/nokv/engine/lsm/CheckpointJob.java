@@ -2,6 +2,7 @@ package nokv.engine.lsm;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.engine.lsm.compaction.ValueSegmentManager;
 import nokv.engine.lsm.level.StoreDirectory;
@@ -9,6 +10,7 @@ import nokv.engine.lsm.level.TableFile;
 import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.VersionSet;
+import nokv.engine.lsm.space.DiskLedger;
 import nokv.engine.lsm.wal.Wal;
 import nokv.spi.StorageEngine;
 import nokv.spi.UnfinishedMark;
@@ -32,7 +34,7 @@ import nokv.spi.internal.assembly.PluginRecord;
 
 /** Writes one checkpoint. */
 record CheckpointJob(VersionSet versions, Manifest manifest, Wal wal, ValueSegmentManager valueSegments,
-    StoreDirectory source, StoreDirectory target, long beganMillis) {
+    DiskLedger space, StoreDirectory source, StoreDirectory target, long beganMillis) {
   /** Call after a flush. */
   void run() {
     Vfs vfs = source.vfs();
@@ -42,11 +44,19 @@ record CheckpointJob(VersionSet versions, Manifest manifest, Wal wal, ValueSegme
     try {
       var mark = new UnfinishedMark(vfs, target.path(), UnfinishedMark.Operation.CHECKPOINT);
       mark.set();
+      // The checkpoints in the store's directory serve backups, which are needed most on a full disk.
+      if (!target.path().startsWith(source.path() + "/") && space.isFullAt(target.path())) {
+        throw new DiskFullException("no checkpoint in " + target.path() + ": its disk is full, and it would keep the "
+            + "space of all data that are removed. Free some space first, or make a backup on another disk");
+      }
       copy(vfs);
       mark.clear();
     } catch (RuntimeException e) {
       // A part of a checkpoint would keep the space of deleted data, and the name. But it may be that of another call.
       if (!(e instanceof VfsException v) || v.kind() != VfsException.Cause.EXISTS) deleteTarget(vfs, e);
+      if (e instanceof VfsException v && v.kind() == VfsException.Cause.NO_SPACE) {
+        throw new DiskFullException("no disk space for a checkpoint; free some. " + e.getMessage(), e);
+      }
       throw e;
     }
   }

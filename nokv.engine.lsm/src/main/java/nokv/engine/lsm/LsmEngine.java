@@ -579,7 +579,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
 
   @Override
   public CompletionStage<Void> checkpoint(String target) {
-    var checkpoint = new CheckpointJob(versions, manifest, writable(wal), valueSegments, tableFiles.directory(),
+    var checkpoint = new CheckpointJob(versions, manifest, writable(wal), valueSegments, space, tableFiles.directory(),
         new StoreDirectory(vfs(), target), environment.clock().millis());
     return flush().thenCompose(flushed -> scheduler.runOn(environment.io(), checkpoint::run));
   }

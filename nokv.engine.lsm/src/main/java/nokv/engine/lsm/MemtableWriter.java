@@ -46,7 +46,7 @@ final class MemtableWriter implements CommitTarget {
   private final LongSupplier walSegment;
   /** The size from which a value is written to the value store. */
   private final int threshold;
-  private volatile DiskWriter recordWriter = DiskWriter.LARGE_JOB;
+  private volatile boolean allowsReserve;
   private volatile boolean sealRequested;
   private volatile long visible;
   private volatile long maxVersion;
@@ -120,7 +120,13 @@ final class MemtableWriter implements CommitTarget {
 
   /** See {@link nokv.spi.EngineLog#allowReserve}. Thread-safe. */
   void allowReserveForRecords(boolean allowed) {
-    recordWriter = allowed ? DiskWriter.FREEING_JOB : DiskWriter.LARGE_JOB;
+    allowsReserve = allowed;
+  }
+
+  /** The record that lets a replicator release its log is tiny, and must fit whatever has happened before. */
+  private DiskWriter recordWriter(long bytes) {
+    if (!allowsReserve) return DiskWriter.LARGE_JOB;
+    return space.isTiny(bytes) ? DiskWriter.FLUSH : DiskWriter.FREEING_JOB;
   }
 
   @Override
@@ -131,7 +137,7 @@ final class MemtableWriter implements CommitTarget {
   @Override
   public void admit(@Nullable EngineBatch batch, long bytes) {
     if (space.chargeAtOnce(bytes)) return;
-    if (batch == null) space.charge(recordWriter, bytes, bytes);
+    if (batch == null) space.charge(recordWriter(bytes), bytes, bytes);
     else space.charge(DiskWriter.of(batch), bytes, bytes - separatedBytes(batch));
   }
 
@@ -147,7 +153,7 @@ final class MemtableWriter implements CommitTarget {
 
   @Override
   public boolean onNoSpace(DiskFullException cause, long bytes, boolean hasRecords) {
-    return space.onNoSpace(hasRecords ? recordWriter : DiskWriter.REMOVAL, bytes, cause);
+    return space.onNoSpace(hasRecords ? recordWriter(bytes) : DiskWriter.REMOVAL, bytes, cause);
   }
 
   /** True if writers are throttled because flush or compaction lags. */

@@ -42,6 +42,7 @@ import nokv.spi.Oracle;
 import nokv.spi.PeriodicTask;
 import nokv.spi.StorageEngine;
 import nokv.spi.Timer;
+import nokv.spi.VfsException;
 import nokv.spi.feed.Feeds;
 import nokv.spi.internal.commit.TransactionRetry;
 import nokv.spi.internal.commit.WriteThrottle;
@@ -539,6 +540,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
     } catch (IllegalStateException | NoKVException e) {
       // Closing the store frees the files that the backup reads.
       check();
+      if (e instanceof VfsException failure && failure.kind() == VfsException.Cause.NO_SPACE) {
+        throw new DiskFullException("no disk space for a backup; choose another disk. " + e.getMessage(), e);
+      }
       throw e;
     }
   }

@@ -189,6 +189,18 @@ class FullDiskTest {
     } while (append.state() == Future.State.SUCCESS);
   }
 
+  @Test
+  void aFullDiskTakesOnlyTheCheckpointsThatServeBackups() {
+    var disk = MemVfs.plain();
+    disk.capacity(4 << 20);
+    try (var node = new SingleThreadedNode(disk, 1, Map.of())) {
+      fill(node, 0, 3000);
+      assertThrows(DiskFullException.class, () -> node.await(node.engine.checkpoint("kept")));
+      assertFalse(disk.exists("kept"));
+      node.await(node.engine.checkpoint("db/checkpoints/backup"));
+    }
+  }
+
   private static Object warning(SingleThreadedNode node) {
     return ((Map<?, ?>) node.engine.stats().get("write")).get("warning");
   }

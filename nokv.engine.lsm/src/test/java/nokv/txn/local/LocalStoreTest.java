@@ -106,6 +106,17 @@ final class LocalStoreTest {
   }
 
   @Test
+  void anIdleStoreThatKeepsVersionsDropsExpiredEntriesAfterThatTime() {
+    openWith(Map.of("keep_versions", "1m"));
+    store.put(ColumnFamily.DEFAULT, bytes("b"), bytes("2"), Duration.ofSeconds(5));
+    for (int left : new int[] {1, 0}) {
+      world.advance(Duration.ofSeconds(40));
+      engine.compact(KeyRange.ALL);
+      assertEquals(left, engine.size());
+    }
+  }
+
+  @Test
   void timeToLiveIgnoresClockSteps() {
     var keys = List.of("before", "after", "within");
     for (int seconds : new int[] {-3600, 3600, -60, 60, 86_400}) {

@@ -16,7 +16,7 @@ import nokv.testkit.Await;
  * operation may find a disk full, and afterwards a cluster can lose any store.
  */
 final class SmallDisks implements FullDiskProperty.Rig {
-  private static final long DISK_BYTES = 12 << 20;
+  private static final long DISK_BYTES = 9 << 20;
 
   private final Deployment deployment;
   private final long seed;

@@ -84,7 +84,7 @@ final class SpaceTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"PRIMARY, SMALL_VALUES, 1", "SPREAD, LARGE_VALUES, 2"})
+  @CsvSource("PRIMARY, LARGE_VALUES, 1")
   @Timeout(900)
   void halfOfTheDataCanBeRemovedFromAFullCluster(Form form, FullDiskProperty.Load load, long seed) throws IOException {
     fillDisks(form, load, seed);

@@ -83,7 +83,7 @@ final class LayoutPromisesTest {
     forEachRow(row -> {
       for (int i = 0; i < removals(row, "").size(); i++) run(row.create(row + ":" + i));
     });
-    run(List.of("RPUSH large " + "v".repeat(20_000)));
+    run(List.of("RPUSH large " + "v".repeat(20_000), "HSET small a 1 b 2 c 3 d 4"));
     restartOnFullDisk();
     forEachRow(row -> {
       for (int i = 0; i < removals(row, "").size(); i++) {
@@ -96,6 +96,12 @@ final class LayoutPromisesTest {
       }
       assertTrue(client.call(row.create("more").getFirst()).startsWith("-MISCONF"));
     });
+    for (String removal : List.of("HEXPIRE small 0 FIELDS 1 a", "HPEXPIREAT small 1 FIELDS 1 b",
+        "HGETEX small PXAT 1 FIELDS 1 c")) {
+      run(List.of(removal));
+    }
+    assertEquals(":1\r\n", client.call("HLEN small"));
+    assertTrue(client.call("HEXPIRE small 100 FIELDS 1 d").startsWith("-MISCONF"), "a lifetime adds data");
     assertTrue(client.call("LMOVE large taken LEFT LEFT").startsWith("-MISCONF"), "a move that adds much");
   }
 

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
@@ -196,7 +197,45 @@ final class FullClusterTest {
   }
 
   @Test
-  void aMinorityKeepsItsReserve() {
+  void aFollowerThatRestartsCatchesUpFromTheLog() {
+    script.cluster.stores.forEach(store -> store.limitDisk(DISK_BYTES));
+    fill();
+    long away = script.leader(1) % 3 + 1;
+    long peerId = script.peer(away, 1).peerId;
+    script.store(away).crash(1);
+    deleteHalf();
+    script.store(away).start();
+    script.runUntil("it has caught up", () -> Stream.of(1L, 2L)
+        .allMatch(id -> script.peer(away, id).appliedIndex() == script.peer(away % 3 + 1, id).appliedIndex()));
+    assertEquals(peerId, script.peer(away, 1).peerId);
+  }
+
+  @Test
+  void aFollowerThatCannotStoreTheDeletesGivesUpItsCopy() {
+    SimulatedStore small = script.store(3);
+    small.limitDisk(4 << 20);
+    while (small.store.disk.problem() == null) assertNull(add());
+    for (int i = 0; i < 50; i++) assertNull(add());
+    script.pass(Duration.ofMinutes(2));
+    assertEquals(3, script.region(1).getPeersCount(), "an erasure would not help yet");
+    deleteHalf();
+    for (int second = 0; second < 60; second++) {
+      moveSafePoint();
+      script.pass(Duration.ofSeconds(1));
+    }
+    assertTrue(script.region(1).getPeersCount() + script.region(2).getPeersCount() < 6);
+    assertNull(small.store.disk.problem());
+  }
+
+  private void deleteHalf() {
+    for (int i = 0; i < keys / 2; i++) {
+      byte[] key = key(i);
+      retry(() -> outcome(script.client.writeAsync(new WriteBatch().delete(DATA, key))));
+    }
+  }
+
+  @Test
+  void aFullMinorityStopsNoWrites() {
     SimulatedStore full = script.store(3);
     full.limitDisk(4 << 20);
     while (full.store.disk.problem() == null) assertNull(add());

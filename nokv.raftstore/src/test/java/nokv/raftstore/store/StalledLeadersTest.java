@@ -7,6 +7,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import nokv.raftstore.admin.RegionAdmin;
+import nokv.raftstore.proto.Peer;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.raft.RaftNode;
 import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
@@ -117,6 +119,22 @@ final class StalledLeadersTest {
     assertTrue(script.leader(1) > 1);
     script.get(write(10));
     script.store(1).hangLog(false);
+  }
+
+  @Test
+  void aLeaderWhoseDiskHangsIsReplacedAlthoughItHasNotAppliedAPromotion() {
+    var admin = new RegionAdmin(script.store(2).environment, script.router, script.cluster.topology);
+    script.get(admin.removePeer(1, 3));
+    var _ = admin.addPeer(1, 3, false);
+    script.runUntil("a learner", () -> script.peer(1, 1).region().getPeersCount() == 3);
+    script.store(1).applying.hang(true);
+    script.runUntil("its promotion", () -> script.peer(2, 1).region().getPeersList().stream()
+        .filter(peer -> !peer.getLearner()).count() == 3);
+    assertTrue(script.peer(1, 1).region().getPeersList().stream().anyMatch(Peer::getLearner));
+    writeWithBadDisk("hangs");
+    assertTrue(script.leader(1) > 1);
+    script.store(1).hangLog(false);
+    script.store(1).applying.hang(false);
   }
 
   /** No peer could be elected, and the leader still serves reads. */

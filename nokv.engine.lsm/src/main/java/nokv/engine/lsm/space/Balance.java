@@ -16,6 +16,10 @@ record Balance(long unused, long reserved, long available, long reserve, long me
     return writer.floor(reserve, memtables);
   }
 
+  Balance withReserve(long bytes) {
+    return new Balance(unused, reserved, available, bytes, memtables, isFull, isScarce);
+  }
+
   /** Returns the available space at which a full disk takes new data again. The margin keeps the state from flapping. */
   long resumeBytes() {
     return floor(DiskWriter.NEW_DATA) + reserve / 2;

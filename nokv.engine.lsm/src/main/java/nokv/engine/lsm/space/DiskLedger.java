@@ -10,6 +10,7 @@ import nokv.engine.lsm.level.StoreDirectory;
 import nokv.spi.EngineLog;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
+import nokv.spi.Vfs;
 import nokv.spi.VfsException;
 import org.jspecify.annotations.Nullable;
 
@@ -92,6 +93,7 @@ public final class DiskLedger {
   private final List<Reservation> reservations = new ArrayList<>();
   /** The size that the ballast should have. */
   private long wantedBytes;
+  private boolean isSized;
   private boolean isReleased;
   /** True from the event of a full disk until that of its end. */
   private boolean hasRefused;
@@ -101,6 +103,8 @@ public final class DiskLedger {
   private long replacedBytes;
   /** The size of the store's files at which a quota has refused a write. */
   private long quotaBytes = NO_LIMIT;
+  /** A size that a quota has refused to the ballast. Unlike {@link #quotaBytes}, it is only an upper bound. */
+  private long maxUnusedBytes = NO_LIMIT;
   private long reportedFreeBytes = MAX_FREE_BYTES;
 
   /** @param maxReserveBytes 0 = no ballast, and appends go on until the file system refuses them */
@@ -139,6 +143,11 @@ public final class DiskLedger {
   /** Returns what appends of a class could still take; negative if that much is missing. */
   public long roomForAppends(DiskWriter writer) {
     return balance.roomForAppends(writer);
+  }
+
+  /** Returns true if a write is too small to matter beside the reserve. */
+  public boolean isTiny(long bytes) {
+    return bytes <= balance.reserve() / 256;
   }
 
   /** Returns the state for a replicator. */
@@ -233,6 +242,7 @@ public final class DiskLedger {
       if (cost > balance.roomForAppends(writer) && maxReserveBytes > 0) throw refuse(writer, bytes, cost);
       release(bytes);
       charged.setRelease(charged.getPlain() + cost);
+      measure();
     } finally {
       lock.unlock();
     }
@@ -421,6 +431,13 @@ public final class DiskLedger {
     }
   }
 
+  /** Returns true if the disk is full, and a path seems to be on it, by its free space. Waits for the disk. */
+  public boolean isFullAt(String path) {
+    refresh();
+    Vfs vfs = directory.vfs();
+    return isFull() && Math.abs(vfs.freeBytes(path) - vfs.freeBytes(directory.path())) < balance.reserve();
+  }
+
   // Failures
 
   /**
@@ -469,7 +486,7 @@ public final class DiskLedger {
       if (quotaPeriods > 0) quotaPeriods--;
       replacedBytes = Math.min(replacedBytes, store.obsoleteBytes()) / 2;
       measure();
-      if (quotaBytes != NO_LIMIT && reservations.isEmpty()) probeQuota();
+      if (hasQuota() && reservations.isEmpty()) probeQuota();
       review();
       return needsFreeing() || hasRefused;
     } finally {
@@ -482,10 +499,10 @@ public final class DiskLedger {
     lock.lock();
     try {
       measure();
-      if (!isFull()) quotaBytes = NO_LIMIT;
+      if (!isFull()) forgetQuota();
       sizeReserve();
       // A failed attempt takes all space for a moment, in which a job would fail.
-      if (quotaBytes == NO_LIMIT && reservations.isEmpty()) growBallast();
+      if (!hasQuota() && reservations.isEmpty()) growBallast();
       measure();
       store.limitFiles(maxFileBytes());
       if (isFull() || refusedBytes <= balance.roomForAppends(DiskWriter.NEW_DATA) / 2) refusedBytes = 0;
@@ -503,6 +520,11 @@ public final class DiskLedger {
     long share = Math.max(data / STORE_PER_RESERVE, isScarce() ? (balance.unused() + data) / DISK_PER_RESERVE : 0);
     long shareBytes = Math.min(maxReserveBytes, Long.highestOneBit(share));
     boolean shrinks = !isScarce() && Math.max(shareBytes, MIN_RESERVE_BYTES) <= wantedBytes / SHRINK_FACTOR;
+    // A larger reserve must not make the disk full. But an opening may find a file that was released.
+    while (isSized && shareBytes > wantedBytes && balance.withReserve(shareBytes).resumeBytes() > balance.available()) {
+      shareBytes /= 2;
+    }
+    isSized = true;
     if (shareBytes > wantedBytes || shrinks) wantedBytes = shareBytes;
     if (wantedBytes < MIN_RESERVE_BYTES) wantedBytes = 0;
     if (ballast.bytes() > wantedBytes) ballast.shrinkTo(wantedBytes);
@@ -514,7 +536,7 @@ public final class DiskLedger {
     long missing = size - ballast.bytes();
     // Small steps would be released again by the next job.
     if (missing <= 0 || (size < wantedBytes && missing < balance.reserve() / 4)) return;
-    if (!ballast.growTo(size, environment.random().getAsLong())) quotaBytes = ownBytes() + missing;
+    if (!ballast.growTo(size, environment.random().getAsLong())) maxUnusedBytes = size;
     isReleased &= ballast.bytes() < wantedBytes;
   }
 
@@ -523,8 +545,17 @@ public final class DiskLedger {
     if (size > ballast.bytes() + reportedFreeBytes || size <= ballast.bytes()) return;
     if (!ballast.growTo(size, environment.random().getAsLong())) return;
     ballast.shrinkTo(Math.min(ballast.bytes(), wantedBytes));
-    quotaBytes = NO_LIMIT;
+    forgetQuota();
     isReleased = false;
+  }
+
+  private boolean hasQuota() {
+    return quotaBytes != NO_LIMIT || maxUnusedBytes != NO_LIMIT;
+  }
+
+  private void forgetQuota() {
+    quotaBytes = NO_LIMIT;
+    maxUnusedBytes = NO_LIMIT;
   }
 
   /** Shrinks the ballast until the reservations and so many further bytes fit. Returns true if it has shrunk. */
@@ -579,6 +610,7 @@ public final class DiskLedger {
     } catch (VfsException e) {
       return Math.max(0, balance.unused() - ballast.bytes());
     }
-    return quotaBytes == NO_LIMIT ? reportedFreeBytes : Math.clamp(quotaBytes - ownBytes(), 0, reportedFreeBytes);
+    long limit = quotaBytes == NO_LIMIT ? maxUnusedBytes - ballast.bytes() : quotaBytes - ownBytes();
+    return Math.clamp(limit, 0, reportedFreeBytes);
   }
 }

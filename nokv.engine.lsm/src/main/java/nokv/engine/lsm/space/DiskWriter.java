@@ -11,18 +11,17 @@ import nokv.spi.internal.commit.WriteEffect;
  *
  * <pre>
  *  class        floor                 writers
- *  NEW_DATA     2 R + M               writes that add or change data. Below this floor, the disk is full
- *  LARGE_JOB    5/4 R + M             compactions, snapshots and imports; the end of one large write
+ *  NEW_DATA     3 R + M               writes that add or change data. Below this floor, the disk is full
+ *  LARGE_JOB    3/2 R + M             compactions, snapshots and imports; the end of one large write
  *  REMOVAL      5/8 R + F             writes that remove data, but also put
  *  DELETE       1/2 R + F             writes that only delete
  *  UPKEEP       5/16 R + F            the store's own records; votes, timestamps and other entries of a raft log
- *  FREEING_JOB  1/8 R + F             purges, erasures, requested compactions, the truncation of a raft log; and on a
- *                                     full disk, compactions and collections of garbage
- *  FLUSH        0                     flushes, the manifest and the opening
+ *  FREEING_JOB  1/8 R + F             purges, erasures, requested compactions; on a full disk, all jobs for garbage
+ *  FLUSH        0                     flushes, the manifest, the truncation of a raft log, and the opening
  * </pre>
  */
 public enum DiskWriter {
-  NEW_DATA(32), LARGE_JOB(20), REMOVAL(10), DELETE(8), UPKEEP(5), FREEING_JOB(2), FLUSH(0);
+  NEW_DATA(48), LARGE_JOB(24), REMOVAL(10), DELETE(8), UPKEEP(5), FREEING_JOB(2), FLUSH(0);
 
   /** While space is scarce, a memtable has at most this part of the reserve. So each can be flushed. */
   static final int MEMTABLES_PER_RESERVE = 4;

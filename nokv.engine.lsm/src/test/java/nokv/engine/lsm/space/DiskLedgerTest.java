@@ -153,7 +153,7 @@ final class DiskLedgerTest {
       assertTrue(ledger.onTimer() && ledger.isFull());
       assertNotNull(ledger.warning());
     }
-    leaveFree(3 * RESERVE);
+    leaveFree(4 * RESERVE);
     ledger.onTimer();
     assertFalse(ledger.isFull());
     assertEquals(RESERVE, ballastBytes());

@@ -70,7 +70,8 @@ public final class LogTruncator {
     peers.flushed(sequence);
     quietSinceTick = loop.ticks();
     flushed = true;
-    if (isTight) nextTick = loop.ticks();
+    // A fast writer can fill a small disk between two regular checks.
+    if (space.isTight(logs.pinnedBytes())) nextTick = loop.ticks();
   }
 
   /** Called once per round, before the log writer. */
@@ -173,9 +174,11 @@ public final class LogTruncator {
     if (!peer.leads()) return index;
     for (Peer other : peer.region().getPeersList()) {
       long matched = peer.node.matchIndex(other.getPeerId());
-      if (other.getPeerId() != peer.peerId && keepsLogFor(other.getStoreId(), matched >= peer.log.truncatedIndex())) {
+      // A new leader does not know how far a follower is that is away.
+      boolean followsLog = matched >= peer.log.truncatedIndex()
+          || (matched == 0 && !liveness.isPresent(other.getStoreId()));
+      if (other.getPeerId() != peer.peerId && keepsLogFor(other.getStoreId(), followsLog))
         index = Math.min(index, matched);
-      }
     }
     return index;
   }
@@ -184,7 +187,7 @@ public final class LogTruncator {
    *  this disk                the log is kept for a follower
    *  has room                 whose store runs
    *  is tight                 whose store takes part, or runs and has done so lately
-   *  is full                  also one that restarts: its disk is full too, so no snapshot would fit
+   *  or the follower's, full  also one that restarts, because no snapshot would fit beside its old copy
    *  has its last reserve     only one that takes part, and needs no snapshot
    */
   private boolean keepsLogFor(long store, boolean followsLog) {
@@ -192,7 +195,8 @@ public final class LogTruncator {
     if (!isTight) return runs;
     EngineLog.Space own = space.own();
     if (own == EngineLog.Space.LAST_RESERVE) return followsLog && liveness.isPresent(store);
-    Duration longest = runs ? QUIET : followsLog && own != EngineLog.Space.ENOUGH ? CATCH_UP : Duration.ZERO;
+    boolean isFull = own != EngineLog.Space.ENOUGH || liveness.wasFull(store);
+    Duration longest = runs ? QUIET : followsLog && isFull ? CATCH_UP : Duration.ZERO;
     return liveness.awayTicks(store) <= longest.dividedBy(options.tick());
   }
 

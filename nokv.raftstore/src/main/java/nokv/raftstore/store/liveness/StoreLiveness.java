@@ -283,6 +283,11 @@ public final class StoreLiveness {
     return isPresent(store) && !(store == storeId ? ownRoom : contact(store).room).isFull();
   }
 
+  /** Returns true if the last heartbeat of another store has said that its disk is full. */
+  public boolean wasFull(long store) {
+    return contact(store).room.isFull();
+  }
+
   /** Returns the room of the stores that take part or are full, this one included; empty = all have plenty. */
   public Map<Long, DiskRoom> rooms() {
     boolean scarce = ownRoom.isScarce();

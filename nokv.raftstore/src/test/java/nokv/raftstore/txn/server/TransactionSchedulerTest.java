@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import java.util.concurrent.TimeUnit;
 import nokv.api.ColumnFamily;
 import nokv.api.Timestamp;
+import nokv.raftstore.proto.CheckSecondaryLocks;
 import nokv.raftstore.proto.CheckTxnStatus;
 import nokv.raftstore.proto.Commit;
 import nokv.raftstore.proto.Context;
@@ -197,6 +198,21 @@ class TransactionSchedulerTest {
     assertEquals(
         committed, ask(prewrite(start, "1", "a").setMutations(0, prewrite(start, "1", "b").getMutations(0)))
             .getCommitVersion());
+  }
+
+  /** The record keeps the next leader from accepting a late prewrite, even if its safe point is lower. */
+  @Test
+  void aRollbackBelowTheSafePointIsRecordedAndStaysInDoubt() {
+    store.lead();
+    long start = store.timestamp();
+    store.safePoint.raise(store.timestamp()).toCompletableFuture().join();
+    var check = Request.newBuilder().setCheckTxnStatus(
+        CheckTxnStatus.newBuilder().setPrimary(key("a")).setStartVersion(start).setCurrentVersion(store.timestamp()));
+    for (int i = 0; i < 2; i++) assertTrue(store.ask(check).getCheckTxnStatus().getForgotten());
+    var look = CheckSecondaryLocks.newBuilder().addKeys(key("a")).setStartVersion(start).setLook(true);
+    assertTrue(store.ask(Request.newBuilder().setCheckSecondaryLocks(look)).getCheckSecondaryLocks().getRolledBack());
+    var commit = Commit.newBuilder().addKeys(key("a")).setStartVersion(start).setCommitVersion(store.timestamp());
+    assertTrue(store.ask(Request.newBuilder().setCommit(commit)).getCommit().getError().hasSnapshotTooOld());
   }
 
   @Test
