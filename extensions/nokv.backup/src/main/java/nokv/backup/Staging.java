@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.function.Function;
 import nokv.api.ConfigException;
 import nokv.api.CorruptException;
+import nokv.api.DiskFullException;
 import nokv.api.NoKVException;
 import nokv.spi.Backup;
 import nokv.spi.Environment;
@@ -199,7 +200,8 @@ final class Staging implements AutoCloseable {
       } catch (VfsException again) {
         e.addSuppressed(again);
       }
-      if (!(e instanceof VfsException failure) || failure.kind() != VfsException.Cause.NO_SPACE) throw e;
+      Throwable cause = e instanceof DiskFullException ? e.getCause() : e;
+      if (!(cause instanceof VfsException failure) || failure.kind() != VfsException.Cause.NO_SPACE) throw e;
       throw new VfsException(failure.kind(), directory + " has no room for the backup until it is uploaded; set "
           + "backup_upload.staging_directory to a larger disk", e);
     }

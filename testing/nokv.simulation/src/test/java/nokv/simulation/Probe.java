@@ -106,7 +106,7 @@ public enum Probe {
   COMPACTION_GIVEN_UP("engine.lsm.GarbageState#postpone"),
   WRITER_DOES_NOT_FIT("engine.lsm.space.DiskLedger#onShortage"),
   BALLAST_SHRINKS("engine.lsm.space.Ballast#shrinkTo"),
-  QUOTA_PROBED("engine.lsm.space.DiskLedger#probeQuota"),
+  QUOTA_PROBED("engine.lsm.space.FreeSpace#probeQuota"),
   TABLE_PURGED("engine.lsm.Compactor#purgeFilter"),
   WAL_ROTATES("engine.lsm.wal.Wal#rotate"),
   WAL_SEGMENT_RECYCLED("engine.lsm.wal.Wal#addSpare"),

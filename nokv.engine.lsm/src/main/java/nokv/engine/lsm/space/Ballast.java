@@ -39,7 +39,7 @@ public final class Ballast {
    */
   public static long prepareOpening(StoreDirectory directory) {
     var ballast = new Ballast(directory);
-    long free = Math.min(DiskLedger.MAX_FREE_BYTES, directory.vfs().freeBytes(directory.path()));
+    long free = Math.min(FreeSpace.MAX_BYTES, directory.vfs().freeBytes(directory.path()));
     long before = ballast.bytes;
     long needed = Math.max(OPENING_BYTES, before / OPENINGS_PER_FILE);
     if (before == 0) return free;

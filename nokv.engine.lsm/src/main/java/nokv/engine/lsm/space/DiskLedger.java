@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
 import nokv.api.DiskFullException;
 import nokv.engine.lsm.level.StoreDirectory;
 import nokv.spi.EngineLog;
@@ -27,19 +28,12 @@ import org.jspecify.annotations.Nullable;
  *   therefore does not lower `available`. If appends or another program take the space meanwhile, the job gives up.
  * - The ballast shrinks when an admitted writer needs its space, and grows again when there is enough.
  *
- * A quota hides the end of the space. A write that fails although the file system reports space therefore sets the free
- * space to 0. From there the ledger counts the store's own files, until the ballast can be grown far enough to prove
- * that new data fit again.
- *
  * The reserve is 1/64 of the store. While space is scarce, it is 1/16 of what the store uses and could use, so that it
  * does not depend on the share of garbage. Files then have at most an eighth of it, so that each can be rewritten.
  */
 
 /** The account of a store's disk space. Thread-safe; only the methods that say so wait for the disk. */
 public final class DiskLedger {
-  /** A file system without a limit reports the greatest long, to which nothing can be added. */
-  static final long MAX_FREE_BYTES = 1L << 55;
-  private static final long NO_LIMIT = Long.MAX_VALUE;
   /** A smaller reserve has no file. */
   private static final long MIN_RESERVE_BYTES = 64 << 10;
   private static final int STORE_PER_RESERVE = 64;
@@ -90,10 +84,13 @@ public final class DiskLedger {
   /** Guards all that follows. Its holder may wait for the disk. */
   private final ReentrantLock lock = new ReentrantLock();
   private final Ballast ballast;
+  private final FreeSpace free;
   private final List<Reservation> reservations = new ArrayList<>();
   /** The size that the ballast should have. */
   private long wantedBytes;
+  /** False until the first review. */
   private boolean isSized;
+  /** True from a shrinking of the ballast for a writer until it is whole again. */
   private boolean isReleased;
   /** True from the event of a full disk until that of its end. */
   private boolean hasRefused;
@@ -101,11 +98,6 @@ public final class DiskLedger {
   private int quotaPeriods;
   /** The output of jobs that have just ended; it fades with time. Readers may hold their inputs for a moment. */
   private long replacedBytes;
-  /** The size of the store's files at which a quota has refused a write. */
-  private long quotaBytes = NO_LIMIT;
-  /** A size that a quota has refused to the ballast. Unlike {@link #quotaBytes}, it is only an upper bound. */
-  private long maxUnusedBytes = NO_LIMIT;
-  private long reportedFreeBytes = MAX_FREE_BYTES;
 
   /** @param maxReserveBytes 0 = no ballast, and appends go on until the file system refuses them */
   public DiskLedger(Environment environment, StoreDirectory directory, long maxReserveBytes, Store store) {
@@ -115,6 +107,7 @@ public final class DiskLedger {
     this.store = store;
     releases = environment.metrics().counter("write.reserve_spent");
     ballast = new Ballast(directory);
+    free = new FreeSpace(directory, store, ballast);
     wantedBytes = Math.min(ballast.bytes(), maxReserveBytes);
   }
 
@@ -172,7 +165,7 @@ public final class DiskLedger {
 
   private long partOfReserve(int parts) {
     Balance now = balance;
-    return now.isScarce() && maxReserveBytes > 0 ? now.reserve() / parts : NO_LIMIT;
+    return now.isScarce() && maxReserveBytes > 0 ? now.reserve() / parts : Long.MAX_VALUE;
   }
 
   /** Returns the size of the tables and the value store. */
@@ -198,7 +191,7 @@ public final class DiskLedger {
   /** Returns the classes that may write now. */
   public List<DiskWriter> admittedWriters() {
     Balance now = balance;
-    return List.of(DiskWriter.values()).stream().filter(writer -> now.roomForAppends(writer) > 0).toList();
+    return Stream.of(DiskWriter.values()).filter(writer -> now.roomForAppends(writer) > 0).toList();
   }
 
   /** Returns a sentence for the operator; null = all writes fit. */
@@ -451,12 +444,8 @@ public final class DiskLedger {
     try {
       reportRefusal(
           (bytes == 0 ? "a write" : "a write of " + bytes + " bytes") + " was refused: " + cause.getMessage());
+      if (free.onRefused(bytes + balance.reserve() / FILES_PER_RESERVE)) quotaPeriods = SHORTAGE_PERIODS;
       measure();
-      if (reportedFreeBytes >= bytes + balance.reserve() / FILES_PER_RESERVE) {
-        quotaBytes = ownBytes();
-        quotaPeriods = SHORTAGE_PERIODS;
-        measure();
-      }
       if (!isFull()) refusedBytes = Math.max(refusedBytes, bytes);
       return bytes <= balance.roomForAppends(writer) && release(bytes);
     } finally {
@@ -464,7 +453,7 @@ public final class DiskLedger {
     }
   }
 
-  /** Returns the exception for the caller of a job that has failed for lack of space, otherwise null. Waits for the disk. */
+  /** Returns the exception for the caller of a job that had no space, otherwise null. Waits for the disk. */
   public @Nullable DiskFullException onJobFailure(Throwable failure) {
     Throwable cause = failure instanceof DiskFullException ? failure.getCause() : failure;
     if (!(cause instanceof VfsException refusal && refusal.kind() == VfsException.Cause.NO_SPACE)) {
@@ -486,7 +475,11 @@ public final class DiskLedger {
       if (quotaPeriods > 0) quotaPeriods--;
       replacedBytes = Math.min(replacedBytes, store.obsoleteBytes()) / 2;
       measure();
-      if (hasQuota() && reservations.isEmpty()) probeQuota();
+      if (free.hasQuota() && reservations.isEmpty()
+          && free.probeQuota(balance.resumeBytes(), environment.random().getAsLong())) {
+        ballast.shrinkTo(Math.min(ballast.bytes(), wantedBytes));
+        isReleased = false;
+      }
       review();
       return needsFreeing() || hasRefused;
     } finally {
@@ -499,10 +492,10 @@ public final class DiskLedger {
     lock.lock();
     try {
       measure();
-      if (!isFull()) forgetQuota();
+      if (!isFull()) free.forgetQuota();
       sizeReserve();
       // A failed attempt takes all space for a moment, in which a job would fail.
-      if (!hasQuota() && reservations.isEmpty()) growBallast();
+      if (!free.hasQuota() && reservations.isEmpty()) growBallast();
       measure();
       store.limitFiles(maxFileBytes());
       if (isFull() || refusedBytes <= balance.roomForAppends(DiskWriter.NEW_DATA) / 2) refusedBytes = 0;
@@ -536,26 +529,8 @@ public final class DiskLedger {
     long missing = size - ballast.bytes();
     // Small steps would be released again by the next job.
     if (missing <= 0 || (size < wantedBytes && missing < balance.reserve() / 4)) return;
-    if (!ballast.growTo(size, environment.random().getAsLong())) maxUnusedBytes = size;
+    if (!ballast.growTo(size, environment.random().getAsLong())) free.onBallastRefused(size);
     isReleased &= ballast.bytes() < wantedBytes;
-  }
-
-  private void probeQuota() {
-    long size = balance.resumeBytes();
-    if (size > ballast.bytes() + reportedFreeBytes || size <= ballast.bytes()) return;
-    if (!ballast.growTo(size, environment.random().getAsLong())) return;
-    ballast.shrinkTo(Math.min(ballast.bytes(), wantedBytes));
-    forgetQuota();
-    isReleased = false;
-  }
-
-  private boolean hasQuota() {
-    return quotaBytes != NO_LIMIT || maxUnusedBytes != NO_LIMIT;
-  }
-
-  private void forgetQuota() {
-    quotaBytes = NO_LIMIT;
-    maxUnusedBytes = NO_LIMIT;
   }
 
   /** Shrinks the ballast until the reservations and so many further bytes fit. Returns true if it has shrunk. */
@@ -572,10 +547,6 @@ public final class DiskLedger {
     return true;
   }
 
-  private long ownBytes() {
-    return dataBytes() + store.logBytes() + ballast.bytes();
-  }
-
   private void measure() {
     assert lock.isHeldByCurrentThread();
     // Read before the disk: what is written meanwhile then counts twice, rather than not at all.
@@ -586,9 +557,9 @@ public final class DiskLedger {
       reserved += each.unwritten();
       jobsNet += each.adds ? -each.unwritten() : each.written;
     }
-    long free = measureFreeBytes();
+    long freeBytes = free.measure();
     long charges = charged.get();
-    long unused = free + ballast.bytes() - (charges - measured);
+    long unused = freeBytes + ballast.bytes() - (charges - measured);
     long available = unused + jobsNet;
     // If another program has taken the space before the ballast had it, the floors divide what there is.
     long reserve = Math.clamp(Math.max(balance.reserve(), unused), MIN_RESERVE_BYTES,
@@ -601,16 +572,5 @@ public final class DiskLedger {
     long beside = unused - ballast.bytes() - reserved - reserve / FILES_PER_RESERVE;
     // Not all at once, so that a replicator's figures are never much too high.
     chargeLimit = full ? -1 : charges + Math.min((available - now.floor(DiskWriter.NEW_DATA)) / 4, beside);
-  }
-
-  /** If the disk does not answer, the last figure stands. The failure of a write reports such a disk. */
-  private long measureFreeBytes() {
-    try {
-      reportedFreeBytes = Math.min(MAX_FREE_BYTES, directory.vfs().freeBytes(directory.path()));
-    } catch (VfsException e) {
-      return Math.max(0, balance.unused() - ballast.bytes());
-    }
-    long limit = quotaBytes == NO_LIMIT ? maxUnusedBytes - ballast.bytes() : quotaBytes - ownBytes();
-    return Math.clamp(limit, 0, reportedFreeBytes);
   }
 }

@@ -1,0 +1,77 @@
+package nokv.engine.lsm.space;
+
+import nokv.engine.lsm.level.StoreDirectory;
+import nokv.spi.VfsException;
+
+/*
+ * How a quota is measured
+ *
+ * A quota hides the end of the space. A write that fails although the file system reports space therefore sets the free
+ * space to 0. From there, the sizes of the store's own files tell how much has returned. The quota counts as lifted when
+ * the ballast can be grown far enough to prove that new data fit again.
+ */
+/** The free space of a store's disk, also under a quota. Not thread-safe; its methods wait for the disk. */
+final class FreeSpace {
+  /** A file system without a limit reports the greatest long, to which nothing can be added. */
+  static final long MAX_BYTES = 1L << 55;
+  private static final long NO_LIMIT = Long.MAX_VALUE;
+
+  private final StoreDirectory directory;
+  private final DiskLedger.Store store;
+  private final Ballast ballast;
+  private long reportedBytes = MAX_BYTES;
+  /** The size of the store's files at which a quota has refused a write. */
+  private long quotaBytes = NO_LIMIT;
+  /** A size that a quota has refused to the ballast. Unlike {@link #quotaBytes}, it is only an upper bound. */
+  private long refusedBallastBytes = NO_LIMIT;
+
+  FreeSpace(StoreDirectory directory, DiskLedger.Store store, Ballast ballast) {
+    this.directory = directory;
+    this.store = store;
+    this.ballast = ballast;
+  }
+
+  /** Returns the free bytes. */
+  long measure() {
+    try {
+      reportedBytes = Math.min(MAX_BYTES, directory.vfs().freeBytes(directory.path()));
+    } catch (VfsException _) {
+      // The last answer stands. The failure of a write reports such a disk.
+    }
+    long limit = quotaBytes == NO_LIMIT ? refusedBallastBytes - ballast.bytes() : quotaBytes - ownBytes();
+    return Math.clamp(limit, 0, reportedBytes);
+  }
+
+  private long ownBytes() {
+    return store.dataBytes() + store.logBytes() + ballast.bytes();
+  }
+
+  /** Called when a write of so many bytes has found no space. Returns true if only a quota explains that. */
+  boolean onRefused(long bytes) {
+    measure();
+    if (reportedBytes < bytes) return false;
+    quotaBytes = ownBytes();
+    return true;
+  }
+
+  /** Called when the ballast could not grow to a size. */
+  void onBallastRefused(long size) {
+    refusedBallastBytes = size;
+  }
+
+  boolean hasQuota() {
+    return quotaBytes != NO_LIMIT || refusedBallastBytes != NO_LIMIT;
+  }
+
+  void forgetQuota() {
+    quotaBytes = NO_LIMIT;
+    refusedBallastBytes = NO_LIMIT;
+  }
+
+  /** Tries to grow the ballast to a size. Returns true if that has worked, so that the quota is forgotten. */
+  boolean probeQuota(long size, long seed) {
+    if (size <= ballast.bytes() || size > ballast.bytes() + reportedBytes || !ballast.growTo(size, seed)) return false;
+    forgetQuota();
+    return true;
+  }
+}
