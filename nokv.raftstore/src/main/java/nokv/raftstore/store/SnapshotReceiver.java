@@ -41,7 +41,7 @@ final class SnapshotReceiver {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   /** Snapshots with shorter pauses between them are reported as one rebuild. */
   private static final long MAX_PAUSE_NANOS = Duration.ofSeconds(15).toNanos();
-  /** A stream that has brought nothing for so long yields to another one: its sender may have stalled. */
+  /** A stream that has brought nothing for so long yields its turn and its region: its sender may have stalled. */
   private static final long STALLED_NANOS = Duration.ofSeconds(30).toNanos();
 
   private record Admission(ChunkStream stream, SnapshotHeader header, CompletableFuture<Void> done) {}
@@ -100,29 +100,32 @@ final class SnapshotReceiver {
     IncomingSnapshot earlier = admitted.get(region);
     if (admission.stream.broken) {
       refuse(admission, "has lost the stream");
-    } else
-      if (peer != null && admitted.isEmpty() && isNeeded(header, peer)
-          && disk.outdated.offerIfInTheWay(peer, header.getMessage().getFrom(), header.getBytes())) {
-            refuse(admission, "has no space for a snapshot of region " + region + " beside its old copy");
-          } else
-        if (unwritable != null) {
-          refuse(admission, "takes no snapshots while it cannot write: " + unwritable);
-        } else if ((earlier != null && earlier.stream != null && !isStalled(earlier)) || !isNeeded(header, peer)) {
-          refuse(admission, "does not need a snapshot of region " + region + " now");
-        } else if (earlier == null && hasTurn()) {
-          var snapshot = new IncomingSnapshot(header,
-              safePoint.raise(header.getSafePoint()).thenCompose(raised -> snapshotInstaller.stage(header)));
-          admitted.put(region, snapshot);
-          publish(0);
-          admission.stream.attach(snapshot, admission.done);
-        } else {
-          // Its sender has given it up, or no longer leads.
-          if (earlier != null) end(earlier);
-          waiting.add(admission);
-          loop.postLater(MAX_WAIT, () -> {
-            if (waiting.remove(admission)) refuse(admission, "is receiving other snapshots");
-          });
-        }
+    } else if (peer != null && offersOldCopy(header, peer)) {
+      refuse(admission, "has no space for a snapshot of region " + region + " beside its old copy");
+    } else if (unwritable != null) {
+      refuse(admission, "takes no snapshots while it cannot write: " + unwritable);
+    } else if ((earlier != null && earlier.stream != null && !isStalled(earlier)) || !isNeeded(header, peer)) {
+      refuse(admission, "does not need a snapshot of region " + region + " now");
+    } else if (earlier == null && hasTurn()) {
+      var snapshot = new IncomingSnapshot(header,
+          safePoint.raise(header.getSafePoint()).thenCompose(raised -> snapshotInstaller.stage(header)));
+      admitted.put(region, snapshot);
+      publish(0);
+      admission.stream.attach(snapshot, admission.done);
+    } else {
+      // Its sender has given it up, or no longer leads.
+      if (earlier != null) end(earlier);
+      waiting.add(admission);
+      loop.postLater(MAX_WAIT, () -> {
+        if (waiting.remove(admission)) refuse(admission, "is receiving other snapshots");
+      });
+    }
+  }
+
+  /** Returns true if a snapshot fits only in place of the peer's copy, whose removal is then offered to the leader. */
+  private boolean offersOldCopy(SnapshotHeader header, RegionPeer peer) {
+    return admitted.isEmpty() && isNeeded(header, peer)
+        && disk.outdated.offerIfInTheWay(peer, header.getMessage().getFrom(), header.getBytes());
   }
 
   private boolean isStalled(IncomingSnapshot snapshot) {
@@ -137,7 +140,8 @@ final class SnapshotReceiver {
   }
 
   private boolean hasTurn() {
-    return admitted.size() - suspended() < MAX_CONCURRENT_SNAPSHOTS;
+    return admitted.values().stream().filter(snapshot -> snapshot.stream != null && !isStalled(snapshot))
+        .count() < MAX_CONCURRENT_SNAPSHOTS;
   }
 
   private long suspended() {

@@ -58,4 +58,25 @@ class SnapshotReceiverTest {
     cluster.pass(Duration.ofSeconds(26));
     assertTrue(isAdmitted(header));
   }
+
+  @Test
+  void stalledStreamsYieldTheirTurnsToOtherRegions() {
+    SnapshotChunk header = header();
+    assertTrue(isAdmitted(ofRegion(header, 71, "a", "b")));
+    assertTrue(isAdmitted(ofRegion(header, 72, "b", "c")));
+    var early = receiver.endpoint.receiveSnapshot().chunk(ofRegion(header, 73, "c", "d")).toCompletableFuture();
+    cluster.pass(Duration.ofSeconds(31));
+    assertTrue(early.isCompletedExceptionally());
+    assertTrue(isAdmitted(ofRegion(header, 73, "c", "d")));
+  }
+
+  private static SnapshotChunk ofRegion(SnapshotChunk chunk, long id, String start, String end) {
+    var other = chunk.toBuilder();
+    var header = other.getHeaderBuilder();
+    header.getRegionBuilder().setId(id).setStartKey(ByteString.copyFromUtf8(start))
+        .setEndKey(ByteString.copyFromUtf8(end));
+    header.getMessageBuilder().setRegionId(id).setStartKey(header.getRegion().getStartKey())
+        .setEndKey(header.getRegion().getEndKey()).getToBuilder().setPeerId(id * 100);
+    return other.build();
+  }
 }
