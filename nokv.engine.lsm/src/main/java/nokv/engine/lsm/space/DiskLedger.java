@@ -46,6 +46,8 @@ public final class DiskLedger {
   private static final int FILES_PER_RESERVE = 8;
   /** A writer that did not fit counts for this many calls of {@link #onTimer}. */
   private static final int SHORTAGE_PERIODS = 2;
+  /** The end of a full disk is not reported again for this many calls of {@link #onTimer}. */
+  private static final int QUIET_PERIODS = 30;
 
   /** The engine as the ledger sees it. Sizes are bytes. No method may wait for a job or a commit. */
   public interface Store {
@@ -94,8 +96,8 @@ public final class DiskLedger {
   private boolean isReleased;
   /** True from the event of a full disk until that of its end. */
   private boolean hasRefused;
-  /** Calls of {@link #onTimer} for which that end is not reported: a quota may refuse the next write again. */
-  private int quotaPeriods;
+  /** Calls of {@link #onTimer} for which that end is not reported, because the next write may be refused again. */
+  private int quietPeriods;
   /** The output of jobs that have just ended; it fades with time. Readers may hold their inputs for a moment. */
   private long replacedBytes;
 
@@ -444,7 +446,9 @@ public final class DiskLedger {
     try {
       reportRefusal(
           (bytes == 0 ? "a write" : "a write of " + bytes + " bytes") + " was refused: " + cause.getMessage());
-      if (free.onRefused(bytes + balance.reserve() / FILES_PER_RESERVE)) quotaPeriods = SHORTAGE_PERIODS;
+      if (free.onRefused(bytes + balance.reserve() / FILES_PER_RESERVE)) {
+        quietPeriods = Math.max(quietPeriods, SHORTAGE_PERIODS);
+      }
       measure();
       if (!isFull()) refusedBytes = Math.max(refusedBytes, bytes);
       return bytes <= balance.roomForAppends(writer) && release(bytes);
@@ -472,7 +476,7 @@ public final class DiskLedger {
     lock.lock();
     try {
       if (shortagePeriods > 0) shortagePeriods--;
-      if (quotaPeriods > 0) quotaPeriods--;
+      if (quietPeriods > 0) quietPeriods--;
       replacedBytes = Math.min(replacedBytes, store.obsoleteBytes()) / 2;
       measure();
       if (free.hasQuota() && reservations.isEmpty()
@@ -481,7 +485,7 @@ public final class DiskLedger {
         isReleased = false;
       }
       review();
-      return needsFreeing() || hasRefused;
+      return needsFreeing() || hasRefused || quietPeriods > 0;
     } finally {
       lock.unlock();
     }
@@ -499,8 +503,9 @@ public final class DiskLedger {
       measure();
       store.limitFiles(maxFileBytes());
       if (isFull() || refusedBytes <= balance.roomForAppends(DiskWriter.NEW_DATA) / 2) refusedBytes = 0;
-      if (hasRefused && !isFull() && refusedBytes == 0 && quotaPeriods == 0) {
+      if (hasRefused && !isFull() && refusedBytes == 0 && quietPeriods == 0) {
         hasRefused = false;
+        quietPeriods = QUIET_PERIODS;
         environment.events().solved("disk", "disk-free", "the disk has space again; writes are accepted");
       }
     } finally {

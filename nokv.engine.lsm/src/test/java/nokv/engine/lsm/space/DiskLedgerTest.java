@@ -99,6 +99,26 @@ final class DiskLedgerTest {
   }
 
   @Test
+  void aDiskThatFillsAgainAndAgainIsReportedAsOneProblem() {
+    DiskLedger ledger = openWithFree(0);
+    for (int second = 0; second < 20; second++) {
+      leaveFree(0);
+      assertThrows(DiskFullException.class, () -> ledger.charge(DiskWriter.NEW_DATA, 100, 100));
+      leaveFree(4 * RESERVE);
+      assertTrue(ledger.onTimer());
+      assertFalse(ledger.isFull());
+    }
+    assertEquals(1, countEvents("disk-free"));
+    for (int second = 0; second < 60; second++) ledger.onTimer();
+    assertEquals(2, countEvents("disk-free"));
+    assertFalse(ledger.onTimer());
+  }
+
+  private long countEvents(String kind) {
+    return environment.events().after(0).stream().filter(event -> event.kind().equals(kind)).count();
+  }
+
+  @Test
   void theBallastServesRemovalsWhenAnotherProgramHasTakenTheRest() {
     DiskLedger ledger = openWithFree(0);
     assertEquals(0, appendUntilRefused(ledger, DiskWriter.NEW_DATA));
