@@ -12,6 +12,7 @@ import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.ConflictException;
 import nokv.api.Direction;
+import nokv.api.DiskFullException;
 import nokv.api.Entry;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
@@ -201,7 +202,13 @@ final class ClusterRestore {
 
   private void awaitOldest() {
     Running oldest = running.remove();
-    Stages.await(oldest.write);
+    try {
+      Stages.await(oldest.write);
+    } catch (DiskFullException e) {
+      throw new DiskFullException("the disks of the cluster are full, and only a part of the backup is restored. A "
+          + "restore needs more space than the data do. Start the stores with empty directories on larger disks, and "
+          + "restore again", e);
+    }
     runningBytes -= oldest.bytes;
   }
 

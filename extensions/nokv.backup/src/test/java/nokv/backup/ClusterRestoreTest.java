@@ -8,10 +8,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.codahale.metrics.MetricRegistry;
 import java.lang.foreign.MemorySegment;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
+import nokv.api.DiskFullException;
 import nokv.api.InvalidArgumentException;
 import nokv.api.KeyRange;
 import nokv.api.KvStore;
@@ -87,6 +90,17 @@ class ClusterRestoreTest {
   void writesAfterTheGivenVersionAreLeftOut() {
     for (String backup : List.of("full", "later")) restore.write(backup, deleted, bytes -> {});
     for (int i = 0; i < KEYS; i++) assertArrayEquals(i % 3 == 0 ? null : new byte[] {1}, target.get(OWN, key(i)));
+  }
+
+  @Test
+  void aRestoreThatFillsTheDisksSaysThatItMustStartAgain() {
+    var full = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
+        (proxy, method, arguments) -> method.getName().equals("writeAsync")
+            ? CompletableFuture.failedFuture(new DiskFullException("nothing was written; remove data"))
+            : method.invoke(target, arguments));
+    var failure = assertThrows(DiskFullException.class,
+        () -> new ClusterRestore(full, source.vfs(), tables).write("full", 0, bytes -> {}));
+    assertTrue(String.valueOf(failure.getMessage()).contains("empty directories on larger disks"));
   }
 
   @Test

@@ -257,6 +257,7 @@ final class FullClusterTest {
     Store leader = script.store(1).store;
     String stats = leader.stats().toString();
     assertTrue(stats.contains("full stores: [2], absent stores: [3]"), stats);
+    assertTrue(stats.contains("refused within the last 30 s"), "the warning outlasts its cause, and says so");
     script.store(2).freeDisk();
     script.pass(Duration.ofSeconds(60));
     assertEquals(Map.of(), leader.stats());

@@ -199,7 +199,8 @@ public final class DiskLedger {
   /** Returns a sentence for the operator; null = all writes fit. */
   public @Nullable String warning() {
     Balance now = balance;
-    if (now.isFull()) return "the disk is full; only deletes are accepted. " + describe(now, now.resumeBytes());
+    if (now.isFull())
+      return "the disk is full; only deletes and pops are accepted. " + describe(now, now.resumeBytes());
     long refused = refusedBytes;
     return refused > 0 ? "the disk has no space for a write of " + refused + " bytes" : null;
   }
@@ -247,12 +248,10 @@ public final class DiskLedger {
     Balance now = balance;
     String figures = describe(now, now.available() - now.roomForAppends(writer) + cost);
     String text = "no space for a write of " + bytes + " bytes: " + figures + ". ";
-    if (writer == DiskWriter.NEW_DATA) {
-      if (!now.isFull()) refusedBytes = Math.max(refusedBytes, bytes);
-      text += "Free some space or remove data; writes then resume";
-    } else {
-      text += "Removals take space before they free any. Remove less at a time, or try again in some seconds";
-    }
+    if (writer == DiskWriter.NEW_DATA && !now.isFull()) refusedBytes = Math.max(refusedBytes, bytes);
+    text += writer == DiskWriter.REMOVAL || writer == DiskWriter.DELETE
+        ? "Removals take space before they free any. Remove less at a time, or try again in some seconds"
+        : "Free some space or remove data; writes then resume";
     reportRefusal(text);
     return new DiskFullException(text);
   }

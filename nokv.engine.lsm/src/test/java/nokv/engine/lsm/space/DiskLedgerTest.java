@@ -114,6 +114,16 @@ final class DiskLedgerTest {
     assertFalse(ledger.onTimer());
   }
 
+  @Test
+  void onlyARemovalIsAdvisedToRemoveLess() {
+    DiskLedger ledger = openWithFree(0);
+    for (DiskWriter writer : List.of(DiskWriter.NEW_DATA, DiskWriter.REMOVAL, DiskWriter.DELETE, DiskWriter.UPKEEP)) {
+      var refusal = assertThrows(DiskFullException.class, () -> ledger.charge(writer, RESERVE, RESERVE));
+      assertEquals(writer == DiskWriter.REMOVAL || writer == DiskWriter.DELETE,
+          String.valueOf(refusal.getMessage()).contains("Remove less"), writer.toString());
+    }
+  }
+
   private long countEvents(String kind) {
     return environment.events().after(0).stream().filter(event -> event.kind().equals(kind)).count();
   }

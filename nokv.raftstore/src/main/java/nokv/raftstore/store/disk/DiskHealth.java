@@ -144,7 +144,7 @@ public final class DiskHealth {
       events.report(EventLog.Level.INFO, "store-writable", "store " + peers.storeId + " can write again");
     }
     problem = now == null && space.isLacking()
-        ? "the disk is full, and no majority has space; only deletes are accepted"
+        ? "the disk is full, and no majority has space; only deletes and pops are accepted"
         : now;
   }
 

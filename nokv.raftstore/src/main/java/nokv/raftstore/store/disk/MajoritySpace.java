@@ -41,6 +41,8 @@ public final class MajoritySpace {
   private static final int CHECKS = 2;
   /** How long a refusal is reported: near the limit, compactions make refusals come and go. */
   private static final Duration WARNING_TIME = Duration.ofSeconds(30);
+  private static final String WARNING_PREFIX = "a write was refused within the last " + WARNING_TIME.toSeconds()
+      + " s; if later writes succeed, there is nothing to do. At that time, ";
   /** A write waits while the recent ones, times this, exceed the room. */
   private static final int ROOM_PER_RECENT_BYTE = 8;
 
@@ -127,7 +129,7 @@ public final class MajoritySpace {
     } else if (now == null && warning != null) {
       events.report(EventLog.Level.INFO, "writes-accepted", "store " + peers.storeId + " no longer refuses writes");
     }
-    warning = now;
+    warning = now == null ? null : WARNING_PREFIX + now;
   }
 
   /** Returns the error for a transaction in a region; null = its stores have space for it. Thread-safe. */
@@ -156,7 +158,7 @@ public final class MajoritySpace {
     } else if (dataBytes > 0) {
       text += "this write has " + bytes + " bytes, and " + dataBytes / 2 + " would fit. Free some space or remove data";
     } else {
-      text += "only deletes are accepted until there is space again. Free some space or remove data";
+      text += "only deletes and pops are accepted until there is space again. Free some space or remove data";
     }
     lastRefusal = new Refusal(text, loop.ticks());
     return RegionErrors.diskFull(text);
