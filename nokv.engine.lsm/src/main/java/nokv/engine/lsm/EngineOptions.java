@@ -91,7 +91,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
           + "as tables are rewritten."),
       Option.of("reserve_size", SIZE, "64MiB", "Maximum size of the ballast file RESERVE. The file takes 1/64 of the "
           + "store's size if that is less; on a disk with little space left, 1/16 of what the store uses and could "
-          + "use. New data are refused when the free space falls to twice the size of the file. The rest goes to deletes, "
+          + "use. New data are refused when the free space falls to twice the size of the file. The rest goes "
+          + "to deletes, "
           + "flushes and compactions, so that they can free space and other writes resume. 0 = no reserve."),
       Option.of("compaction_rate", SIZE, "0", "Bytes per second that all compactions may write together, such as "
           + "50MiB, to leave disk bandwidth for reads and the log. 0 = no limit. Ignored while writers are stalled on "

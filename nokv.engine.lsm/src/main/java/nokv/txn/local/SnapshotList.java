@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * for streams that are opened later.
  *
  * While there are neither writes nor read points, the engine receives the present, less the retention, instead of the
- * newest version, so that expired entries are removed from disk. Nothing is overwritten meanwhile, so `retentionBound` stays.
+ * newest version, so that expired entries are removed from disk. Nothing is overwritten meanwhile, so `retentionBound`
+ * stays.
  *
  * Invariant: `retentionBound` ≤ the timestamp of every read point that has not ended, and ≤ the newest visible version.
  */

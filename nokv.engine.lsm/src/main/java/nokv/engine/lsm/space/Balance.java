@@ -20,7 +20,9 @@ record Balance(long unused, long reserved, long available, long reserve, long me
     return new Balance(unused, reserved, available, bytes, memtables, isFull, isScarce);
   }
 
-  /** Returns the available space at which a full disk takes new data again. The margin keeps the state from flapping. */
+  /**
+   * Returns the available space at which a full disk takes new data again. The margin keeps the state from flapping.
+   */
   long resumeBytes() {
     return floor(DiskWriter.NEW_DATA) + reserve / 2;
   }

@@ -34,7 +34,7 @@ public final class Ballast {
   }
 
   /**
-   * Frees the space that an opening needs, and deletes a file that must be written anew. Returns the free space and the
+   * Frees the space that an opening needs, and deletes a file that must be rewritten. Returns the free space and the
    * size of the file together.
    */
   public static long prepareOpening(StoreDirectory directory) {

@@ -18,12 +18,13 @@ import org.jspecify.annotations.Nullable;
 /*
  * How a store keeps its disk from filling up
  *
- * Freeing space takes space: a delete is logged and flushed, and a job frees its inputs only at its end. So every writer
- * asks this ledger first, and must leave the floor of its class (`DiskWriter`) to the classes below it:
+ * Freeing space takes space: a delete is logged and flushed, and a job frees its inputs only at its end. So every
+ * writer asks this ledger first, and must leave the floor of its class (`DiskWriter`) to the classes below it:
  *
  *   available = free space + ballast - what admitted appends and snapshots will still write
  *
- * - An append is charged for its log record and for its later table. While there is ample space, that is one comparison.
+ * - An append is charged for its log record and for its later table. While there is ample space, that is one
+ *   comparison.
  * - A job reserves its worst case, so parallel jobs never count on the same space. Its output replaces its input, and
  *   therefore does not lower `available`. If appends or another program take the space meanwhile, the job gives up.
  * - The ballast shrinks when an admitted writer needs its space, and grows again when there is enough.

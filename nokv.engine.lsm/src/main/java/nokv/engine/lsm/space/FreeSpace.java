@@ -7,8 +7,8 @@ import nokv.spi.VfsException;
  * How a quota is measured
  *
  * A quota hides the end of the space. A write that fails although the file system reports space therefore sets the free
- * space to 0. From there, the sizes of the store's own files tell how much has returned. The quota counts as lifted when
- * the ballast can be grown far enough to prove that new data fit again.
+ * space to 0. From there, the sizes of the store's own files tell how much has returned. The quota counts as lifted
+ * when the ballast can be grown far enough to prove that new data fit again.
  */
 /** The free space of a store's disk, also under a quota. Not thread-safe; its methods wait for the disk. */
 final class FreeSpace {

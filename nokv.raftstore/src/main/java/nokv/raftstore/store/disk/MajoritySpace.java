@@ -35,7 +35,9 @@ import org.jspecify.annotations.Nullable;
  * That figure is late when it arrives, and a fast client could use all the space meanwhile. The leader therefore admits
  * only a small part of it between two heartbeats. Writes get slower as the room shrinks.
  */
-/** Admits transactions by the disk space of a region's majority. Used by the store loop only, unless a method says so. */
+/**
+ * Admits transactions by the disk space of a region's majority. Used by the store loop only, unless a method says so.
+ */
 public final class MajoritySpace {
   /** Consecutive checks that must find no majority: after a start, the other stores are silent for a moment. */
   private static final int CHECKS = 2;

@@ -15,10 +15,10 @@ import nokv.spi.StorageEngine;
 /*
  * How a follower with a full disk catches up
  *
- * It may have space neither for the entries that it has missed, nor for a snapshot beside its old copy. The deletes that
- * would free its disk then never reach it. So it tells the leader how large the region may be to fit in place of that
- * copy. If the region is that small, and the other voters can spare the peer, the leader removes it. The store erases
- * the copy, and placement adds a new peer, as after the loss of a disk.
+ * It may have space neither for the entries that it has missed, nor for a snapshot beside its old copy. The deletes
+ * that would free its disk then never reach it. So it tells the leader how large the region may be to fit in place of
+ * that copy. If the region is that small, and the other voters can spare the peer, the leader removes it. The store
+ * erases the copy, and placement adds a new peer, as after the loss of a disk.
  */
 /** Gives up outdated copies of regions to make room for new ones. Used by the store loop only. */
 public final class OutdatedCopies {

@@ -20,9 +20,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Membership changes of a region, driven by its leader. Removes peers that have lost their disk or need room. Adds new peers as
- * learners; the region's descriptor records that they should vote, so any later leader promotes them when they have
- * caught up. Used by the store loop only.
+ * Membership changes of a region, driven by its leader. Removes peers that have lost their disk or need room. Adds new
+ * peers as learners; the region's descriptor records that they should vote, so any later leader promotes them when they
+ * have caught up. Used by the store loop only.
  */
 public final class Membership {
   /**
