@@ -235,14 +235,16 @@ final class StalledLeadersTest {
     assertTrue(elections() > 1 && elections() < 12, elections() + " elections");
   }
 
-  /** The follower with the longer timeout grants no vote before the former leader campaigns again for the first time. */
+  /** The follower with the longer timeout grants no vote for longer than the former leader would abstain by its own. */
   @Test
-  void followersWithDifferentTimeoutsTakeOverInTheEnd() {
+  void followersWithDifferentTimeoutsTakeOverInOneElection() {
     var mixed = new ScriptedCluster(1, 3, store -> store == 3 ? Map.of("election_ticks", "72") : Map.of());
     mixed.cluster.network.filter = (from, to, said) -> from == 1 && said instanceof Message.Append;
+    long term = mixed.peer(1, 1).node.term();
     mixed.cluster.write(mixed.store(1), mixed.region(1), 0);
-    mixed.pass(Duration.ofSeconds(70));
+    mixed.pass(Duration.ofSeconds(20));
     assertTrue(mixed.leader(1) > 1);
+    assertEquals(term + 1, mixed.peer(2, 1).node.term());
     mixed.cluster.stop();
   }
 }

@@ -43,8 +43,7 @@ public final class LeasePromise {
     // A lease includes the tick of its heartbeat.
     wantedNanos = (options.raft(1).leaseTicks() + 1) * tickNanos;
     recordedNanos = load(engine);
-    // The margin covers partial ticks, and clocks that differ by an eighth.
-    earlierEndTick = recordedNanos > wantedNanos ? recordedNanos / 7 * 8 / tickNanos + 2 : 0;
+    earlierEndTick = recordedNanos > wantedNanos ? ticksOf(recordedNanos) : 0;
   }
 
   private static long load(StorageEngine engine) {
@@ -75,6 +74,12 @@ public final class LeasePromise {
    */
   public long grantedNanos(boolean stored) {
     return stored ? Math.min(wantedNanos, recordedNanos) : NO_LEASE_NANOS;
+  }
+
+  /** Returns the ticks of this store in which a promise ends. */
+  public int ticksOf(long nanos) {
+    // The margin covers partial ticks, and clocks that differ by an eighth.
+    return Math.clamp(nanos / 7 * 8 / tickNanos + 2, 0, Integer.MAX_VALUE / 2);
   }
 
   /** Returns the ticks for which this store must still keep a longer promise from before its start. */

@@ -69,6 +69,8 @@ public final class RegionPeer {
   private final EntryPreloader preloader;
   private final RaftLogWriter logWriter;
   private final LeasePromise promise;
+  /** The longest time for which a follower has promised to vote for no other. */
+  private long longestPromiseNanos;
   public final long peerId;
   public final RaftNode node;
   public final RegionLog log;
@@ -306,6 +308,7 @@ public final class RegionPeer {
   /** Called before a heartbeat response is received, with the lease that it grants. */
   public void onLeaseGranted(long from, long nanos) {
     node.limitLease(from, promise.takenTicks(nanos));
+    longestPromiseNanos = Math.max(longestPromiseNanos, nanos);
   }
 
   /** Called when messages to a store are being lost. */
@@ -325,9 +328,9 @@ public final class RegionPeer {
     node.transferLeadership(to.getPeerId());
   }
 
-  /** Gives leadership up without a successor, and starts no election for some ticks. */
+  /** Gives leadership up without a successor, and starts no election for some ticks after the others may vote. */
   public void stepDown(int ticks) {
-    handle(() -> node.stepDown(ticks));
+    handle(() -> node.stepDown(ticks + promise.ticksOf(longestPromiseNanos)));
     // Followers that have raised their timeouts would otherwise wait until this peer campaigns again, and elect it.
     notifyOthers(note -> note.setLost(true));
   }
