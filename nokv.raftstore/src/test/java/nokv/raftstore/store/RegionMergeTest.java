@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
+import nokv.api.KeyRange;
 import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.MergeRegion;
 import nokv.raftstore.proto.Peer;
@@ -273,6 +274,34 @@ class RegionMergeTest {
       StoreTest.load(cluster, 6000, false);
       checkWhole(cluster);
       assertEquals(3, cluster.leader(1).store.peers.regions().size());
+    }
+  }
+
+  /** The merged region is split inside the former source, and the new region leaves the store that is away. */
+  @Test
+  void aSnapshotThatReplacesHalfOfASourceErasesTheOtherHalf() {
+    var cluster = mergedWithout(20, 3);
+    SimulatedStore away = cluster.stores.get(2);
+    var rest = new KeyRange(new byte[] {'g'}, new byte[] {'j'});
+    assertTrue(hasVersions(away, rest));
+    cluster.administer(1, region -> RegionChangeTest.split("g", 9, 91L, 92L, 93L));
+    cluster.administer(9, region -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 93));
+    long stored = away.store.peers.findActive(1).log.lastIndex();
+    while (cluster.leader(1).store.peers.findActive(1).log.truncatedIndex() <= stored) {
+      StoreTest.load(cluster, 3000, false);
+    }
+    // The other stores would tell the source that it has ended.
+    cluster.network.filter = (from, to, said) -> said instanceof Message sent && sent.from() / 100 == 2;
+    cluster.network.isolated = 0;
+    cluster.await("the snapshot", Duration.ofSeconds(60), () -> region(away, 1).getEndKey().toStringUtf8().equals("g"));
+    assertFalse(hasVersions(away, rest));
+    cluster.network.filter = null;
+    checkWhole(cluster);
+  }
+
+  private static boolean hasVersions(SimulatedStore store, KeyRange range) {
+    try (var versions = store.engine.versions(0, range, null)) {
+      return versions.next();
     }
   }
 

@@ -7,7 +7,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import nokv.raftstore.proto.ChangePeer;
 import nokv.raftstore.proto.SnapshotChunk;
+import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.peer.RegionAccess;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
@@ -62,6 +65,32 @@ final class SnapshotAfterAbsenceTest {
     script.get(write(9, 'y'));
     script.cluster.healAndAwaitEqualReplicas();
     assertEquals(2, script.store(3).store.peers.regions().size());
+  }
+
+  /** An empty peer has no version, so it looked like a region that the snapshot had merged, and got a tombstone. */
+  @Test
+  void aSnapshotFromBeforeASplitDoesNotEndTheEmptyPeerOfTheNewRegion() {
+    SimulatedCluster cluster = script.cluster;
+    leaveStore3Behind();
+    cluster.administer(1, _ -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
+    script.store(3).start();
+    script.runUntil("the removal", () -> script.store(3).store.peers.removedRegions.find(1) != null);
+    cluster.network.chunkDelays.put(1L, Duration.ofSeconds(14));
+    script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.ADD, 3, 104)
+        .setContext(SimulatedCluster.context(script.region(1))).build());
+    var chunks = new AtomicInteger();
+    cluster.network.onChunk = chunk -> {
+      chunks.incrementAndGet();
+      return chunk;
+    };
+    script.runUntil("the header", () -> chunks.get() > 0);
+    cluster.network.filter = (from, to, said) -> to == 3 && said instanceof Message;
+    script.runUntil("the end of the empty peer", () -> script.store(3).store.peers.findActive(1) == null);
+    cluster.administer(1, _ -> RegionChangeTest.split("m", 9, 91L, 92L, 94L));
+    cluster.network.filter = null;
+    script.pass(Duration.ofSeconds(30));
+    cluster.network.chunkDelays.clear();
+    script.runUntil("both replicas", () -> script.store(3).store.peers.activePeers().size() == 2);
   }
 
   /** The other follower has all entries, and can send the snapshot instead. */

@@ -69,10 +69,10 @@ public final class Applier {
   /**
    * Replaces all data of the region by a staged snapshot.
    *
-   * @param displacedTombstones tombstones of regions that have ended because the snapshot contains their keys
+   * @param displaced the regions that the snapshot has merged
    */
   public record InstallTask(StagedSnapshot staged, RegionState snapshot,
-      List<RegionState> displacedTombstones) implements ApplierTask {}
+      SnapshotInstaller.Displaced displaced) implements ApplierTask {}
 
   private record BarrierTask(Runnable then) implements ApplierTask {}
 
@@ -252,7 +252,7 @@ public final class Applier {
   }
 
   private void install(InstallTask install) {
-    snapshotInstaller.install(install.staged, install.snapshot, state.region(), install.displacedTombstones)
+    snapshotInstaller.install(install.staged, install.snapshot, state.region(), install.displaced)
         .whenCompleteAsync(environment.failStop().guard(PART, (installed, error) -> {
           if (error != null) {
             stopAfterError(install, error);

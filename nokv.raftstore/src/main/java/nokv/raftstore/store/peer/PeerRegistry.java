@@ -447,7 +447,10 @@ public final class PeerRegistry {
   }
 
   private boolean occupies(RegionPeer peer, Region region, @Nullable RegionPeer own) {
-    return peer != own && RegionState.overlap(peer.region(), region) && !isLeftoverOfMerge(peer, region, own);
+    if (peer == own) return false;
+    // An empty peer knows only the range that it had when it was created, and its snapshot may have a wider one.
+    if (peer.snapshots.isReplacing(region)) return true;
+    return RegionState.overlap(peer.region(), region) && !isLeftoverOfMerge(peer, region, own);
   }
 
   /**
@@ -457,6 +460,8 @@ public final class PeerRegistry {
    * itself.
    */
   private boolean isLeftoverOfMerge(RegionPeer peer, Region by, @Nullable RegionPeer own) {
+    // An empty peer has no version, and may be of a later split. It is dropped by itself if its region is gone.
+    if (peer.appliedIndex() == 0) return false;
     if (!RegionRange.hasMerged(by, peer.region()) || peer.appliedIndex() < peer.node.committed()) return false;
     if (own != null && own.appliedIndex() > 0) return true;
     return peers.values().stream().filter(each -> each != own).map(RegionPeer::region)
@@ -568,10 +573,10 @@ public final class PeerRegistry {
   }
 
   /**
-   * Ends the peers whose regions have been merged into {@code region} according to its new snapshot. Passes their
-   * tombstones to {@code then} when all have ended.
+   * Ends the peers whose regions have been merged into {@code region} according to its new snapshot. Calls {@code then}
+   * when all have ended.
    */
-  void endMergedRegions(Region region, RegionPeer own, Consumer<List<RegionState>> then) {
+  void endMergedRegions(Region region, RegionPeer own, Consumer<SnapshotInstaller.Displaced> then) {
     var displaced = peers.values().stream()
         .filter(peer -> peer != own && RegionRange.hasMerged(region, peer.region())).toList();
     assert removedRegions.isRangeFree(region) : "no snapshot is installed beside an erasure";
@@ -580,16 +585,25 @@ public final class PeerRegistry {
         : "a snapshot replaces only the keys of regions that it has merged";
     var tombstones = displaced.stream()
         .map(peer -> RegionTransitions.mergedTombstone(peer.region(), peer.peerId, region)).toList();
+    var ended = new SnapshotInstaller.Displaced(tombstones,
+        displaced.stream().filter(this::isSoleOwner).map(RegionPeer::region).toList());
     // A peer that is already catching up for a merge ends by itself: the applier of the target waits for it and
     // installs the snapshot afterwards.
     var ending = displaced.stream().filter(peer -> !peer.isCatchingUpForMerge()).toList();
-    if (ending.isEmpty()) then.accept(tombstones);
+    if (ending.isEmpty()) then.accept(ended);
     var left = new AtomicInteger(ending.size());
     for (RegionPeer peer : ending) {
       peer.closeAfterApplying(RegionErrors.notFound(peer.region().getId()), () -> {
-        if (left.decrementAndGet() == 0) loop.post(() -> then.accept(tombstones));
+        if (left.decrementAndGet() == 0) loop.post(() -> then.accept(ended));
       });
     }
+  }
+
+  /** Returns true if no other peer on this store has keys in the range of this one, or can get them by a split. */
+  private boolean isSoleOwner(RegionPeer peer) {
+    return peer.appliedIndex() >= peer.node.committed() && peers.values().stream()
+        .noneMatch(other -> other != peer && other.appliedIndex() > 0
+            && RegionState.overlap(other.region(), peer.region()));
   }
 
   /** Replaces the displaced peers by tombstones, after the region's snapshot was installed durably. */

@@ -151,8 +151,8 @@ public final class PeerSnapshots {
     peers.replicas.end(peer.region().getId());
     var state = new RegionState(header.getRegion(), peer.peerId, RegionState.Status.NORMAL, header.getIndex(),
         header.getTerm());
-    peers.endMergedRegions(header.getRegion(), peer, tombstones -> {
-      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, tombstones));
+    peers.endMergedRegions(header.getRegion(), peer, displaced -> {
+      if (!peer.isClosed()) peer.applier.submit(new Applier.InstallTask(snapshot.take(), state, displaced));
     });
   }
 

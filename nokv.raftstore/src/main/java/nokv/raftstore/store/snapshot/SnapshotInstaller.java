@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import nokv.api.BusyException;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
@@ -60,6 +61,13 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
   private static final int LAST_FAMILY = 255;
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
+  /**
+   * The regions whose keys a snapshot contains.
+   *
+   * @param erasable those whose keys beyond the snapshot belong to no other peer here
+   */
+  public record Displaced(List<RegionState> tombstones, List<Region> erasable) {}
+
   /** Returns the file in which a region's snapshot is staged. */
   private SnapshotFile file(long region) {
     return new SnapshotFile(engine.vfs(), directory, region);
@@ -93,15 +101,20 @@ public record SnapshotInstaller(Environment environment, StorageEngine engine, S
    *
    * @param before the region on this store so far; if the snapshot's region is smaller because of a split, no other
    *     peer here contains the rest
-   * @param displaced tombstones of regions whose keys the snapshot contains
    */
   public CompletionStage<RegionState> install(StagedSnapshot staged, RegionState snapshot, Region before,
-      List<RegionState> displaced) {
-    KeyRange held = RegionState
-        .range(RegionTransitions.isInside(before, snapshot.region().getEndKey()) ? before : snapshot.region());
+      Displaced displaced) {
+    Region covered = snapshot.region();
+    for (Region old : Stream.concat(Stream.of(before), displaced.erasable.stream()).toList()) {
+      if (RegionTransitions.isInside(old, covered.getEndKey())) {
+        covered = covered.toBuilder().setEndKey(old.getEndKey()).build();
+      }
+    }
+    KeyRange held = RegionState.range(covered);
     return switch (staged) {
-      case StagedSnapshot.InEngine inEngine -> installVersions(inEngine.versions(), snapshot, held, displaced);
-      case StagedSnapshot.InFile inFile -> installFile(inFile.file(), snapshot, held, displaced);
+      case StagedSnapshot.InEngine inEngine ->
+        installVersions(inEngine.versions(), snapshot, held, displaced.tombstones);
+      case StagedSnapshot.InFile inFile -> installFile(inFile.file(), snapshot, held, displaced.tombstones);
     };
   }
 
