@@ -1,5 +1,6 @@
 package nokv.backup;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,6 +28,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import nokv.spi.RestoredRecords;
 import nokv.spi.StorageEngineProvider;
+import nokv.spi.Timer;
 import nokv.spi.UnfinishedMark;
 import nokv.spi.Vfs;
 import nokv.spi.internal.version.FormatLevel;
@@ -46,6 +48,8 @@ final class ClusterRestore {
   private static final int RUNNING_BYTES = 4 << 20;
   /** An attempt itself waits up to ten seconds for a leader. */
   private static final int ATTEMPTS = 20;
+  /** The stores free their logs and replaced tables only some seconds after their disks have become full. */
+  private static final Duration FULL_DISK_PAUSE = Duration.ofSeconds(3);
   private static final byte[] AFTER_GATEWAYS = {6};
   /**
    * The keys of {@link ColumnFamily#REDIS_SYSTEM} that describe the running gateways (docs/reference/formats/redis.md).
@@ -59,6 +63,7 @@ final class ClusterRestore {
   private final KvStore store;
   private final Vfs vfs;
   private final StorageEngineProvider engine;
+  private final Timer timer;
   private final Deque<Running> running = new ArrayDeque<>();
   private WriteBatch batch = new WriteBatch();
   private long runningBytes;
@@ -67,7 +72,8 @@ final class ClusterRestore {
   private boolean first;
 
   /** @param engine reads the tables */
-  ClusterRestore(KvStore store, Vfs vfs, StorageEngineProvider engine) {
+  ClusterRestore(KvStore store, Vfs vfs, StorageEngineProvider engine, Timer timer) {
+    this.timer = timer;
     this.store = store;
     this.vfs = vfs;
     this.engine = engine;
@@ -205,9 +211,8 @@ final class ClusterRestore {
     try {
       Stages.await(oldest.write);
     } catch (DiskFullException e) {
-      throw new DiskFullException("the disks of the cluster are full, and only a part of the backup is restored. A "
-          + "restore needs more space than the data do. Start the stores with empty directories on larger disks, and "
-          + "restore again", e);
+      throw new DiskFullException("the disks of the cluster are full, and only a part of the backup is restored. "
+          + "Start the stores with empty directories on larger disks, and restore again", e);
     }
     runningBytes -= oldest.bytes;
   }
@@ -216,6 +221,9 @@ final class ClusterRestore {
   private CompletionStage<Long> write(WriteBatch writes, int attempts) {
     return store.writeAsync(writes).handle((version, error) -> {
       if (error == null) return CompletableFuture.completedFuture(version);
+      if (Stages.cause(error) instanceof DiskFullException && attempts > 1) {
+        return timer.completeAfter(FULL_DISK_PAUSE).thenCompose(_ -> write(writes, attempts - 1));
+      }
       boolean retry = switch (Stages.cause(error)) {
         case UnavailableException e -> true;
         case OutcomeUnknownException e -> true;

@@ -10,8 +10,10 @@ import com.codahale.metrics.MetricRegistry;
 import java.lang.foreign.MemorySegment;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import nokv.api.ColumnFamily;
 import nokv.api.CorruptException;
 import nokv.api.DiskFullException;
@@ -53,7 +55,7 @@ class ClusterRestoreTest {
       threads.environment(), plugins);
   private final KvStore target = NoKV.options().vfs("mem").open();
   private final StorageEngineProvider tables = plugins.get(StorageEngineProvider.class, "lsm");
-  private final ClusterRestore restore = new ClusterRestore(target, source.vfs(), tables);
+  private final ClusterRestore restore = restoreInto(target);
   /** The version of the last deletion, before the keys were overwritten. */
   private long deleted;
   private long expiry;
@@ -94,13 +96,29 @@ class ClusterRestoreTest {
 
   @Test
   void aRestoreThatFillsTheDisksSaysThatItMustStartAgain() {
-    var full = (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
-        (proxy, method, arguments) -> method.getName().equals("writeAsync")
+    var failure = assertThrows(DiskFullException.class,
+        () -> restoreInto(fullFor(Integer.MAX_VALUE)).write("full", 0, bytes -> {}));
+    assertTrue(String.valueOf(failure.getMessage()).contains("empty directories on larger disks"));
+  }
+
+  @Test
+  void aRestoreWaitsForTheSpaceThatTheStoresFree() {
+    restoreInto(fullFor(10)).write("full", 0, bytes -> {});
+    for (int i = 0; i < KEYS; i++) assertArrayEquals(new byte[] {1}, target.get(OWN, key(i)));
+  }
+
+  private KvStore fullFor(int writes) {
+    var left = new AtomicInteger(writes);
+    return (KvStore) Proxy.newProxyInstance(KvStore.class.getClassLoader(), new Class<?>[] {KvStore.class},
+        (proxy, method, arguments) -> method.getName().equals("writeAsync") && left.getAndDecrement() > 0
             ? CompletableFuture.failedFuture(new DiskFullException("nothing was written; remove data"))
             : method.invoke(target, arguments));
-    var failure = assertThrows(DiskFullException.class,
-        () -> new ClusterRestore(full, source.vfs(), tables).write("full", 0, bytes -> {}));
-    assertTrue(String.valueOf(failure.getMessage()).contains("empty directories on larger disks"));
+  }
+
+  /** Its pauses take no time. */
+  private ClusterRestore restoreInto(KvStore store) {
+    return new ClusterRestore(store, source.vfs(), tables,
+        (delay, task) -> threads.environment().timer().schedule(Duration.ZERO, task));
   }
 
   @Test
