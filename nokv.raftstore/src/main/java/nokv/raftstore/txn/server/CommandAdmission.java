@@ -34,11 +34,13 @@ final class CommandAdmission {
   /** The size above which a write counts as part of a bulk load, and the limit for those in progress. */
   private static final long BULK_WRITE_BYTES = 96 << 10;
   private static final long MAX_BULK_BYTES = 512 << 10;
+  private static final long MAX_REGISTER_BYTES = 256 << 10;
   private static final long MAX_REST_NANOS = 500_000_000;
 
   private final Environment environment;
   private final long limitBytes;
   private final ByteLimit small = new ByteLimit();
+  private final ByteLimit registers = new ByteLimit();
   private final Admission bulk;
   private final Admission large;
   private final LongAdder smallWrites = new LongAdder();
@@ -52,14 +54,21 @@ final class CommandAdmission {
 
   /** @param command reports every error in its stage */
   CompletionStage<Response> run(Request request, Supplier<CompletionStage<Response>> command) {
-    // A lease must be renewed under any load, and its holder sends one request at a time.
-    if (request.hasRegister()) return command.get();
     long bytes = request.getSerializedSize();
+    if (request.hasRegister()) return request.getRegister().getSet() ? runRegister(bytes, command) : command.get();
     if (bytes > Network.LARGE_BYTES) return runLarge(bytes, command);
     if (bytes > BULK_WRITE_BYTES && request.hasPrewrite()) return runBulk(bytes, command);
     if (!small.tryAdd(bytes, limitBytes)) return busy(small.bytes());
     if (request.hasPrewrite()) smallWrites.increment();
     return command.get().whenComplete((response, error) -> small.remove(bytes));
+  }
+
+  /** A lease must be renewed under any load. Only its repeated attempts at a region that commits nothing pile up. */
+  private CompletionStage<Response> runRegister(long bytes, Supplier<CompletionStage<Response>> command) {
+    if (!registers.tryAdd(bytes, MAX_REGISTER_BYTES)) {
+      return CompletableFuture.failedFuture(RegionErrors.busy("too many writes of registers wait for their commit"));
+    }
+    return command.get().whenComplete((response, error) -> registers.remove(bytes));
   }
 
   private CompletionStage<Response> runBulk(long bytes, Supplier<CompletionStage<Response>> command) {
