@@ -20,6 +20,7 @@ import nokv.raftstore.store.rank.Symptom;
 import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.StorageEngine;
+import nokv.spi.internal.health.RecurringProblem;
 import org.jspecify.annotations.Nullable;
 
 /** Measures a store's disk for placement, and warns the operator. Thread-safe; only {@link #measure} blocks. */
@@ -37,6 +38,7 @@ public final class DiskMonitor {
   private final Supplier<SnapshotReport> snapshots;
   private final OwnRank rank;
   private final SpaceForecast forecast = new SpaceForecast();
+  private final RecurringProblem filling;
   private final ReadPressure pressure;
   private final ReadProbe probe;
   private volatile @Nullable DiskReads typicalReads;
@@ -56,6 +58,8 @@ public final class DiskMonitor {
     this.engine = engine;
     this.directory = directory;
     this.snapshots = snapshots;
+    filling = new RecurringProblem(environment.events(), environment.clock(), EventLog.Level.WARNING, "store-filling",
+        "store-has-space");
     pressure = new ReadPressure(environment.clock().nanos());
     probe = new ReadProbe(environment, engine.vfs(), directory);
     name = "the disk of store " + storeId;
@@ -91,9 +95,9 @@ public final class DiskMonitor {
     var warnings = new ArrayList<String>();
     if (forecast.update(free, capacity, now) instanceof String left) {
       warnings.add(name + " " + left + ": enlarge it, add a store or delete data");
-      environment.events().problem("space", EventLog.Level.WARNING, "store-filling", warnings.getLast());
+      filling.onPresent(warnings.getLast());
     } else {
-      environment.events().solved("space", "store-has-space", name + " has enough space again");
+      filling.onAbsent(name + " has enough space again");
     }
     if (isSlow()) {
       warnings.add(name + " reads much more slowly than the others, so other stores take its leaders: check the disk");

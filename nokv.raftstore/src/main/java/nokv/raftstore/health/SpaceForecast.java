@@ -19,7 +19,6 @@ final class SpaceForecast {
 
   private final ArrayDeque<Sample> samples = new ArrayDeque<>();
   private boolean warns;
-  private @Nullable Sample lastFull;
 
   /** Adds a measurement. Returns what to say about the disk, or null if it has enough space. */
   @Nullable
@@ -32,10 +31,7 @@ final class SpaceForecast {
     long taken = samples.getFirst().freeBytes - freeBytes;
     double minutes = taken > 0 ? nanos / 60e9 * freeBytes / taken : Double.POSITIVE_INFINITY;
     double margin = warns ? HYSTERESIS : 1;
-    if (freeBytes == 0) lastFull = new Sample(nowNanos, 0);
-    // A job that frees its input, or a quota, may show space that the next write takes again.
-    boolean wasFull = lastFull != null && nowNanos - lastFull.nanos < SAMPLE_INTERVAL.toNanos();
-    warns = wasFull || freeBytes < margin * LOW * capacityBytes
+    warns = freeBytes < margin * LOW * capacityBytes
         || (nanos >= WINDOW.toNanos() && minutes < margin * SOON.toMinutes());
     if (freeBytes < 1 << 20 && warns) return "is full";
     return warns ? "has " + (freeBytes >> 20) + " MiB left" + timeLeft(minutes) : null;

@@ -162,7 +162,7 @@ public final class Store implements AutoCloseable {
     diskMonitor = new DiskMonitor(environment, storeId, engine, config.directory(),
         new OwnRank(options.electionTicks()), this::receivedSnapshots);
     disk = new DiskHealth(loop, options, logWriter, liveness, peers, space,
-        new OutdatedCopies(loop, options, engine, logWriter, peers), diskMonitor, events);
+        new OutdatedCopies(loop, options, engine, logWriter, peers), diskMonitor, environment);
     var stalls = new CommitStalls(loop, options, peers, liveness);
     mover = new LeaderMover(loop, options, peers, liveness, disk, stalls, events);
     messages = new MessageReceiver(loop, options, identities, liveness, messenger, peers, disk, environment);

@@ -32,11 +32,4 @@ final class SpaceForecastTest {
     at(0, 100);
     assertEquals("is full", at(60, 0));
   }
-
-  @Test
-  void theWarningOfAFullDiskOutlastsAMomentOfSpace() {
-    assertEquals("is full", at(0, 0));
-    assertEquals("has 3000 MiB left", at(1, 3000));
-    assertEquals("null", at(10, 3000));
-  }
 }

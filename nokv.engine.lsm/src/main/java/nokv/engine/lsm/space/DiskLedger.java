@@ -1,6 +1,5 @@
 package nokv.engine.lsm.space;
 
-import com.codahale.metrics.Counter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -13,6 +12,7 @@ import nokv.spi.Environment;
 import nokv.spi.EventLog;
 import nokv.spi.Vfs;
 import nokv.spi.VfsException;
+import nokv.spi.internal.health.RecurringProblem;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -27,28 +27,15 @@ import org.jspecify.annotations.Nullable;
  *   comparison.
  * - A job reserves its worst case, so parallel jobs never count on the same space. Its output replaces its input, and
  *   therefore does not lower `available`. If appends or another program take the space meanwhile, the job gives up.
- * - The ballast shrinks when an admitted writer needs its space, and grows again when there is enough.
- *
- * The reserve is 1/64 of the store. While space is scarce, it is 1/16 of what the store uses and could use, so that it
- * does not depend on the share of garbage. Files then have at most an eighth of it, so that each can be rewritten.
+ * - The ballast shrinks when an admitted writer needs its space, and grows again when there is enough (`Reserve`).
  */
 
 /** The account of a store's disk space. Thread-safe; only the methods that say so wait for the disk. */
 public final class DiskLedger {
-  /** A smaller reserve has no file. */
-  private static final long MIN_RESERVE_BYTES = 64 << 10;
-  private static final int STORE_PER_RESERVE = 64;
-  private static final int DISK_PER_RESERVE = 16;
   /** Space is scarce below this many times the largest reserve. */
   private static final int SCARCE_RESERVES = 32;
-  /** The reserve shrinks with the store when it is this many times too large. */
-  private static final int SHRINK_FACTOR = 4;
-  /** Also the free space that stays beside the ballast, for the manifest and for what the log allocates ahead. */
-  private static final int FILES_PER_RESERVE = 8;
   /** A writer that did not fit counts for this many calls of {@link #onTimer}. */
   private static final int SHORTAGE_PERIODS = 2;
-  /** The end of a full disk is not reported again for this many calls of {@link #onTimer}. */
-  private static final int QUIET_PERIODS = 30;
 
   /** The engine as the ledger sees it. Sizes are bytes. No method may wait for a job or a commit. */
   public interface Store {
@@ -72,8 +59,6 @@ public final class DiskLedger {
   private final StoreDirectory directory;
   private final long maxReserveBytes;
   private final Store store;
-  private final Environment environment;
-  private final Counter releases;
   /** The sum of all admitted appends, and of those that are written. Only the commit leader changes them. */
   private final AtomicLong charged = new AtomicLong();
   private final AtomicLong settled = new AtomicLong();
@@ -89,29 +74,23 @@ public final class DiskLedger {
   private final Ballast ballast;
   private final FreeSpace free;
   private final List<Reservation> reservations = new ArrayList<>();
-  /** The size that the ballast should have. */
-  private long wantedBytes;
-  /** False until the first review. */
-  private boolean isSized;
-  /** True from a shrinking of the ballast for a writer until it is whole again. */
-  private boolean isReleased;
-  /** True from the event of a full disk until that of its end. */
-  private boolean hasRefused;
-  /** Calls of {@link #onTimer} for which that end is not reported, because the next write may be refused again. */
-  private int quietPeriods;
+  private final Reserve reserve;
+  private final RecurringProblem problem;
+  /** True from a call of {@link #onTimer} until a quota is probed, which must wait for a moment without jobs. */
+  private boolean isProbeDue;
   /** The output of jobs that have just ended; it fades with time. Readers may hold their inputs for a moment. */
   private long replacedBytes;
 
   /** @param maxReserveBytes 0 = no ballast, and appends go on until the file system refuses them */
   public DiskLedger(Environment environment, StoreDirectory directory, long maxReserveBytes, Store store) {
-    this.environment = environment;
     this.directory = directory;
     this.maxReserveBytes = maxReserveBytes;
     this.store = store;
-    releases = environment.metrics().counter("write.reserve_spent");
     ballast = new Ballast(directory);
     free = new FreeSpace(directory, store, ballast);
-    wantedBytes = Math.min(ballast.bytes(), maxReserveBytes);
+    reserve = new Reserve(environment, ballast, free, maxReserveBytes);
+    problem = new RecurringProblem(environment.events(), environment.clock(), EventLog.Level.ERROR, "disk-full",
+        "disk-free");
   }
 
   // The state
@@ -163,7 +142,7 @@ public final class DiskLedger {
 
   /** Returns the size at which a table or a segment ends; {@code Long.MAX_VALUE} = the space sets no limit. */
   public long maxFileBytes() {
-    return partOfReserve(FILES_PER_RESERVE);
+    return partOfReserve(Reserve.FILES_PER_RESERVE);
   }
 
   private long partOfReserve(int parts) {
@@ -258,8 +237,7 @@ public final class DiskLedger {
   }
 
   private void reportRefusal(String text) {
-    hasRefused = true;
-    environment.events().problem("disk", EventLog.Level.ERROR, "disk-full", text);
+    problem.onPresent(text);
     onShortage();
   }
 
@@ -420,6 +398,7 @@ public final class DiskLedger {
         if (!reservations.remove(this)) return;
         if (!adds) replacedBytes += written;
         measure();
+        probeQuota();
       } finally {
         lock.unlock();
       }
@@ -446,9 +425,7 @@ public final class DiskLedger {
     try {
       reportRefusal(
           (bytes == 0 ? "a write" : "a write of " + bytes + " bytes") + " was refused: " + cause.getMessage());
-      if (free.onRefused(bytes + balance.reserve() / FILES_PER_RESERVE)) {
-        quietPeriods = Math.max(quietPeriods, SHORTAGE_PERIODS);
-      }
+      free.onRefused(bytes + balance.reserve() / Reserve.FILES_PER_RESERVE);
       measure();
       if (!isFull()) refusedBytes = Math.max(refusedBytes, bytes);
       return bytes <= balance.roomForAppends(writer) && release(bytes);
@@ -476,16 +453,10 @@ public final class DiskLedger {
     lock.lock();
     try {
       if (shortagePeriods > 0) shortagePeriods--;
-      if (quietPeriods > 0) quietPeriods--;
       replacedBytes = Math.min(replacedBytes, store.obsoleteBytes()) / 2;
-      measure();
-      if (free.hasQuota() && reservations.isEmpty()
-          && free.probeQuota(balance.resumeBytes(), environment.random().getAsLong())) {
-        ballast.shrinkTo(Math.min(ballast.bytes(), wantedBytes));
-        isReleased = false;
-      }
+      isProbeDue = free.hasQuota();
       review();
-      return needsFreeing() || hasRefused || quietPeriods > 0;
+      return needsFreeing() || problem.isOpen();
     } finally {
       lock.unlock();
     }
@@ -496,60 +467,34 @@ public final class DiskLedger {
     lock.lock();
     try {
       measure();
+      probeQuota();
       if (!isFull()) free.forgetQuota();
-      sizeReserve();
+      reserve.resize(balance, dataBytes());
+      measure();
       // A failed attempt takes all space for a moment, in which a job would fail.
-      if (!free.hasQuota() && reservations.isEmpty()) growBallast();
+      if (!free.hasQuota() && reservations.isEmpty()) reserve.refill(balance);
       measure();
       store.limitFiles(maxFileBytes());
       if (isFull() || refusedBytes <= balance.roomForAppends(DiskWriter.NEW_DATA) / 2) refusedBytes = 0;
-      if (hasRefused && !isFull() && refusedBytes == 0 && quietPeriods == 0) {
-        hasRefused = false;
-        quietPeriods = QUIET_PERIODS;
-        environment.events().solved("disk", "disk-free", "the disk has space again; writes are accepted");
-      }
+      if (!isFull() && refusedBytes == 0) problem.onAbsent("the disk has space again; writes are accepted");
     } finally {
       lock.unlock();
     }
   }
 
-  private void sizeReserve() {
-    long data = dataBytes();
-    long share = Math.max(data / STORE_PER_RESERVE, isScarce() ? (balance.unused() + data) / DISK_PER_RESERVE : 0);
-    long shareBytes = Math.min(maxReserveBytes, Long.highestOneBit(share));
-    boolean shrinks = !isScarce() && Math.max(shareBytes, MIN_RESERVE_BYTES) <= wantedBytes / SHRINK_FACTOR;
-    // A larger reserve must not make the disk full. But an opening may find a file that was released.
-    while (isSized && shareBytes > wantedBytes && balance.withReserve(shareBytes).resumeBytes() > balance.available()) {
-      shareBytes /= 2;
-    }
-    isSized = true;
-    if (shareBytes > wantedBytes || shrinks) wantedBytes = shareBytes;
-    if (wantedBytes < MIN_RESERVE_BYTES) wantedBytes = 0;
-    if (ballast.bytes() > wantedBytes) ballast.shrinkTo(wantedBytes);
+  private void probeQuota() {
+    if (!isProbeDue || !reservations.isEmpty()) return;
+    isProbeDue = false;
+    reserve.probeQuota(balance);
     measure();
-  }
-
-  private void growBallast() {
-    long size = Math.min(wantedBytes, balance.unused() - balance.reserve() / 2);
-    long missing = size - ballast.bytes();
-    // Small steps would be released again by the next job.
-    if (missing <= 0 || (size < wantedBytes && missing < balance.reserve() / 4)) return;
-    if (!ballast.growTo(size, environment.random().getAsLong())) free.onBallastRefused(size);
-    isReleased &= ballast.bytes() < wantedBytes;
   }
 
   /** Shrinks the ballast until the reservations and so many further bytes fit. Returns true if it has shrunk. */
   private boolean release(long bytes) {
-    Balance now = balance;
-    long step = now.reserve() / FILES_PER_RESERVE;
-    long missing = bytes + step - (now.unused() - ballast.bytes());
+    long needed = bytes;
     // A large job gives up before it reaches the ballast.
-    for (Reservation each : reservations) if (each.writer != DiskWriter.LARGE_JOB) missing += each.unwritten();
-    if (missing <= 0 || ballast.bytes() == 0) return false;
-    if (!isReleased) releases.inc();
-    isReleased = true;
-    ballast.shrinkTo(Math.max(0, ballast.bytes() - missing - step));
-    return true;
+    for (Reservation each : reservations) if (each.writer != DiskWriter.LARGE_JOB) needed += each.unwritten();
+    return reserve.release(balance, needed);
   }
 
   private void measure() {
@@ -566,15 +511,13 @@ public final class DiskLedger {
     long charges = charged.get();
     long unused = freeBytes + ballast.bytes() - (charges - measured);
     long available = unused + jobsNet;
-    // If another program has taken the space before the ballast had it, the floors divide what there is.
-    long reserve = Math.clamp(Math.max(balance.reserve(), unused), MIN_RESERVE_BYTES,
-        Math.max(MIN_RESERVE_BYTES, wantedBytes));
-    var now = new Balance(unused, reserved, available, reserve, store.memtableBytes(), false, false);
+    long reserveBytes = reserve.bytes(balance, unused);
+    var now = new Balance(unused, reserved, available, reserveBytes, store.memtableBytes(), false, false);
     boolean full = available < (balance.isFull() ? now.resumeBytes() : now.floor(DiskWriter.NEW_DATA));
-    balance = new Balance(unused, reserved, available, reserve, now.memtables(), full,
+    balance = new Balance(unused, reserved, available, reserveBytes, now.memtables(), full,
         full || available / SCARCE_RESERVES < maxReserveBytes);
     if (full) store.startTimer();
-    long beside = unused - ballast.bytes() - reserved - reserve / FILES_PER_RESERVE;
+    long beside = unused - ballast.bytes() - reserved - reserveBytes / Reserve.FILES_PER_RESERVE;
     // Not all at once, so that a replicator's figures are never much too high.
     chargeLimit = full ? -1 : charges + Math.min((available - now.floor(DiskWriter.NEW_DATA)) / 4, beside);
   }

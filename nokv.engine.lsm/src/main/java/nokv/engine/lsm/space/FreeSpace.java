@@ -46,12 +46,10 @@ final class FreeSpace {
     return store.dataBytes() + store.logBytes() + ballast.bytes();
   }
 
-  /** Called when a write of so many bytes has found no space. Returns true if only a quota explains that. */
-  boolean onRefused(long bytes) {
+  /** Called when a write of so many bytes has found no space. If the file system reports enough, that is a quota. */
+  void onRefused(long bytes) {
     measure();
-    if (reportedBytes < bytes) return false;
-    quotaBytes = ownBytes();
-    return true;
+    if (reportedBytes >= bytes) quotaBytes = ownBytes();
   }
 
   /** Called when the ballast could not grow to a size. */

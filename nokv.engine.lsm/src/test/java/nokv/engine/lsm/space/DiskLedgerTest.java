@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.foreign.MemorySegment;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.zip.Deflater;
@@ -31,7 +32,8 @@ final class DiskLedgerTest {
 
   private final MemVfs disk = MemVfs.plain();
   private final FakeStore store = new FakeStore();
-  private final Environment environment = new ManualClock().environment(Runnable::run, Runnable::run, 1);
+  private final ManualClock clock = new ManualClock();
+  private final Environment environment = clock.environment(Runnable::run, Runnable::run, 1);
 
   DiskLedgerTest() {
     disk.createDirectories("db");
@@ -107,9 +109,11 @@ final class DiskLedgerTest {
       leaveFree(4 * RESERVE);
       assertTrue(ledger.onTimer());
       assertFalse(ledger.isFull());
+      clock.advance(Duration.ofSeconds(1));
     }
     assertEquals(1, countEvents("disk-free"));
-    for (int second = 0; second < 60; second++) ledger.onTimer();
+    clock.advance(Duration.ofSeconds(30));
+    ledger.onTimer();
     assertEquals(2, countEvents("disk-free"));
     assertFalse(ledger.onTimer());
   }
@@ -169,13 +173,29 @@ final class DiskLedgerTest {
   }
 
   @Test
-  void aQuotaEndsWhenTheBallastProvesThatNewDataFit() {
-    DiskLedger ledger = open(new ForwardingVfs(disk) {
+  void aQuotaEndsEvenIfAJobRunsAtEachCallOfTheTimer() {
+    DiskLedger ledger = openUnderQuota();
+    leaveFree(0);
+    ledger.onNoSpace(DiskWriter.FLUSH, 0, new DiskFullException("quota"));
+    leaveFree(4 * RESERVE);
+    try (var _ = ledger.reserve(DiskWriter.FLUSH, 100)) {
+      assertTrue(ledger.onTimer() && ledger.isFull());
+    }
+    assertFalse(ledger.isFull());
+  }
+
+  private DiskLedger openUnderQuota() {
+    return open(new ForwardingVfs(disk) {
       @Override
       public long freeBytes(String path) {
         return 1L << 40;
       }
     }, RESERVE);
+  }
+
+  @Test
+  void aQuotaEndsWhenTheBallastProvesThatNewDataFit() {
+    DiskLedger ledger = openUnderQuota();
     leaveFree(0);
     assertTrue(ledger.onNoSpace(DiskWriter.REMOVAL, 100, new DiskFullException("quota")));
     for (long free : new long[] {RESERVE / 8, RESERVE, RESERVE}) {

@@ -20,7 +20,9 @@ import nokv.raftstore.store.loop.StoreOptions;
 import nokv.raftstore.store.region.RegionErrors;
 import nokv.raftstore.store.region.RegionException;
 import nokv.spi.EngineLog;
+import nokv.spi.Environment;
 import nokv.spi.EventLog;
+import nokv.spi.internal.health.RecurringProblem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,7 +47,7 @@ public final class DiskHealth {
   private final RaftLogWriter logWriter;
   private final StoreLiveness liveness;
   private final PeerRegistry peers;
-  private final EventLog events;
+  private final RecurringProblem unwritable;
   private final DiskMonitor monitor;
   private final Set<Symptom> symptoms = EnumSet.noneOf(Symptom.class);
   private volatile @Nullable String problem;
@@ -54,8 +56,7 @@ public final class DiskHealth {
   private boolean takesPart = true;
 
   public DiskHealth(StoreLoop loop, StoreOptions options, RaftLogWriter logWriter, StoreLiveness liveness,
-      PeerRegistry peers,
-      MajoritySpace space, OutdatedCopies outdated, DiskMonitor monitor, EventLog events) {
+      PeerRegistry peers, MajoritySpace space, OutdatedCopies outdated, DiskMonitor monitor, Environment environment) {
     rank = monitor.rank();
     this.space = space;
     this.outdated = outdated;
@@ -65,7 +66,8 @@ public final class DiskHealth {
     this.logWriter = logWriter;
     this.liveness = liveness;
     this.peers = peers;
-    this.events = events;
+    unwritable = new RecurringProblem(environment.events(), environment.clock(), EventLog.Level.WARNING,
+        "store-unwritable", "store-writable");
   }
 
   /** Returns the reason why this store cannot write, or null if it can. Thread-safe. */
@@ -137,11 +139,11 @@ public final class DiskHealth {
                 + " s; it may be waiting for a flush or for another file"
             : null;
     takesPart = now == null;
-    if (now != null && problem == null) {
-      events.report(EventLog.Level.WARNING, "store-unwritable", "store " + peers.storeId
-          + " cannot write and transfers its leaders to stores that can: " + now);
-    } else if (now == null && problem != null && !space.isLacking()) {
-      events.report(EventLog.Level.INFO, "store-writable", "store " + peers.storeId + " can write again");
+    if (now != null) {
+      unwritable.onPresent("store " + peers.storeId + " cannot write and transfers its leaders to stores that can: "
+          + now);
+    } else if (unwritable.isOpen() && !space.isLacking()) {
+      unwritable.onAbsent("store " + peers.storeId + " can write again");
     }
     problem = now == null && space.isLacking()
         ? "the disk is full, and no majority has space; only deletes and pops are accepted"

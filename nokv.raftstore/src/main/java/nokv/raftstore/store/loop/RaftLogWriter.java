@@ -150,7 +150,6 @@ public final class RaftLogWriter {
   /** Returns how many of the pending steps the disk has space for. */
   private int fittingSteps() {
     long room = logs.roomBytes();
-    if (room == Long.MAX_VALUE / 2) return pendingSteps.size();
     long bytes = 0;
     for (int i = 0; i < pendingSteps.size(); i++) {
       for (LogEntry entry : pendingSteps.get(i).append.entries()) bytes += entry.bytes();

@@ -1,4 +1,4 @@
-/** The measured state of a cluster's replication, for NoKV's own modules. */
+/** The measured state of a cluster's replication, and the reporting of problems, for NoKV's own modules. */
 @NullMarked
 package nokv.spi.internal.health;
 
