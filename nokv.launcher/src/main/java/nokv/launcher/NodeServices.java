@@ -87,6 +87,7 @@ final class NodeServices {
     threads.environment().failStop().listen(stopped::complete);
     process.exitOnFailure(stopped);
     HeapGrowth.limit(threads.environment());
+    HeapLender.start(threads.environment());
     for (String warning : PluginLoader.missingFolders()) {
       threads.environment().events().report(EventLog.Level.WARNING, "option-unused", warning);
     }

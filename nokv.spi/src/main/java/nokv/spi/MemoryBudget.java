@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import nokv.api.ConfigException;
+import nokv.spi.internal.memory.SpareHeap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -337,6 +338,8 @@ public final class MemoryBudget {
   public void beforeRead(long bytes) {
     LongConsumer limiter = readLimiter;
     if (limiter != null) limiter.accept(bytes);
+    // The record as read, and the value in it.
+    SpareHeap.OF_PROCESS.require(2 * bytes);
   }
 
   /**

@@ -6,10 +6,12 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.engine.lsm.memtable.MemtablePool;
 import nokv.engine.lsm.read.RowCache;
+import nokv.engine.lsm.read.ValueCache;
 import nokv.engine.lsm.read.VersionSet;
 import nokv.engine.lsm.table.BlockCache;
 import nokv.engine.lsm.wal.CommitQueue;
 import nokv.spi.MemoryBudget;
+import nokv.spi.internal.memory.SpareHeap;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * All engines that are opened with one memory budget have one block cache, one allowance for memtables and one for
  * queued commits, of the size that a single engine with this budget has. So with one engine, the engine has everything.
  *
- * - The cache evicts what was not read for the longest time, of whatever store.
+ * - The cache evicts what was not read for the longest time, of whatever store. In a server it claims little, and
+ *   borrows the heap that requests do not need (SpareHeap).
  * - The size at which an engine seals its memtable follows from what the memtables of the others take, and is computed
  *   anew whenever one of them has grown by a step or is sealed. It is never below an equal share, so a store that
  *   starts to write does not have to wait for the others. Until they have flushed their larger memtables, the sum may
@@ -32,9 +35,12 @@ final class EngineMemory {
   private static final long MIN_MEMTABLE_BYTES = 64 << 10;
   /** The memory is divided anew before the memtables together have grown by this part of their allowance. */
   private static final int GROWTH_STEPS = 16;
+  /** The most that a cache keeps when requests need all the heap that it has borrowed. */
+  private static final long BORROWING_CACHE_BYTES = 128L << 20;
 
   /** The figures of a writable engine that determine its share of the memory. */
-  private record OpenEngine(RowCache rowCache, CommitQueue commitQueue, VersionSet versions, ManualFlush manualFlush) {}
+  private record OpenEngine(RowCache rowCache, ValueCache valueCache, CommitQueue commitQueue, VersionSet versions,
+      ManualFlush manualFlush) {}
 
   private final MemoryBudget budget;
   private final BlockCache cache = new BlockCache(0);
@@ -46,6 +52,7 @@ final class EngineMemory {
   private long maxMemtableBytes;
   private long maxCacheBytes;
   private long queueBytes;
+  private SpareHeap.@Nullable Borrower borrower;
 
   private EngineMemory(MemoryBudget budget) {
     this.budget = budget;
@@ -84,17 +91,27 @@ final class EngineMemory {
           memtables, memtableBytes::addAndGet));
       maxMemtableBytes += memtables;
     }
-    long cached = options.cacheBytes() - maxCacheBytes;
+    boolean borrows = !options.boundedCache() && SpareHeap.isGrantedTo(budget);
+    long cached = Math.min(options.cacheBytes(), borrows ? BORROWING_CACHE_BYTES : Long.MAX_VALUE) - maxCacheBytes;
     if (cached > 0) {
       claims.add(budget.claimFlexible("engine block cache", true, cached / (options.fixedCache() ? 1 : 2), cached,
-          cache::changeLimit));
+          cache::changeCapacity));
       maxCacheBytes += cached;
+    }
+    if (borrows && borrower == null) {
+      borrower = new SpareHeap.Borrower(maxCacheBytes, cache::usedBytes, this::changeLoan);
+      SpareHeap.OF_PROCESS.add(borrower);
     }
     long queued = options.queueBytes() - queueBytes;
     if (queued > 0) {
       claims.add(budget.claim("engine write queue", queued));
       queueBytes += queued;
     }
+  }
+
+  private void changeLoan(long change) {
+    cache.changeCapacity(change);
+    for (Share share : shares) share.trimCaches();
   }
 
   private synchronized void leave(Share share) {
@@ -106,6 +123,8 @@ final class EngineMemory {
   }
 
   private void release() {
+    if (borrower != null) SpareHeap.OF_PROCESS.remove(borrower);
+    borrower = null;
     for (MemoryBudget.Claim claim : claims) claim.close();
     claims.clear();
     maxMemtableBytes = 0;
@@ -120,7 +139,7 @@ final class EngineMemory {
     for (Share share : shares) {
       long left = all - (taken - share.memtables.bytes());
       share.memtableBytes = share.memtableBytes(Math.max(left, all / shares.size()));
-      share.resizeRowCache();
+      share.trimCaches();
     }
   }
 
@@ -142,14 +161,17 @@ final class EngineMemory {
      * Called once the engine takes writes. Its parts are created with this share, so the share gets them only now. A
      * read-only engine does not call it.
      */
-    void attach(RowCache rowCache, CommitQueue commitQueue, VersionSet versions, ManualFlush manualFlush) {
-      engine = new OpenEngine(rowCache, commitQueue, versions, manualFlush);
-      resizeRowCache();
+    void attach(RowCache rowCache, ValueCache valueCache, CommitQueue commitQueue, VersionSet versions,
+        ManualFlush manualFlush) {
+      engine = new OpenEngine(rowCache, valueCache, commitQueue, versions, manualFlush);
+      trimCaches();
     }
 
-    private void resizeRowCache() {
+    private void trimCaches() {
       OpenEngine opened = engine;
-      if (opened != null) opened.rowCache.setLimit(rowBytes());
+      if (opened == null) return;
+      opened.rowCache.trim();
+      opened.valueCache.trim();
     }
 
     BlockCache cache() {
@@ -166,9 +188,9 @@ final class EngineMemory {
       return Math.min(options.memtableBytes(), Math.max(MIN_MEMTABLE_BYTES, all / (options.memtables() + 2)));
     }
 
-    /** Limit for the row cache. */
+    /** Limit for the row cache. The row caches of all engines take at most half of what indexes and filters leave. */
     long rowBytes() {
-      return options.cacheBytes() / 2 / shares.size();
+      return (cache.capacityBytes() - cache.indexBytes()) / 2 / Math.max(1, shares.size());
     }
 
     /** Limit for the engine's queued commits. */

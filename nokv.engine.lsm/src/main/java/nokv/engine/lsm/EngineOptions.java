@@ -31,11 +31,12 @@ import org.slf4j.LoggerFactory;
  * @param memtables number of memtables, including the active one, above which writers are throttled
  * @param fixedMemtables true if the memtables keep their size when other parts need memory
  * @param fixedCache the same for the block cache
+ * @param boundedCache true if an option limits the caches, so that they must not borrow spare heap
  * @param queueBytes limit for asynchronous commits in the queue
  */
 record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterval, Memtable.Structure memtable,
-    long memtableBytes, int memtables, boolean fixedMemtables, long cacheBytes, boolean fixedCache, LevelSizes levels,
-    int level0Slowdown,
+    long memtableBytes, int memtables, boolean fixedMemtables, long cacheBytes, boolean fixedCache,
+    boolean boundedCache, LevelSizes levels, int level0Slowdown,
     long walSegmentBytes, long manifestBytes, long queueBytes, long reserveBytes, long compactionRate,
     long keyWriteLimit, boolean verifyTables, List<Compression> compressions) {
 
@@ -48,13 +49,10 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
 
   static final List<Option> DECLARED = List.of(
       Option.of("memory_budget", SIZE, "", "Bytes that all caches, buffers and memtables of a node may use together. "
-          + "Default: a quarter of the JVM's maximum heap, at least 512MiB or all of a smaller heap; that "
-          + "heap is by default a quarter of the memory of the machine or container. A server takes the heap less "
-          + "2GiB (in a cluster: 6GiB) if that is more. A budget that does not fit the process "
-          + "is lowered, with a warning. A quarter of the budget or more is the block cache: raise the budget if "
-          + "frequently read data does not fit. Embedded stores that set neither this option, memtable_size nor "
-          + "block_cache_size share one default budget; others can share one with `OpenOptions.memory`. "
-          + "Commands on a stopped node take 48MiB unless a size is set."),
+          + "A server needs no budget: by default its caches take the heap that requests do not need. Embedded "
+          + "stores share a default budget: a quarter of the JVM's maximum heap, at least 512MiB or all of a smaller "
+          + "heap. Commands on a stopped node take 48MiB. Set it to limit a server, or to give an embedded store more. "
+          + "A budget that does not fit the process is lowered, with a warning."),
       Option.of("background_threads", INTEGER, "2", "Threads for flushes, compactions and value collection. Raise "
           + "it with the number of cores if compaction lags.").within("1", "1000000"),
       Option.oneOf("sync", "always", "When a write is acknowledged: always = after it is safe from power loss; "
@@ -72,7 +70,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
           + "throttled in proportion.").within("2", "1000000"),
       Option.of("block_cache_size", SIZE, "", "Bytes for cached table data: blocks, their indexes and filters and, in "
           + "up to half of the cache if keys are read one by one, copies of recently read entries. Default: a quarter "
-          + "of memory_budget, or half of what the memtables leave of it if that is more."),
+          + "of memory_budget, or half of what the memtables leave of it if that is more; in a server without a "
+          + "budget, the spare heap."),
       Option.of("level0_compaction_trigger", INTEGER, "4", "Flushes at level 0 that start a compaction; twice as many "
           + "if the lower levels hold more data than level 0. Lower: faster reads, more write amplification.")
           .within("1", "1000000"),
@@ -91,9 +90,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
           + "as tables are rewritten."),
       Option.of("reserve_size", SIZE, "64MiB", "Maximum size of the ballast file RESERVE. The file takes 1/64 of the "
           + "store's size if that is less; on a disk with little space left, 1/16 of what the store uses and could "
-          + "use. New data are refused when the free space falls to twice the size of the file. The rest goes "
-          + "to deletes, "
-          + "flushes and compactions, so that they can free space and other writes resume. 0 = no reserve."),
+          + "use. New data are refused when the free space falls to twice the size of the file. The rest goes to "
+          + "deletes, flushes and compactions, so that they can free space and other writes resume. 0 = no reserve."),
       Option.of("compaction_rate", SIZE, "0", "Bytes per second that all compactions may write together, such as "
           + "50MiB, to leave disk bandwidth for reads and the log. 0 = no limit. Ignored while writers are stalled on "
           + "compaction. Never applies to flushes."),
@@ -146,8 +144,8 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
     return new EngineOptions((int) options.integer("background_threads"),
         SyncPolicy.valueOf(options.text("sync").toUpperCase(Locale.ROOT)), options.duration("sync_interval"),
         Memtable.Structure.valueOf(options.text("memtable").toUpperCase(Locale.ROOT)), memtable, memtables,
-        options.has("memtable_size") && !lowered, cache, options.has("block_cache_size") && !lowered, levels,
-        (int) slowdown,
+        options.has("memtable_size") && !lowered, cache, options.has("block_cache_size") && !lowered,
+        options.has("block_cache_size") || options.has("memory_budget"), levels, (int) slowdown,
         options.size("wal_segment_size"), options.size("manifest_size"),
         Math.min(MAX_QUEUE_BYTES, budget / 16), options.size("reserve_size"), options.size("compaction_rate"),
         options.integer("key_write_limit"), options.bool("verify_tables"), compressions(options));

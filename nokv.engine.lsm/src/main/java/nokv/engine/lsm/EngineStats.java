@@ -24,6 +24,7 @@ import nokv.engine.lsm.manifest.LevelLayout;
 import nokv.engine.lsm.manifest.Manifest;
 import nokv.engine.lsm.manifest.TableMeta;
 import nokv.engine.lsm.read.FlushableMemtable;
+import nokv.engine.lsm.read.PointReader;
 import nokv.engine.lsm.read.RowCache;
 import nokv.engine.lsm.read.SuperVersion;
 import nokv.engine.lsm.read.ValueCache;
@@ -91,12 +92,16 @@ final class EngineStats implements AutoCloseable {
     gauges.gauge("write.queued_bytes", commitQueue::queuedBytes);
   }
 
-  void addCaches(BlockCache cache, RowCache rowCache, ValueCache valueCache) {
+  void addCaches(BlockCache cache, RowCache rowCache, ValueCache valueCache, PointReader reader) {
     gauges.gauge("cache.bytes", cache::bytes);
     gauges.gauge("cache.limit_bytes", cache::limitBytes);
     gauges.gauge("cache.hits", (CumulativeGauge<Long>) cache::hits);
     gauges.gauge("cache.misses", (CumulativeGauge<Long>) cache::misses);
     gauges.gauge("cache.evictions", (CumulativeGauge<Long>) cache::evictions);
+    gauges.gauge("cache.index_bytes", cache::indexBytes);
+    gauges.gauge("cache.index_misses", (CumulativeGauge<Long>) cache::indexMisses);
+    gauges.gauge("cache.lookups", (CumulativeGauge<Long>) () -> reader.lookups() + rowCache.hits());
+    gauges.gauge("cache.lookup_reads", (CumulativeGauge<Long>) cache::lookupReads);
     gauges.gauge("cache.row_bytes", rowCache::bytes);
     gauges.gauge("cache.row_hits", (CumulativeGauge<Long>) rowCache::hits);
     gauges.gauge("cache.value_bytes", valueCache::bytes);
@@ -134,6 +139,7 @@ final class EngineStats implements AutoCloseable {
     gauges.gauge("lsm.tables", () -> versions.current().levels.all().size());
     gauges.gauge("lsm.table_bytes", () -> sumTables(versions.current(), table -> table.meta.bytes()));
     gauges.gauge("lsm.table_memory_bytes", () -> sumTables(versions.current(), TableFile::pinnedBytes));
+    gauges.gauge("lsm.index_bytes", () -> sumTables(versions.current(), TableFile::indexBytes));
     gauges.gauge("lsm.level0_tables", () -> versions.layout().level(0).size());
     gauges.gauge("lsm.level0_bytes", () -> versions.layout().bytes(0));
     gauges.gauge("lsm.level0_flushes", () -> versions.layout().level0Runs());

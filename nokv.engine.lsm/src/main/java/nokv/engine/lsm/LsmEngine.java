@@ -155,7 +155,7 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
     heavyWrites = new HeavyWriteThrottle(environment.clock(), environment.metrics().counter("write.heavy_delays"));
     // Writes keep the row cache current. A read-only store has none, so it gets no row cache. A cache that cannot grow
     // is no reason to stop.
-    rowCache = new RowCache(tableFiles.cache(), wal == null ? 0 : memory.rowBytes(), shared.io(),
+    rowCache = new RowCache(tableFiles.cache(), wal == null ? () -> 0 : memory::rowBytes, shared.io(),
         () -> apply(new EngineBatch(0)));
     valueCache = new ValueCache(tableFiles.cache(), environment.memory());
     reader = new PointReader(new ValueReader(values, valueCache, tableFiles.fetcher(), environment.memory()), rowCache);
@@ -202,14 +202,14 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
         flusher, compactor);
     scheduler.start(flusher::next, scanCompactions::nextJob, tracker::run);
     space.review();
-    memory.attach(rowCache, commitQueue, versions, manualFlush);
+    memory.attach(rowCache, valueCache, commitQueue, versions, manualFlush);
   }
 
   private void addStats() {
     stats.addWrites(manifest, memtableWriter, hotKeys, space, () -> scheduler.runOn(environment.io(), space::refresh));
     stats.addValues(values, garbage);
     stats.addTree(versions, compactions, state);
-    stats.addCaches(tableFiles.cache(), rowCache, valueCache);
+    stats.addCaches(tableFiles.cache(), rowCache, valueCache, reader);
     stats.addFetches(tableFiles.fetcher());
     if (wal != null && commitQueue != null && logRecycler != null)
       stats.addLog(wal, logRecycler.replicatorLog(), commitQueue);

@@ -15,12 +15,6 @@ import nokv.spi.internal.assembly.StoreAssembler;
 public final class ProcessEnvironment {
   /** Memory budget of a command: a cache is of little use for one pass over the data. */
   private static final long COMMAND_BUDGET_BYTES = 48L << 20;
-  /**
-   * Requests are limited by the heap that the caches leave. With these reserves, larger caches never make a server
-   * refuse a value of 512 MiB, which needs four times its size on a node, and 14 times on a store.
-   */
-  private static final long NODE_RESERVE_BYTES = 2L << 30;
-  private static final long CLUSTER_RESERVE_BYTES = 6L << 30;
   private static final List<String> SIZES = List.of("memory_budget", "memtable_size", "block_cache_size");
 
   private ProcessEnvironment() {}
@@ -32,8 +26,8 @@ public final class ProcessEnvironment {
 
   /** Returns the memory budget of a server in bytes. */
   public static long serverBudget(NodeConfig config, PluginRegistry plugins) {
-    boolean single = config.plugins().replicator().equals(NodeConfig.Plugins.EMBEDDED.replicator());
-    return MemoryBudget.serverBytes(engine(config, plugins), single ? NODE_RESERVE_BYTES : CLUSTER_RESERVE_BYTES);
+    // Requests need no reserve, because the caches return what they have borrowed.
+    return MemoryBudget.serverBytes(engine(config, plugins), 0);
   }
 
   /** Returns the environment of a command that opens the node for one job. Sizes in the config apply to it too. */

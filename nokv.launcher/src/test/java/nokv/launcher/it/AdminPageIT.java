@@ -10,6 +10,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import nokv.testkit.Await;
 import nokv.testkit.ServerProcess;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -68,6 +71,31 @@ final class AdminPageIT {
       assertTrue(Files.exists(backup.resolve("BACKUP")));
       assertEquals(List.of(), browser.errors);
       assertTrue(browser.requests.stream().allMatch(url -> url.startsWith(origin)), browser.requests.toString());
+    }
+  }
+
+  @Test
+  void thePageSaysWhenMoreMemoryWouldHelp() throws Exception {
+    Path program = Chromium.program();
+    assumeTrue(program != null, "no Chromium in PATH");
+    try (var server = ServerProcess.start(directory.resolve("data"), "-Dengine.block_cache_size=256KiB",
+        "-Dengine.memtable_size=4MiB", "-Dengine.sync=none");
+        Jedis redis = RedisClients.connect(server);
+        var browser = new Chromium(program, directory.resolve("profile"))) {
+      int keys = 400_000;
+      for (int first = 0; first < keys; first += 1000) {
+        redis.mset(IntStream.range(2 * first, 2 * first + 2000)
+            .mapToObj(i -> i % 2 == 0 ? "key" + i / 2 : "v".repeat(100)).toArray(String[]::new));
+      }
+      browser.open("http://127.0.0.1:" + server.port("admin") + "/", "[data-stat]");
+      String hint = "document.body.textContent.includes('More memory would help')";
+      assertEquals("false", browser.evaluate(hint));
+      var random = new SplittableRandom(1);
+      Await.until("the page shows the hint", () -> {
+        redis.mget(random.ints(1000, 0, keys).mapToObj(i -> "key" + i).toArray(String[]::new));
+        return browser.evaluate(hint).equals("true");
+      });
+      assertEquals(List.of(), browser.errors);
     }
   }
 

@@ -41,9 +41,9 @@ public final class LocalNetwork implements Network {
   /** A request that is too large for this store takes the connection, which refuses it as it does for any client. */
   @Override
   public CompletionStage<Response> callAlone(long to, Request request, Duration timeout) {
-    return to == storeId && request.getSerializedSize() <= maxRequestBytes
-        ? callHere(request, timeout)
-        : others.callAlone(to, request, timeout);
+    if (to != storeId || request.getSerializedSize() > maxRequestBytes) return others.callAlone(to, request, timeout);
+    ReceiveMemory.requireHeap(request.getSerializedSize());
+    return callHere(request, timeout);
   }
 
   private CompletionStage<Response> callHere(Request request, Duration timeout) {

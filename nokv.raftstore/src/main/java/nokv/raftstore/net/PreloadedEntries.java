@@ -43,6 +43,7 @@ public final class PreloadedEntries {
     synchronized (this) {
       if (bytes <= 0 || pendingBytes + heldBytes + bytes > limit) return false;
       heldBytes += bytes;
+      ReceiveMemory.requireHeap(pendingBytes + heldBytes);
     }
     byte[] data = new byte[bytes];
     synchronized (this) {

@@ -2,6 +2,7 @@ package nokv.raftstore.net;
 
 import java.util.concurrent.atomic.AtomicLong;
 import nokv.spi.MemoryBudget;
+import nokv.spi.internal.memory.SpareHeap;
 
 /*
  * How a store limits the large messages that it receives
@@ -50,6 +51,11 @@ final class ReceiveMemory {
     return Math.max(MIN_LIMIT_BYTES, (heap - caches) / COPIES);
   }
 
+  /** Shrinks the caches for messages of this size and their copies. */
+  static void requireHeap(long bytes) {
+    SpareHeap.OF_PROCESS.require(COPIES * bytes);
+  }
+
   long limitBytes() {
     return limitBytes;
   }
@@ -61,7 +67,11 @@ final class ReceiveMemory {
 
   /** Reserves memory for a request. Returns false if there is none now. */
   boolean tryReserveRequest(long bytes) {
-    if (requestBytes.addAndGet(bytes) <= limitBytes) return true;
+    long held = requestBytes.addAndGet(bytes);
+    if (held <= limitBytes) {
+      requireHeap(held);
+      return true;
+    }
     requestBytes.addAndGet(-bytes);
     return false;
   }
@@ -79,7 +89,10 @@ final class ReceiveMemory {
   boolean tryReserveArrival(long bytes, long pendingBytes) {
     long before = arrivingBytes.getAndAdd(bytes);
     long held = before + pendingBytes;
-    if (held <= limitBytes / LITTLE || held + bytes <= limitBytes) return true;
+    if (held <= limitBytes / LITTLE || held + bytes <= limitBytes) {
+      requireHeap(held + bytes);
+      return true;
+    }
     arrivingBytes.addAndGet(-bytes);
     return false;
   }

@@ -82,7 +82,8 @@ export const CHARTS = [
     perSecond,
     [
       ['hits', 'cache.hits', true],
-      ['misses', 'cache.misses', true]
+      ['misses', 'cache.misses', true],
+      ['index misses', 'cache.index_misses', true]
     ]
   ],
   [
@@ -131,6 +132,8 @@ export const GROUPS = [
     [
       ['Block cache', 'cache.bytes', bytes],
       ['Limit', 'cache.limit_bytes', bytes],
+      ['Indexes and filters', 'lsm.index_bytes', bytes],
+      ['Of these cached', 'cache.index_bytes', bytes],
       ['Row cache', 'cache.row_bytes', bytes],
       ['Row cache hits', 'cache.row_hits', count],
       ['Evicted blocks', 'cache.evictions', count]

@@ -35,6 +35,11 @@ async function countKeys(show) {
 /** Returns the share of hits; null = there were no lookups, undefined = this process has none. */
 const share = (hits, misses) => (hits === undefined ? hits : hits + misses > 0 ? hits / (hits + misses) : null);
 
+function readsPerLookup() {
+  const lookups = rate('cache.lookups');
+  return lookups === undefined ? lookups : lookups > 0 ? rate('cache.lookup_reads') / lookups : null;
+}
+
 function headline(checkpointBytes) {
   const data = ['lsm.table_bytes', 'value_log.bytes', 'wal.bytes_held']
     .map(stat)
@@ -48,6 +53,7 @@ function headline(checkpointBytes) {
     ['Clients', stat('resp.connections'), count],
     ['Commits', series('resp.commands') ? undefined : rate('txn.committed'), perSecond],
     ['Block cache hits', share(rate('cache.hits'), rate('cache.misses')), percent],
+    ['File reads per lookup', readsPerLookup(), value => value?.toFixed(2) ?? '–'],
     ['Heap', latest(series('jvm.heap_used_bytes')), bytes],
     ['Data on disk', data.length ? data.reduce((sum, value) => sum + value, 0) : undefined, bytes],
     ['Disk free', live.node.disk_free_bytes, bytes]
@@ -187,6 +193,19 @@ function formatLevel() {
   return notice && panel('Upgrade', {class: 'wide'}, h('p', {}, notice));
 }
 
+/** Says so if the cache is full, and still has to read indexes and filters for a tenth of the lookups. */
+function moreMemory() {
+  const isFull = stat('cache.bytes') > 0.9 * stat('cache.limit_bytes');
+  const misses = rate('cache.index_misses');
+  const lacking = stat('lsm.index_bytes') - stat('cache.index_bytes');
+  if (!(isFull && lacking > 0 && misses > 10 && misses > 0.1 * rate('cache.lookups'))) return false;
+  const text =
+    `The cache lacks ${bytes(lacking)} of indexes and filters, so lookups read them from the files again and again. ` +
+    `About ${bytes(2 * lacking)} more heap (-Xmx) would hold them all. ` +
+    'If engine.memory_budget or engine.block_cache_size is set, raise it too.';
+  return panel('More memory would help', {class: 'wide'}, h('p', {}, text));
+}
+
 function unusedOptions() {
   const lines = stat('config.unused_options');
   return lines && panel('Options without effect', {class: 'wide'}, lines.map(line => h('p', {}, line)));
@@ -209,6 +228,7 @@ export function overview(content) {
     refresh(
       details,
       formatLevel(),
+      moreMemory(),
       unusedOptions(),
       h('div', {class: 'charts'}, charts()),
       h('div', {class: 'panels'}, levels(), disk(checkpoints.bytes()), checkpoints.panel(), memory(), GROUPS.map(group))

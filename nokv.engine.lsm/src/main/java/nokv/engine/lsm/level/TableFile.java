@@ -193,6 +193,11 @@ public final class TableFile extends RefCounted {
     return scanCost.get();
   }
 
+  /** See {@link TableReader#indexBytes}. */
+  public long indexBytes() {
+    return reader.indexBytes();
+  }
+
   public long pinnedBytes() {
     return reader.pinnedBytes();
   }

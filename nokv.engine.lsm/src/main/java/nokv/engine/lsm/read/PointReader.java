@@ -1,5 +1,6 @@
 package nokv.engine.lsm.read;
 
+import java.util.concurrent.atomic.LongAdder;
 import nokv.api.Entry;
 import nokv.api.Timestamp;
 import nokv.engine.lsm.level.TableFile;
@@ -30,6 +31,7 @@ public final class PointReader {
   private static final byte[] NOTHING = {};
   private final ValueReader values;
   private final RowCache rows;
+  private final LongAdder lookups = new LongAdder();
 
   public PointReader(ValueReader values, RowCache rows) {
     this.values = values;
@@ -45,6 +47,7 @@ public final class PointReader {
   public Entry get(SuperVersion superVersion, int family, byte[] key, long readTimestamp, long sequence,
       long cacheable) {
     PointLookup found = search(superVersion, family, key, readTimestamp, sequence, true);
+    lookups.increment();
     if (found == null || !isLive(superVersion, family, key, readTimestamp, sequence, found)) {
       // Valid only for readers from this version on: earlier ones may find an older entry.
       rows.put(family, key, readTimestamp, 0, RowCacheTable.ABSENT, cacheable);
@@ -70,6 +73,7 @@ public final class PointReader {
   @Nullable
   public Version find(SuperVersion superVersion, int family, byte[] key, long version, long sequence) {
     PointLookup found = search(superVersion, family, key, version, sequence, false);
+    lookups.increment();
     RangeTombstone delete = superVersion.hasRangeTombstones()
         ? superVersion.newestRangeTombstone(family, key, version, sequence)
         : null;
@@ -86,6 +90,7 @@ public final class PointReader {
   /** See {@link nokv.spi.StorageEngine#newestVersionAfter}. */
   public long newestVersionAfter(SuperVersion superVersion, int family, byte[] key, long after, long sequence) {
     PointLookup found = search(superVersion, family, key, after, Timestamp.MAX, sequence, false);
+    lookups.increment();
     long newest = found == null ? 0 : found.foundVersion();
     if (superVersion.hasRangeTombstones()
         && superVersion.newestRangeTombstone(family, key, Timestamp.MAX, sequence) instanceof RangeTombstone delete) {
@@ -98,6 +103,11 @@ public final class PointReader {
   boolean prefetch(SuperVersion superVersion, int family, byte[] key, long sequence) {
     PointLookup found = search(superVersion, family, key, Timestamp.MAX, sequence, true);
     return found != null && found.header().isPointer() && values.prefetch(found.header().pointer());
+  }
+
+  /** The searches that have ended. A prefetch is part of the search that follows it. */
+  public long lookups() {
+    return lookups.sum();
   }
 
   byte[] readValue(ValueHeader header) {

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.IntToLongFunction;
+import java.util.function.LongSupplier;
 import nokv.api.ColumnFamily;
 import nokv.api.Entry;
 import nokv.engine.lsm.table.BlockCache;
@@ -26,9 +27,10 @@ import org.jspecify.annotations.Nullable;
  * `validFrom` is the sequence from which rows are valid at all: that of the last range delete, and of the first batch
  * after a change that is not a write, such as an ingest or an erased range. Until that batch arrives, no row is valid.
  *
- * The cache starts small, for stores with few reads, and takes more memory from the block cache each time it has been
- * filled. The operating system needs some hundred milliseconds to provide that memory, so a background task allocates
- * it. The next batch then starts the new, empty table.
+ * The cache starts small, and borrows its memory from the block cache. It grows when it is full and a cache of the
+ * greatest size would avoid an eighth of its misses (MissSampler). It shrinks when it has replaced all its rows with
+ * hardly a hit. The operating system needs some hundred milliseconds to provide the memory, so a background task
+ * allocates it. The next batch then starts the new, empty table.
  */
 
 /** Caches the newest version of recently read keys, and the absence of keys without one. Thread-safe. */
@@ -38,9 +40,16 @@ public final class RowCache {
   private static final int MAX_PREFETCHED = 128;
   private static final long FIRST_BYTES = 1 << 20;
   private static final int GROWTH = 8;
+  /** The repeats in a round of the sampler from which a larger cache pays. */
+  private static final int PAYING_REPEATS = MissSampler.SAMPLES_PER_ROUND / 8;
+  /** With more misses than this for each hit, a cache is useless. */
+  private static final int MAX_MISSES_PER_HIT = 32;
 
   private final BlockCache blocks;
+  private final LongSupplier limit;
+  /** The last value of {@link #limit}. */
   private volatile long limitBytes;
+  private final MissSampler sampler = new MissSampler();
   private final Executor allocationExecutor;
   private final Runnable emptyBatch;
   private final LongAdder hits = new LongAdder();
@@ -48,10 +57,13 @@ public final class RowCache {
   private volatile long validFrom;
   /** True if the next batch resets the cache; changed under the lock. */
   private volatile boolean resetPending;
-  /** True while a larger table is allocated or waits for the next batch; changed under the lock. */
-  private volatile boolean growing;
-  /** The larger table that replaces {@link #rowTable} with the next batch; guarded by the lock. */
-  private @Nullable RowCacheTable largerTable;
+  /** Size of the table, or of the one that is being allocated or waits for a batch; changed under the lock. */
+  private volatile long targetBytes;
+  /** The table that replaces {@link #rowTable} with the next batch; guarded by the lock. */
+  private @Nullable RowCacheTable nextTable;
+  /** The hits until the last round, and the size of the rows that were added in vain; guarded by the lock. */
+  private long reviewedHits;
+  private long uselessBytes;
   /** Memory taken from the block cache; guarded by the lock. */
   private long borrowedBytes;
   private boolean closed;
@@ -60,13 +72,14 @@ public final class RowCache {
 
   /**
    * @param blocks the block cache, which lends the memory
-   * @param limitBytes maximum memory
+   * @param limit maximum memory; call {@link #trim} when it falls
    * @param allocationExecutor runs slow allocations
    * @param emptyBatch commits a batch without entries, asynchronously
    */
-  public RowCache(BlockCache blocks, long limitBytes, Executor allocationExecutor, Runnable emptyBatch) {
+  public RowCache(BlockCache blocks, LongSupplier limit, Executor allocationExecutor, Runnable emptyBatch) {
     this.blocks = blocks;
-    this.limitBytes = limitBytes;
+    this.limit = limit;
+    this.limitBytes = limit.getAsLong();
     this.allocationExecutor = allocationExecutor;
     this.emptyBatch = emptyBatch;
   }
@@ -113,16 +126,47 @@ public final class RowCache {
         || family == ColumnFamily.MAP_CATALOG.id()) {
       return;
     }
-    RowCacheTable rows = this.rowTable;
-    if (!rows.put(family, key, version, expiryMillis, value, visible) && !growing && rows.bytes() != limitBytes) {
-      resize();
+    int rowBytes = RowCacheTable.rowBytes(key, value);
+    if (rowBytes == 0 || limitBytes <= 0) return;
+    if (targetBytes == 0) resize(0, Math.min(limitBytes, FIRST_BYTES));
+    long hash = InternalKey.hash(family, key);
+    rowTable.put(hash, family, key, version, expiryMillis, value, visible);
+    if (sampler.onMiss(hash, rowBytes, limitBytes) instanceof MissSampler.Round round) review(round);
+  }
+
+  private void review(MissSampler.Round round) {
+    trim();
+    RowCacheTable rows = rowTable;
+    long bytes = rows.bytes();
+    if (isUseless(round)) {
+      resize(bytes, Math.max(Math.min(bytes, FIRST_BYTES), bytes / GROWTH));
+    } else if (round.repeats() >= PAYING_REPEATS && rows.isFull() && isMuchMore(limitBytes, bytes)) {
+      resize(bytes, Math.min(limitBytes, GROWTH * bytes));
     }
   }
 
-  /** Changes the maximum memory. A larger cache is replaced by an empty one of this size. */
-  public void setLimit(long bytes) {
-    limitBytes = bytes;
-    if (rowTable.bytes() > bytes) resize();
+  /** Returns true each time the table has been overwritten once with hardly a hit or a repeat. */
+  private synchronized boolean isUseless(MissSampler.Round round) {
+    long newHits = hits.sum() - reviewedHits;
+    reviewedHits += newHits;
+    boolean inVain = newHits * MAX_MISSES_PER_HIT < round.misses() && round.repeats() < PAYING_REPEATS;
+    uselessBytes = inVain ? uselessBytes + round.bytes() : 0;
+    if (uselessBytes <= targetBytes) return false;
+    uselessBytes = 0;
+    return true;
+  }
+
+  /** Each change of the size loses all rows, so the cache does not follow small changes of its limit. */
+  private static boolean isMuchMore(long bytes, long than) {
+    return bytes > than + than / 4;
+  }
+
+  /** Reads the limit again. A cache that exceeds it returns its memory at once, and begins anew. */
+  public void trim() {
+    long allowed = Math.max(0, limit.getAsLong());
+    limitBytes = allowed;
+    long bytes = targetBytes;
+    if (isMuchMore(bytes, allowed)) resize(bytes, allowed);
   }
 
   /**
@@ -164,10 +208,9 @@ public final class RowCache {
   private synchronized void reset(long sequence) {
     if (runningChanges > 0) return;
     resetPending = false;
-    if (largerTable != null) {
-      rowTable = largerTable;
-      largerTable = null;
-      growing = false;
+    if (nextTable != null) {
+      rowTable = nextTable;
+      nextTable = null;
     }
     validFrom = sequence;
   }
@@ -176,36 +219,45 @@ public final class RowCache {
     if (runningChanges == 0) validFrom = sequence;
   }
 
-  /** Replaces the table by a larger one within the limit, or by a smaller one if it exceeds the limit. */
-  private void resize() {
+  /** Replaces the table by an empty one of another size, unless another change has come first. */
+  private void resize(long fromBytes, long bytes) {
     synchronized (this) {
-      if (growing) return;
-      growing = true;
+      if (closed || targetBytes != fromBytes || bytes == fromBytes) return;
+      targetBytes = bytes;
+      if (bytes < fromBytes) dropRows();
     }
-    allocationExecutor.execute(() -> {
-      long bytes = Math.min(limitBytes, Math.max(FIRST_BYTES, GROWTH * rowTable.bytes()));
-      if (!borrow(bytes)) return;
-      RowCacheTable allocated = RowCacheTable.of(bytes);
-      synchronized (this) {
-        largerTable = allocated;
-      }
-      requestReset();
-    });
+    if (bytes > 0) allocationExecutor.execute(() -> allocate(bytes));
   }
 
-  private synchronized boolean borrow(long bytes) {
-    if (closed) return false;
-    blocks.changeLimit(borrowedBytes - bytes);
+  private void allocate(long bytes) {
+    synchronized (this) {
+      if (targetBytes != bytes) return;
+      borrow(bytes);
+    }
+    RowCacheTable allocated = RowCacheTable.of(bytes);
+    synchronized (this) {
+      if (targetBytes != bytes) return;
+      nextTable = allocated;
+    }
+    requestReset();
+  }
+
+  private synchronized void borrow(long bytes) {
+    blocks.lend(bytes - borrowedBytes);
     borrowedBytes = bytes;
-    return true;
+  }
+
+  private synchronized void dropRows() {
+    rowTable = RowCacheTable.NONE;
+    nextTable = null;
+    borrow(0);
   }
 
   /** Drops all rows and returns the memory to the block cache. */
   public synchronized void close() {
-    borrow(0);
     closed = true;
-    rowTable = RowCacheTable.NONE;
-    largerTable = null;
+    targetBytes = 0;
+    dropRows();
   }
 
   private void requestReset() {

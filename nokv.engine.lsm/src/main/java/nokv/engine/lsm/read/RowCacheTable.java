@@ -131,23 +131,29 @@ public final class RowCacheTable {
     return rings[bucket % RINGS].read(place, family, key, readTimestamp, least, visible);
   }
 
-  /**
-   * Adds the result of a read that saw all writes up to a sequence. May skip it under contention. Returns false once
-   * new rows overwrite old ones.
-   */
-  boolean put(int family, byte[] key, long version, long expiryMillis, byte[] value, long visible) {
-    if (buckets == 0) return false;
-    long hash = InternalKey.hash(family, key);
+  /** Returns true once new rows overwrite old ones. */
+  boolean isFull() {
+    return full;
+  }
+
+  /** Returns the memory that a row takes with its part of the index, or 0 if it is too large to be cached. */
+  static int rowBytes(byte[] key, byte[] value) {
+    long bytes = (long) HEADER_BYTES + key.length + value.length;
+    return bytes > MAX_ROW_BYTES ? 0 : (int) bytes + 2 * Long.BYTES;
+  }
+
+  /** Adds the result of a read that saw all writes up to a sequence. May skip it under contention. */
+  void put(long hash, int family, byte[] key, long version, long expiryMillis, byte[] value, long visible) {
+    if (buckets == 0) return;
     int bucket = bucket(hash);
     int at = at(bucket);
     Ring ring = rings[bucket % RINGS];
-    if (index[at] > visible || !ring.fits(key, value) || !ring.locked.compareAndSet(false, true)) return !full;
+    if (index[at] > visible || !ring.fits(key, value) || !ring.locked.compareAndSet(false, true)) return;
     try {
       if (index[at] <= visible) add(ring, at, hash, ring.append(family, key, version, expiryMillis, value, visible));
     } finally {
       ring.locked.set(false);
     }
-    return !full;
   }
 
   /**

@@ -97,10 +97,15 @@ public final class ValueCache {
   }
 
   private synchronized void add(CachedValue added) {
-    long limit = Math.max(0, limit());
     if (closed || values.putIfAbsent(added.pointer, added) != null) return;
     queue.add(added);
     borrow(weight(added.value));
+    trim();
+  }
+
+  /** Evicts what exceeds the limit, which follows that of the block cache. */
+  public synchronized void trim() {
+    long limit = Math.max(0, limit());
     while (bytes > limit) {
       CachedValue oldest = queue.remove();
       if (oldest.used) {
@@ -119,7 +124,7 @@ public final class ValueCache {
 
   private synchronized void borrow(long change) {
     bytes += change;
-    blocks.changeLimit(-change);
+    blocks.lend(change);
   }
 
   /** Drops all values and returns the memory to the block cache. */

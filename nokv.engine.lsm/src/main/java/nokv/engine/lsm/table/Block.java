@@ -90,17 +90,13 @@ final class Block extends BlockCache.CacheEntry {
     return trailers + entry * InternalKey.TRAILER_BYTES;
   }
 
-  /**
-   * Returns the last restart whose key is before {@code key}, or also equal to it if {@code orAt}. If there is none,
-   * returns the first restart.
-   */
-  int lastRestartBefore(byte[] key, int length, boolean orAt) {
+  /** Returns the last restart whose key is before {@code key}. If there is none, returns the first restart. */
+  int lastRestartBefore(byte[] key, int length) {
     int low = 0;
     int high = restarts(entries) - 1;
-    int least = orAt ? 0 : 1;
     while (low < high) {
       int middle = (low + high + 1) >>> 1;
-      if (compareToRestart(key, length, middle) >= least) low = middle;
+      if (compareToRestart(key, length, middle) > 0) low = middle;
       else high = middle - 1;
     }
     return low;
@@ -150,7 +146,7 @@ final class Block extends BlockCache.CacheEntry {
     if (entries == 0) return SearchResult.CHECK_NEXT_BLOCK;
     byte[] target = lookup.target();
     int targetUser = lookup.userLength();
-    int restart = lastRestartBefore(target, lookup.length(), false);
+    int restart = lastRestartBefore(target, lookup.length());
     int at = headAt(restart);
     int value = valueAt(restart);
     int matched = 0;

@@ -12,14 +12,17 @@ import org.jspecify.annotations.Nullable;
  * Problem: every read uses the cache, so a shared hash table and an LRU list that is reordered by each read would be
  * the most contended structures of the engine.
  *
- * Idea: there is no hash table. A table has a slot for each of its index partitions, and a partition has a slot for
- * each of its blocks. Readers go directly to the slot. They write nothing but a mark in a block or partition that has
+ * Idea: there is no hash table. A table has a slot for each of its index partitions and filters, and a partition has a
+ * slot for each of its blocks. Readers go directly to the slot. They write nothing but a mark in an object that has
  * none yet. Cached data is on the heap, so readers need neither pin nor release it.
  *
  * Eviction uses two queues, like S3-FIFO (Yang et al., "FIFO queues are all you need for cache eviction", 2023), but
  * without its ghost queue. New blocks enter `young`, which has a tenth of the bytes. A block at the end of `young`
  * moves on to `main` if it was used again in the meantime, and is evicted otherwise. So a long scan does not displace
  * other blocks. A block at the end of `main` that was used since it entered goes round again.
+ *
+ * Partitions and filters serve a hundred blocks each, so they enter `main` at once. A partition saves the most reads
+ * for its size, and outlasts a few rounds without a use.
  *
  * Invariants:
  * - Reading a block also marks its partition. So if a partition is found unused, its blocks are unused too and are
@@ -29,31 +32,40 @@ import org.jspecify.annotations.Nullable;
  * - All changes of slots and queues hold the lock. Marks are written without it.
  */
 
-/** A cache of table blocks and index partitions, limited by bytes. Thread-safe. */
+/** A cache of table blocks, index partitions and filters, limited by bytes. Thread-safe. */
 public final class BlockCache {
   private static final int YOUNG_SHARE = 10;
   private static final int MIN_STALE = 1024;
+  private static final byte IDLE_ROUNDS_OF_PARTITION = 3;
 
-  /** A cached object: a {@link Block} or an index partition, {@link IndexPartition}. */
-  abstract static sealed class CacheEntry permits Block, IndexPartition {
+  /** A cached object. */
+  abstract static sealed class CacheEntry permits Block, IndexPartition, BloomFilter {
     /** The mark. The race is intended: if a mark is lost, the next reader sets it again. */
     boolean used;
     /** True if it was fetched for a reader that has yet to come back. That read is no second use. */
     boolean awaited;
     /** True if it is in the queue {@code young}; guarded by the cache's lock. */
     boolean inYoungQueue;
+    /** How often it has reached the end of its queue since its last use; guarded by the cache's lock. */
+    private byte idleRounds;
 
     /** Bytes of memory it takes. */
     abstract int weight();
 
-    final boolean getAndClearUsed() {
-      boolean was = used;
+    final void markUsed() {
+      // Check before writing: otherwise all readers would contend for this cache line.
+      if (!used) used = true;
+    }
+
+    /** Called at the end of a queue. Returns true if it stays for another round. */
+    private boolean completeRound() {
+      idleRounds = used ? 0 : (byte) (idleRounds + 1);
       used = false;
-      return was;
+      return idleRounds <= (this instanceof IndexPartition ? IDLE_ROUNDS_OF_PARTITION : 0);
     }
   }
 
-  /** The cached partitions of a table, or the cached blocks of a partition, by number. */
+  /** The cached partitions or filters of a table, or the cached blocks of a partition, by number. */
   static final class Slots<T extends CacheEntry> {
     private final AtomicReferenceArray<@Nullable T> entries;
     private boolean closed;
@@ -76,80 +88,98 @@ public final class BlockCache {
     }
   }
 
-  private volatile long limitBytes;
+  private volatile long capacityBytes;
+  /** The part of the capacity that the caches of rows and values have borrowed. */
+  private volatile long lentBytes;
   private final ReentrantLock lock = new ReentrantLock();
   private final ArrayDeque<Slot> young = new ArrayDeque<>();
   private final ArrayDeque<Slot> main = new ArrayDeque<>();
   private long youngBytes;
   private volatile long bytes;
+  private volatile long indexBytes;
   /** Number of queued slots that are empty. */
   private int stale;
   private final LongAdder hits = new LongAdder();
   private final LongAdder misses = new LongAdder();
+  private final LongAdder indexMisses = new LongAdder();
+  private final LongAdder lookupReads = new LongAdder();
   private final LongAdder evictions = new LongAdder();
 
-  /** @param limitBytes limit for cached blocks and index partitions; {@link #changeLimit} changes it */
-  public BlockCache(long limitBytes) {
-    this.limitBytes = limitBytes;
+  /** @param capacityBytes limit for what it caches and lends; {@link #changeCapacity} changes it */
+  public BlockCache(long capacityBytes) {
+    this.capacityBytes = capacityBytes;
   }
 
   /** Returns the cached object, or null. */
   <T extends CacheEntry> @Nullable T get(Slots<T> slots, int number) {
     T kept = slots.entries.getOpaque(number);
     if (kept == null) return null;
-    // Check before writing: otherwise all readers would contend for this cache line.
-    if (!kept.used) {
-      if (kept.awaited) {
-        kept.awaited = false;
-        return kept;
-      }
-      kept.used = true;
+    if (kept.awaited) {
+      kept.awaited = false;
+      return kept;
     }
+    kept.markUsed();
     if (kept instanceof Block) hits.increment();
     return kept;
   }
 
-  /** Adds an object that was read after a cache miss. */
-  <T extends CacheEntry> void put(Slots<T> slots, int number, T read) {
+  /** Adds an object that was read after a cache miss. Returns it, or the copy that is cached already. */
+  <T extends CacheEntry> T put(Slots<T> slots, int number, T read) {
     if (read instanceof Block) misses.increment();
     lock.lock();
     try {
-      if (slots.closed || slots.entries.get(number) != null) return;
-      slots.entries.set(number, read);
-      young.add(new Slot(slots, number));
-      read.inYoungQueue = true;
-      youngBytes += read.weight();
-      bytes += read.weight();
-      evictExcess();
+      T kept = slots.entries.get(number);
+      if (kept != null) return kept;
+      if (!slots.closed) add(slots, number, read);
+      return read;
     } finally {
       lock.unlock();
     }
   }
 
-  /** Raises the limit, or reduces it if the change is negative. */
-  public void changeLimit(long change) {
+  private <T extends CacheEntry> void add(Slots<T> slots, int number, T read) {
+    slots.entries.set(number, read);
+    read.inYoungQueue = read instanceof Block;
+    (read.inYoungQueue ? young : main).add(new Slot(slots, number));
+    if (read.inYoungQueue) youngBytes += read.weight();
+    else indexBytes += read.weight();
+    bytes += read.weight();
+    evictExcess();
+  }
+
+  /** Raises the capacity, or reduces it if the change is negative. */
+  public void changeCapacity(long change) {
+    resize(change, 0);
+  }
+
+  /** Lends memory to another cache, or takes it back if the change is negative. */
+  public void lend(long change) {
+    resize(0, change);
+  }
+
+  private void resize(long capacityChange, long lentChange) {
     lock.lock();
     try {
-      limitBytes += change;
+      capacityBytes += capacityChange;
+      lentBytes += lentChange;
       evictExcess();
     } finally {
       lock.unlock();
     }
   }
 
-  /** The limit can be negative for a moment, while row caches return what they have borrowed. */
+  /** The limit can be negative for a moment, while other caches return what they have borrowed. */
   private void evictExcess() {
-    while (bytes > Math.max(0, limitBytes)) evict();
+    while (bytes > Math.max(0, limitBytes())) evict();
   }
 
   private void evict() {
-    boolean fromYoung = main.isEmpty() || (!young.isEmpty() && youngBytes > limitBytes / YOUNG_SHARE);
+    boolean fromYoung = main.isEmpty() || (!young.isEmpty() && youngBytes > limitBytes() / YOUNG_SHARE);
     Slot slot = fromYoung ? young.remove() : main.remove();
     CacheEntry kept = slot.entry();
     if (kept == null) {
       stale--;
-    } else if (kept.getAndClearUsed()) {
-      // Used since it entered the queue: it stays, from now on in `main`.
+    } else if (kept.completeRound()) {
       if (fromYoung) youngBytes -= kept.weight();
       kept.inYoungQueue = false;
       main.add(slot);
@@ -166,6 +196,7 @@ public final class BlockCache {
     if (kept == null) return false;
     bytes -= kept.weight();
     if (kept.inYoungQueue) youngBytes -= kept.weight();
+    if (!(kept instanceof Block)) indexBytes -= kept.weight();
     if (kept instanceof IndexPartition part) clearSlots(part.blocks);
     return true;
   }
@@ -199,8 +230,41 @@ public final class BlockCache {
     return bytes;
   }
 
+  /** The part of {@link #bytes} that partitions and filters take. */
+  public long indexBytes() {
+    return indexBytes;
+  }
+
+  /** Limit for {@link #bytes}: the capacity that is not lent. */
   public long limitBytes() {
-    return limitBytes;
+    return capacityBytes - lentBytes;
+  }
+
+  public long capacityBytes() {
+    return capacityBytes;
+  }
+
+  /** Bytes that are cached or lent. */
+  public long usedBytes() {
+    return bytes + lentBytes;
+  }
+
+  void countIndexMiss() {
+    indexMisses.increment();
+  }
+
+  /** Partitions that were read for the cache. */
+  public long indexMisses() {
+    return indexMisses.sum();
+  }
+
+  void countLookupRead() {
+    lookupReads.increment();
+  }
+
+  /** Blocks and partitions that point lookups have not found in the cache. */
+  public long lookupReads() {
+    return lookupReads.sum();
   }
 
   public long hits() {

@@ -65,7 +65,7 @@ final class BlockIterator {
   boolean seek(byte[] target) {
     Block b = block();
     byte[] bytes = b.bytes;
-    toRestart(b.lastRestartBefore(target, target.length, false));
+    toRestart(b.lastRestartBefore(target, target.length));
     for (int matched = 0; number + 1 < b.entries; number++) {
       int at = headAt;
       int shared = bytes[at++];
@@ -96,12 +96,6 @@ final class BlockIterator {
     }
     valid = false;
     return false;
-  }
-
-  boolean seekForPrev(byte[] target) {
-    toRestart(block().lastRestartBefore(target, target.length, true));
-    while (next()) if (entry.compareTo(target, target.length) > 0) return prev();
-    return last();
   }
 
   boolean prev() {

@@ -13,11 +13,12 @@ import java.nio.ByteOrder;
  * <p>The upper half of the key's hash selects the line. The lower half, multiplied again for each probe, selects the
  * bits: bit {@code b} of a line is bit {@code b & 7} of its byte {@code b >> 3}.
  */
-final class BloomFilter {
+final class BloomFilter extends BlockCache.CacheEntry {
   static final int LINE_BYTES = 64;
   static final int BITS_PER_KEY = 10;
   static final int PROBES = 6;
 
+  private static final int OVERHEAD_BYTES = 70;
   private static final int LINE_BITS = LINE_BYTES * Byte.SIZE;
   private static final int BIT_SHIFT = Integer.SIZE - Integer.numberOfTrailingZeros(LINE_BITS);
   private static final int MIX = 0x9e3779b9;
@@ -50,8 +51,9 @@ final class BloomFilter {
     return lines;
   }
 
-  int bytes() {
-    return lines.length;
+  @Override
+  int weight() {
+    return lines.length + OVERHEAD_BYTES;
   }
 
   /** Returns false if the filter was certainly built without this hash. */

@@ -4,32 +4,33 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One partition of a table's index and filter. It covers {@value #BLOCKS_PER_PARTITION} adjacent data blocks and holds
- * those of them that are cached. Thread-safe.
+ * One partition of a table's index. It covers {@value #BLOCKS_PER_PARTITION} adjacent data blocks and holds those of
+ * them that are cached. In the file it shares a block with the filter of their keys:
  * <pre>
  *  +---------------------+--------------+---------------+
  *  | index (see Block)   | filter lines | lines n (u32) |
  *  +---------------------+--------------+---------------+
  * </pre>
- * Partitions are cached like blocks. So an open table permanently needs memory only for an index of its partitions.
+ * Both are read together, but cached apart: the filter is several times as large, and saves reads only where keys are
+ * missing. An open table permanently needs memory only for an index of its partitions. Thread-safe.
  */
 final class IndexPartition extends BlockCache.CacheEntry {
-  /**
-   * Number of blocks per partition, except for the last one. Reading a partition costs about as much as reading two
-   * blocks.
-   */
+  /** Number of blocks per partition, except for the last one. With small values, it is as large as three blocks. */
   static final int BLOCKS_PER_PARTITION = 128;
 
-  /** Memory of a cached partition beside its index and filter: its objects, and a slot for each block. */
-  private static final int OVERHEAD_BYTES = 300;
+  /** Memory of the objects of a cached partition. */
+  private static final int OVERHEAD_BYTES = 250;
+
+  /** A partition and its filter, as read from the file. */
+  record WithFilter(IndexPartition partition, BloomFilter filter) {}
 
   final TableIndex index;
-  final BloomFilter filter;
   final BlockCache.Slots<Block> blocks;
+  /** True if a lookup has searched a block in vain since the filter was last read. The race is harmless. */
+  boolean needsFilter;
 
-  IndexPartition(TableIndex index, BloomFilter filter) {
+  IndexPartition(TableIndex index) {
     this.index = index;
-    this.filter = filter;
     this.blocks = new BlockCache.Slots<>(index.blocks());
   }
 
@@ -38,7 +39,7 @@ final class IndexPartition extends BlockCache.CacheEntry {
    *
    * @throws IndexOutOfBoundsException or IllegalArgumentException if its index is malformed
    */
-  static @Nullable IndexPartition of(byte[] content) {
+  static @Nullable WithFilter of(byte[] content) {
     int countAt = content.length - Integer.BYTES;
     if (countAt < 0) return null;
     int lines = Block.getInt(content, countAt);
@@ -46,7 +47,7 @@ final class IndexPartition extends BlockCache.CacheEntry {
     Block index = lines < 0 || filterAt < 0 ? null : Block.of(content, (int) filterAt);
     return index == null || index.entries == 0
         ? null
-        : new IndexPartition(new TableIndex(index),
+        : new WithFilter(new IndexPartition(new TableIndex(index)),
             new BloomFilter(Arrays.copyOfRange(content, (int) filterAt, countAt)));
   }
 
@@ -59,6 +60,6 @@ final class IndexPartition extends BlockCache.CacheEntry {
 
   @Override
   int weight() {
-    return Math.toIntExact(index.bytes()) + filter.bytes() + index.blocks() * Integer.BYTES + OVERHEAD_BYTES;
+    return Math.toIntExact(index.bytes()) + index.blocks() * Integer.BYTES + OVERHEAD_BYTES;
   }
 }

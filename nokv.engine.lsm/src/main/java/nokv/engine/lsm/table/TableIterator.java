@@ -79,18 +79,19 @@ final class TableIterator implements InternalIterator {
   public boolean seekStep(byte[] internalKey, int step) {
     IndexPartition at = step == 0 ? enterPartition(partitions.find(internalKey, internalKey.length)) : partition;
     if (at == null) return false;
-    if (step == 0) soughtBlock = at.index.find(internalKey, internalKey.length);
+    if (step == 0) soughtBlock = Math.min(at.index.find(internalKey, internalKey.length), at.index.blocks() - 1);
     else enterBlock(at, soughtBlock);
     if (step == 2) cursor.load();
-    return step == LAST_SEEK_STEP && (cursor.seek(internalKey) || firstOfNext());
+    if (step != LAST_SEEK_STEP) return false;
+    // The next block may begin before the key, too: see TableIndex#find.
+    while (!cursor.seek(internalKey)) if (!firstOfNext()) return false;
+    return true;
   }
 
   @Override
   public boolean seekForPrev(byte[] internalKey) {
-    IndexPartition at = enterPartition(partitions.find(internalKey, internalKey.length));
-    if (at == null) return seekToLast();
-    enterBlock(at, at.index.find(internalKey, internalKey.length));
-    return cursor.seekForPrev(internalKey) || lastOfPrevious();
+    if (!seek(internalKey)) return seekToLast();
+    return cursor.entry().compareTo(internalKey, internalKey.length) == 0 || prev();
   }
 
   @Override

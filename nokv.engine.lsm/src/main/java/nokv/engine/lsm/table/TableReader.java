@@ -42,6 +42,7 @@ public final class TableReader implements AutoCloseable {
   /** The index of the partitions. */
   private final TableIndex index;
   private final BlockCache.Slots<IndexPartition> partitions;
+  private final BlockCache.Slots<BloomFilter> filters;
 
   private TableReader(VfsFile file, BlockCache cache, Fetcher fetcher) {
     this.file = file;
@@ -59,6 +60,7 @@ public final class TableReader implements AutoCloseable {
         ? new TableIndex(block(handle))
         : singlePartitionIndex(handle));
     partitions = new BlockCache.Slots<>(index.blocks());
+    filters = new BlockCache.Slots<>(index.blocks());
   }
 
   /** Creates a reader for single blocks only. */
@@ -73,6 +75,7 @@ public final class TableReader implements AutoCloseable {
     byte[] nothing = new BlockBuilder(TableWriter.BLOCK_BYTES).finish();
     index = new TableIndex(Objects.requireNonNull(Block.of(nothing, nothing.length)));
     partitions = new BlockCache.Slots<>(0);
+    filters = new BlockCache.Slots<>(0);
   }
 
   /** For {@link TableSalvage}, which finds the blocks of a damaged table itself. */
@@ -82,9 +85,9 @@ public final class TableReader implements AutoCloseable {
 
   /** Returns the partition index of a table in an old format. Its index and filter form the only partition. */
   private TableIndex singlePartitionIndex(Handle handle) {
-    var whole = new TableIndex(block(handle));
+    Block whole = block(handle);
     var builder = new BlockBuilder(TableWriter.BLOCK_BYTES);
-    if (whole.blocks() > 0) TableIndex.add(builder, whole.last(), handle);
+    if (whole.entries > 0) TableIndex.add(builder, TableIndex.lastSeparator(whole), handle);
     byte[] bytes = builder.finish();
     return new TableIndex(Objects.requireNonNull(Block.of(bytes, bytes.length)));
   }
@@ -163,8 +166,15 @@ public final class TableReader implements AutoCloseable {
 
   /** Bytes of memory the open table needs, independent of the cache. */
   public long pinnedBytes() {
-    return index.bytes() + (long) index.blocks() * Integer.BYTES + properties.storedBytes().bytes()
+    return index.bytes() + 2L * index.blocks() * Integer.BYTES + properties.storedBytes().bytes()
         + (properties.keyRuns() instanceof KeyRuns runs ? runs.encoded.length : 0);
+  }
+
+  /** Size of the partitions and their filters in the file, which is about their size in the cache. */
+  public long indexBytes() {
+    Handle[] handles = footer.handles();
+    return (long) handles[TableFormat.PARTITIONS].length()
+        + (footer.hasPartitions() ? 0 : handles[TableFormat.INDEX].length());
   }
 
   /** Size of all data blocks. */
@@ -206,14 +216,19 @@ public final class TableReader implements AutoCloseable {
    */
   public boolean get(PointLookup lookup) {
     for (int number = index.find(lookup.target(), lookup.length()); number < index.blocks(); number++) {
-      IndexPartition part = partition(number);
-      if (!part.filter.mayContain(lookup.hash())) return false;
+      if (excludes(number, lookup.hash())) return false;
+      IndexPartition part = cache.get(partitions, number);
+      if (part == null) {
+        cache.countLookupRead();
+        part = missingPartition(number, false).partition();
+      }
       for (int i = part.index.find(lookup.target(), lookup.length()); i < part.index.blocks(); i++) {
         switch (dataBlock(part, i).find(lookup)) {
           case FOUND -> {
             return true;
           }
           case ABSENT -> {
+            if (!part.needsFilter) part.needsFilter = true;
             return false;
           }
           case CHECK_NEXT_BLOCK -> { /* the next block may start with older versions of the key */ }
@@ -221,6 +236,24 @@ public final class TableReader implements AutoCloseable {
       }
     }
     return false;
+  }
+
+  /**
+   * Returns true if the filter of a partition lacks a hash. A filter stays in the cache only while it excludes keys.
+   * After that, lookups go straight to their block, until one of them finds nothing there. So a level that has most of
+   * the keys sought takes no memory for filters.
+   */
+  private boolean excludes(int number, long hash) {
+    BloomFilter filter = filters.peek(number);
+    if (filter == null) {
+      IndexPartition part = partitions.peek(number);
+      if (part != null && !part.needsFilter) return false;
+      cache.countLookupRead();
+      filter = missingPartition(number, true).filter();
+    }
+    if (filter.mayContain(hash)) return false;
+    filter.markUsed();
+    return true;
   }
 
   /**
@@ -232,8 +265,10 @@ public final class TableReader implements AutoCloseable {
     if (to == null || component == 0 || !InternalKey.isWithinComponent(from, component, to)) return true;
     int number = index.find(from, from.length);
     if (number == index.blocks()) return false;
-    return index.find(to, to.length) != number
-        || partition(number).filter.mayContain(BloomFilter.hash(from, component));
+    if (index.find(to, to.length) != number) return true;
+    BloomFilter filter = cache.get(filters, number);
+    return (filter != null ? filter : missingPartition(number, true).filter())
+        .mayContain(BloomFilter.hash(from, component));
   }
 
   /** Returns an iterator over all entries, which adds the blocks it reads to the cache. */
@@ -310,7 +345,7 @@ public final class TableReader implements AutoCloseable {
 
     @Override
     public IndexPartition partition(int number) {
-      return needsFetch(index.handle(number)) ? fetcher.await(() -> readPartition(number)) : readPartition(number);
+      return readUncached(number).partition();
     }
 
     @Override
@@ -326,38 +361,48 @@ public final class TableReader implements AutoCloseable {
 
   private IndexPartition partition(int number) {
     IndexPartition part = cache.get(partitions, number);
-    if (part != null) return part;
+    return part != null ? part : missingPartition(number, false).partition();
+  }
+
+  /** @param withFilter true to cache the filter, too */
+  private IndexPartition.WithFilter missingPartition(int number, boolean withFilter) {
     boolean slow = needsFetch(index.handle(number))
         || (!footer.hasPartitions() && needsFetch(footer.handles()[TableFormat.PARTITIONS]));
-    return slow
-        ? fetcher.fetch(new BlockCache.Slot(partitions, number), () -> loadPartition(number))
-        : loadPartition(number);
+    var slot = new BlockCache.Slot(withFilter ? filters : partitions, number);
+    return slow ? fetcher.fetch(slot, () -> loadPartition(number, withFilter)) : loadPartition(number, withFilter);
   }
 
   private boolean needsFetch(Handle handle) {
     return fetcher.isNeeded() && !file.isCached(handle.offset(), handle.end() - handle.offset());
   }
 
-  private IndexPartition loadPartition(int number) {
-    IndexPartition part = partitions.peek(number);
-    if (part == null) {
-      part = readPartition(number);
-      cache.put(partitions, number, part);
-    }
-    return part;
+  private IndexPartition.WithFilter loadPartition(int number, boolean withFilter) {
+    IndexPartition.WithFilter read = readPartition(number);
+    cache.countIndexMiss();
+    IndexPartition part = cache.put(partitions, number, read.partition());
+    if (!withFilter) return new IndexPartition.WithFilter(part, read.filter());
+    part.needsFilter = false;
+    return new IndexPartition.WithFilter(part, cache.put(filters, number, read.filter()));
   }
 
-  IndexPartition readPartition(int number) {
+  /** Reads a partition, bypassing the cache. */
+  IndexPartition.WithFilter readUncached(int number) {
+    return needsFetch(index.handle(number)) ? fetcher.await(() -> readPartition(number)) : readPartition(number);
+  }
+
+  private IndexPartition.WithFilter readPartition(int number) {
     return decode(index.handle(number),
         handle -> footer.hasPartitions()
             ? IndexPartition.of(read(handle))
-            : new IndexPartition(new TableIndex(block(handle)),
+            : new IndexPartition.WithFilter(new IndexPartition(new TableIndex(block(handle))),
                 new BloomFilter(read(footer.handles()[TableFormat.PARTITIONS]))));
   }
 
   private Block dataBlock(IndexPartition part, int number) {
     Block block = cache.get(part.blocks, number);
-    return block != null ? block : missingBlock(part, number);
+    if (block != null) return block;
+    cache.countLookupRead();
+    return missingBlock(part, number);
   }
 
   private Block missingBlock(IndexPartition part, int number) {
@@ -482,6 +527,7 @@ public final class TableReader implements AutoCloseable {
   /** Removes the table from the cache. It must not be read again. */
   public void evict() {
     cache.evictTable(partitions);
+    cache.evictTable(filters);
   }
 
   @Override

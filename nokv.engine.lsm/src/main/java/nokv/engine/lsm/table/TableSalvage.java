@@ -77,8 +77,8 @@ public final class TableSalvage implements ForwardOnlyIterator {
     if (!footer.hasPartitions()) addBlocks(index);
     for (int i = 0; footer.hasPartitions() && i < index.blocks(); i++) {
       try {
-        IndexPartition part = IndexPartition.of(reader.read(index.handle(i)));
-        if (part != null) addBlocks(part.index);
+        IndexPartition.WithFilter read = IndexPartition.of(reader.read(index.handle(i)));
+        if (read != null) addBlocks(read.partition().index);
       } catch (CorruptException e) {
         // The blocks of this partition are found by their checksums.
       }

@@ -34,7 +34,7 @@ final class TableVerifier {
       if (footer.hasPartitions() && handle.offset() != partAt)
         throw fault(partAt, "the index says that partition " + i + " is at " + handle.offset());
       partAt = handle.end();
-      at = verifyPartition(i, source.partition(i), at);
+      at = verifyPartition(i, table.readUncached(i), at);
     }
     if (at != footer.dataEnd()) throw fault(at, "data blocks end here, but the footer says " + footer.dataEnd());
     Handle ranges = footer.handles()[TableFormat.RANGES];
@@ -53,13 +53,14 @@ final class TableVerifier {
   }
 
   /** Verifies a partition whose blocks start at {@code at}. Returns the offset at which they end. */
-  private long verifyPartition(int number, IndexPartition part, long at) {
+  private long verifyPartition(int number, IndexPartition.WithFilter read, long at) {
+    IndexPartition part = read.partition();
     for (int i = 0; i < part.index.blocks(); i++) {
       Handle handle = part.index.handle(i);
       if (handle.offset() != at)
         throw fault(at, "the index says that block " + i + " of partition " + number + " is at " + handle.offset());
       try {
-        verifyDataBlock(number, part, i);
+        verifyDataBlock(number, part, read.filter(), i);
       } catch (IndexOutOfBoundsException | IllegalArgumentException | NegativeArraySizeException e) {
         throw fault(at, "block " + i + " of partition " + number
             + " is malformed, though its checksum is valid: it was written that way");
@@ -74,8 +75,9 @@ final class TableVerifier {
    * Keys are in ascending order. So if the indexes lead to the first and last key of a block, they lead to all of its
    * keys.
    */
-  private void verifyDataBlock(int number, IndexPartition part, int block) {
+  private void verifyDataBlock(int number, IndexPartition part, BloomFilter filter, int block) {
     long offset = part.index.offset(block);
+    byte[] before = Arrays.copyOf(last, lastLength);
     var cursor = new BlockIterator();
     cursor.reset(source.block(part, block));
     boolean first = true;
@@ -87,15 +89,15 @@ final class TableVerifier {
       System.arraycopy(at.key(), 0, key, 0, length);
       if (lastLength > 0 && InternalKey.compare(key, length, last, 0, lastLength) <= 0)
         throw fault(offset, shown(key, length) + " comes after " + shown(last, lastLength) + ", which is not smaller");
-      if (first) verifyIndexes(number, part, block, key, length);
+      if (first) verifyIndexes(number, part, block, key, length, before);
       int userLength = length - InternalKey.TRAILER_BYTES;
       boolean sameUserKey = InternalKey.sameUserKey(key, length, last, lastLength);
       // The records of a collection share their first component.
       boolean sameComponent = component > 0 && userLength >= component
           && Arrays.equals(key, 0, component, last, 0, component);
       if (!sameComponent && footer.hasPartitions()) component = InternalKey.componentLength(key, length);
-      if ((first || !sameUserKey) && !part.filter.mayContain(BloomFilter.hash(key, userLength))
-          || !sameComponent && component > 0 && !part.filter.mayContain(BloomFilter.hash(key, component))) {
+      if ((first || !sameUserKey) && !filter.mayContain(BloomFilter.hash(key, userLength))
+          || !sameComponent && component > 0 && !filter.mayContain(BloomFilter.hash(key, component))) {
         throw fault(index.offset(number), "the filter lacks " + shown(key, length));
       }
       statistics.add(key, length, !sameUserKey, at.header(header), at.valueLength());
@@ -105,11 +107,14 @@ final class TableVerifier {
       key = previous;
       first = false;
     }
-    if (lastLength > 0) verifyIndexes(number, part, block, last, lastLength);
+    if (lastLength > 0) verifyIndexes(number, part, block, last, lastLength, before);
   }
 
-  private void verifyIndexes(int number, IndexPartition part, int block, byte[] to, int length) {
-    if (index.find(to, length) != number || part.index.find(to, length) != block)
+  /** @param before the last key of the previous block; a search for a version of it may begin in an earlier block */
+  private void verifyIndexes(int number, IndexPartition part, int block, byte[] to, int length, byte[] before) {
+    int order = Integer.compare(index.find(to, length), number);
+    if (order == 0) order = Integer.compare(part.index.find(to, length), block);
+    if (order > 0 || order < 0 && !InternalKey.sameUserKey(to, length, before, before.length))
       throw fault(part.index.offset(block), "the index does not lead to " + shown(to, length));
   }
 

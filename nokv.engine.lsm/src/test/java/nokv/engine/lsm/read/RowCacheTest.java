@@ -43,7 +43,7 @@ class RowCacheTest {
   private long visible = 1;
   private long hits;
   private long absences;
-  private RowCache rows = new RowCache(new BlockCache(0), 0, Runnable::run, () -> {});
+  private RowCache rows = new RowCache(new BlockCache(0), () -> 0, Runnable::run, () -> {});
 
   /** A read, with its next step. */
   private final class Reader {
@@ -111,7 +111,7 @@ class RowCacheTest {
       8})
   void rowsAreNeverOlderThanTheReadersSnapshot(int seed) {
     random = new SplittableRandom(seed);
-    rows = new RowCache(new BlockCache(1 << 20), 16 << 10 << seed % 3, Runnable::run, () -> commit(0));
+    rows = new RowCache(new BlockCache(1 << 20), () -> 16 << 10 << seed % 3, Runnable::run, () -> commit(0));
     var readers = new ArrayList<Reader>();
     for (int i = 0; i < READERS; i++) readers.add(new Reader());
     for (int step = 0; step < 200_000; step++) {
@@ -174,7 +174,7 @@ class RowCacheTest {
   @Test
   void theRecordsOfFeedsAndStandbysDoNotStartTheCache() {
     var allocations = new ArrayList<Runnable>();
-    rows = new RowCache(new BlockCache(4 << 20), 1 << 20, allocations::add, () -> {});
+    rows = new RowCache(new BlockCache(4 << 20), () -> 1 << 20, allocations::add, () -> {});
     rows.put(ColumnFamily.FEED.id(), key(1), 1, 0, bytes(1), visible);
     rows.put(ColumnFamily.STANDBY.id(), key(1), 1, 0, RowCacheTable.ABSENT, visible);
     assertEquals(0, allocations.size());
@@ -184,7 +184,7 @@ class RowCacheTest {
 
   @Test
   void concurrentReadersNeverSeeATornRow() throws Exception {
-    var shared = new RowCache(new BlockCache(1 << 20), 64 << 10, Runnable::run, () -> {});
+    var shared = new RowCache(new BlockCache(1 << 20), () -> 64 << 10, Runnable::run, () -> {});
     shared.put(0, key(0), 1, 0, new byte[1], 1);
     shared.onWrite(new EngineBatch(), null, 1);
     var visible = new AtomicLong(1);

@@ -109,7 +109,7 @@ class TableDamageTest {
     good = writeTable(compression);
     int length;
     try (TableReader table = reopenGood()) {
-      length = table.readPartition(0).index.handle(0).length();
+      length = table.readUncached(0).partition().index.handle(0).length();
     }
     var random = new java.util.SplittableRandom(7);
     for (int i = 0; i < LongRun.choose(400, 2000); i++) {
@@ -180,7 +180,7 @@ class TableDamageTest {
     var segment = MemorySegment.ofArray(other);
     long trailer;
     try (TableReader table = reopenGood()) {
-      trailer = table.readPartition(0).index.handle(0).end() - TableFormat.BLOCK_TRAILER_BYTES;
+      trailer = table.readUncached(0).partition().index.handle(0).end() - TableFormat.BLOCK_TRAILER_BYTES;
     }
     segment.set(ValueLayout.JAVA_BYTE, trailer, (byte) 77);
     var content = segment.asSlice(TableFormat.HEADER_BYTES, trailer - TableFormat.HEADER_BYTES);
@@ -202,8 +202,8 @@ class TableDamageTest {
     int first;
     int second;
     try (TableReader table = reopenGood()) {
-      first = (int) table.readPartition(0).index.handle(0).offset();
-      second = (int) table.readPartition(0).index.handle(1).offset();
+      first = (int) table.readUncached(0).partition().index.handle(0).offset();
+      second = (int) table.readUncached(0).partition().index.handle(1).offset();
     }
     // Copies the first block elsewhere. Its checksum is valid for its content, but not at this offset.
     System.arraycopy(good, first, other, second,

@@ -2,6 +2,7 @@ package nokv.protocol.resp.commands.limit;
 
 import java.util.Arrays;
 import nokv.api.NoKVException;
+import nokv.spi.internal.memory.SpareHeap;
 
 /**
  * Ends a command before it fills the heap, which would end the process. What a command holds cannot be told from what
@@ -119,8 +120,11 @@ public final class HeapGuard {
 
   private static boolean hasRoom(long comingBytes, long limitBytes) {
     if (usedBytes() + comingBytes <= limitBytes) return true;
+    if (comingBytes > limitBytes) return false;
+    // The command may go on growing, and each collection is a pause, so the caches return all they have borrowed.
+    SpareHeap.OF_PROCESS.require(HEAP_BYTES);
     // Only a collection tells garbage from what is in use. Its pause is the lesser evil here.
-    if (comingBytes <= limitBytes) System.gc();
+    System.gc();
     return usedBytes() + comingBytes <= limitBytes;
   }
 

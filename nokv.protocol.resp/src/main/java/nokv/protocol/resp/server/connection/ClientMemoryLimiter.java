@@ -12,6 +12,7 @@ import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.Clock;
 import nokv.spi.Environment;
+import nokv.spi.internal.memory.SpareHeap;
 import org.jspecify.annotations.Nullable;
 
 /*
@@ -35,9 +36,10 @@ import org.jspecify.annotations.Nullable;
  * - `kept`: what stays after its command until the client ends it: subscriptions and tracking prefixes. A command
  *   that would raise this sum beyond three quarters of the capacity is refused.
  *
- * Together they may not exceed `capacity`: half of the heap without the caches. The other half is needed
- * because a large array must be contiguous, and the collector cannot always make room for it. Netty's buffers are
- * outside of the heap, with a limit of the same size, and each connection has few of them.
+ * Together they may not exceed `capacity`: half of the heap that the caches have not claimed. The other half is needed
+ * because a large array must be contiguous, and the collector cannot always make room for it. The caches return what
+ * they have borrowed as the sums grow. Netty's buffers are outside of the heap, with a limit of the same size, and each
+ * connection has few of them.
  *
  * Connections that hold little are not counted, do not touch shared counters and are not closed; neither are those that
  * hold no more than an equal share.
@@ -220,7 +222,12 @@ public final class ClientMemoryLimiter {
 
   private void adjust(AtomicLong sum, long bytes) {
     sum.addAndGet(bytes);
+    if (bytes > 0) requireHeap();
     if (bytes < 0 && hasWaits) serveWaits();
+  }
+
+  private void requireHeap() {
+    SpareHeap.OF_PROCESS.require(2 * usedBytes());
   }
 
   boolean isExhausted() {
@@ -269,6 +276,7 @@ public final class ClientMemoryLimiter {
   }
 
   private boolean tryTake(long bytes) {
+    if (bytes > capacity) return false;
     adjust(replying, bytes);
     if (bytes <= 0 || usedBytes() <= capacity) return true;
     adjust(replying, -bytes);
@@ -330,7 +338,7 @@ public final class ClientMemoryLimiter {
 
   private boolean reserve(long bytes) {
     if (usedBytes() + COPIES_PER_ARGUMENT * bytes > capacity) return false;
-    reserved.addAndGet(COPIES_PER_ARGUMENT * bytes);
+    adjust(reserved, COPIES_PER_ARGUMENT * bytes);
     return true;
   }
 
@@ -361,6 +369,7 @@ public final class ClientMemoryLimiter {
 
   /** Counts a tick. Returns true if it completes a second. */
   boolean tick() {
+    requireHeap();
     return ticks.incrementAndGet() % TICKS_PER_SECOND == 0;
   }
 

@@ -1,0 +1,45 @@
+package nokv.launcher;
+
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryPoolMXBean;
+import java.lang.management.MemoryType;
+import java.lang.management.MemoryUsage;
+import java.time.Duration;
+import java.util.List;
+import nokv.spi.Environment;
+import nokv.spi.PeriodicTask;
+import nokv.spi.internal.memory.SpareHeap;
+
+/** Measures the old objects of a server for {@link SpareHeap}, with any collector. Not thread-safe. */
+final class HeapLender {
+  /** Finding the beans would slow the start. */
+  private static final Duration DELAY = Duration.ofSeconds(1);
+  private static final Duration INTERVAL = Duration.ofMillis(250);
+
+  /** The pools of young objects are full before each collection, so they support no threshold. */
+  private final List<MemoryPoolMXBean> oldPools = ManagementFactory.getMemoryPoolMXBeans().stream()
+      .filter(pool -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported()).toList();
+
+  private HeapLender() {}
+
+  /**
+   * Lends the spare heap to the caches until the environment is closed. A budget below the heap is set, or the machine
+   * cannot hold a full heap; then nothing is lent.
+   */
+  static void start(Environment environment) {
+    if (environment.memory().limitBytes() < Runtime.getRuntime().maxMemory()) return;
+    SpareHeap.grantTo(environment.memory());
+    environment.timer().schedule(DELAY,
+        () -> PeriodicTask.start(environment, "spare heap", INTERVAL, new HeapLender()::measure));
+  }
+
+  private void measure() {
+    long limitBytes = 0;
+    long liveBytes = 0;
+    for (MemoryPoolMXBean pool : oldPools) {
+      limitBytes = Math.max(limitBytes, pool.getUsage().getMax());
+      if (pool.getCollectionUsage() instanceof MemoryUsage collected) liveBytes += collected.getUsed();
+    }
+    SpareHeap.OF_PROCESS.update(limitBytes, liveBytes);
+  }
+}
