@@ -17,7 +17,7 @@ import nokv.testkit.FaultyProxy;
 import nokv.testkit.FreePorts;
 import nokv.testkit.ServerProcess;
 
-/** Three equal stores. */
+/** Three equal stores. Those that {@code nokv.old_stores} lists, as in 1,2, run the release in {@code nokv.release}. */
 final class NoKVServers extends Servers {
   private static final Pattern ELECTIONS = Pattern.compile("(?m)^nokv_region_elections\\S* (\\d+)");
 
@@ -47,13 +47,18 @@ final class NoKVServers extends Servers {
               machines.get(i).disk.resolve("data").toString(), "-Dresp.listen_addr=" + HOST + ":" + ports.get(i),
               "-Dmetrics.listen_addr=" + HOST + ":" + adminPorts.get(i)));
       arguments.addAll(options.apply(i));
-      machines.get(i).start(ServerProcess.process(ServerProcess.DISTRIBUTION, Map.of(), arguments));
+      machines.get(i).start(ServerProcess.process(distribution(i + 1), Map.of(), arguments));
     }
     for (int port : ports) {
       awaitReply(port, "SET started yes", "+OK");
       awaitReply(port, "SENTINEL CKQUORUM " + MASTER_NAME, "OK " + COUNT);
       Await.until("the primary is known", () -> call(port, "INFO replication").matches("(?s).*(role:slave|slave0:).*"));
     }
+  }
+
+  private static Path distribution(int store) {
+    boolean isOld = List.of(System.getProperty("nokv.old_stores", "").split(",")).contains(String.valueOf(store));
+    return isOld ? Path.of(System.getProperty("nokv.release")) : ServerProcess.DISTRIBUTION;
   }
 
   /** Forwards the ports for raft and for timestamps, and returns the former. */
