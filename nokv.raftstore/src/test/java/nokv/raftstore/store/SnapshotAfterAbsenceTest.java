@@ -2,16 +2,21 @@ package nokv.raftstore.store;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 
+import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import nokv.raftstore.proto.ChangePeer;
+import nokv.raftstore.proto.RaftMessage;
 import nokv.raftstore.proto.SnapshotChunk;
 import nokv.raftstore.raft.Message;
+import nokv.raftstore.store.peer.PeerRegistry;
 import nokv.raftstore.store.peer.RegionAccess;
+import nokv.raftstore.store.peer.RegionPeer;
 import nokv.spi.EngineBatch;
 import nokv.spi.Kind;
 import org.junit.jupiter.api.AfterEach;
@@ -91,6 +96,28 @@ final class SnapshotAfterAbsenceTest {
     script.pass(Duration.ofSeconds(30));
     cluster.network.chunkDelays.clear();
     script.runUntil("both replicas", () -> script.store(3).store.peers.activePeers().size() == 2);
+  }
+
+  /** It has lost its log and its vote. With a peer that has missed the removal, it would be a second majority. */
+  @Test
+  void aRemovedPeerDoesNotReturnAfterItsEmptySuccessorWasDropped() {
+    SimulatedCluster cluster = script.cluster;
+    PeerRegistry peers = script.store(3).store.peers;
+    RaftMessage late = RaftMessage.newBuilder().setRegionId(1).setEpoch(script.region(1).getEpoch())
+        .setFrom(script.peer(2, 1).self()).setTo(script.peer(3, 1).self()).setMessage(ByteString.copyFromUtf8("any"))
+        .build();
+    cluster.administer(1, _ -> RegionChangeTest.change(ChangePeer.Change.REMOVE, 3, 103));
+    script.runUntil("the removal", () -> peers.removedRegions.find(1) != null);
+    cluster.network.chunkDelays.put(1L, Duration.ofHours(1));
+    script.store(1).endpoint.handle(RegionChangeTest.change(ChangePeer.Change.ADD, 3, 104)
+        .setContext(SimulatedCluster.context(script.region(1))).build());
+    script.runUntil("an empty peer", () -> peers.findActive(1) != null);
+    cluster.network.filter = (from, to, said) -> to == 3 && said instanceof Message;
+    script.runUntil("its end", () -> peers.findActive(1) == null);
+    assertNull(peers.createEmpty(late));
+    cluster.network.filter = null;
+    cluster.network.chunkDelays.clear();
+    script.runUntil("the new peer", () -> peers.findActive(1) instanceof RegionPeer peer && peer.peerId == 104);
   }
 
   /** The other follower has all entries, and can send the snapshot instead. */

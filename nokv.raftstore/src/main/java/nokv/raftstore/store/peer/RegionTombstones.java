@@ -28,6 +28,8 @@ public final class RegionTombstones {
   /** Ids of the regions with a durable tombstone whose logs may still exist. */
   private final Set<Long> withLogs = new TreeSet<>();
   private final Map<Long, UnflushedTombstone> unflushed = new HashMap<>();
+  /** Tombstones that have made way for a new peer. If that peer is dropped while empty, the old one must not return. */
+  private final Map<Long, RegionState> released = new HashMap<>();
   /** Regions whose keys are being erased, or written by the resumed installation of a snapshot. */
   private final List<Region> erasingRegions = new ArrayList<>();
   /** Regions that have stopped on this store until the next start. */
@@ -41,6 +43,7 @@ public final class RegionTombstones {
   void add(RegionState tombstone) {
     tombstones.put(tombstone.region().getId(), tombstone);
     withLogs.add(tombstone.region().getId());
+    released.remove(tombstone.region().getId());
   }
 
   /**
@@ -89,14 +92,20 @@ public final class RegionTombstones {
    */
   boolean releaseForNewPeer(long region, long peer, long confVersion) {
     RegionState tombstone = find(region);
-    if (tombstone == null) return true;
-    boolean late = peer == tombstone.peerId() || confVersion <= tombstone.region().getEpoch().getConfVersion();
-    if (late || tombstone.region().hasMerge() || logs.region(region).hasState()) return false;
+    if (tombstone == null) return !(released.get(region) instanceof RegionState old && isLate(old, peer, confVersion));
+    if (isLate(tombstone, peer, confVersion) || tombstone.region().hasMerge() || logs.region(region).hasState()) {
+      return false;
+    }
+    released.put(region, tombstone);
     tombstones.remove(region);
     withLogs.remove(region);
     // A region that was split off and removed before it wrote any state still has its initial log.
     logs.forget(region);
     return true;
+  }
+
+  private static boolean isLate(RegionState tombstone, long peer, long confVersion) {
+    return peer == tombstone.peerId() || confVersion <= tombstone.region().getEpoch().getConfVersion();
   }
 
   /** Returns true if a key belongs to a region that has stopped until the next start. */
