@@ -131,7 +131,8 @@ record AdminHandler(StoreLoop loop, PeerRegistry peers, DiskHealth disk, KnownSt
       if (!isCurrent(context, peer, done)) return;
       Region region = peer.region();
       if (RegionTransitions.isInside(region, neighbour.getStartKey())) {
-        loop.complete(done, region);
+        if (region.getEpoch().getVersion() >= neighbour.getEpoch().getVersion()) loop.complete(done, region);
+        else loop.fail(done, RegionErrors.busy("region " + region.getId() + " has yet to apply a split"));
         return;
       }
       String problem = peer.regionMerge.obstacle(neighbour);

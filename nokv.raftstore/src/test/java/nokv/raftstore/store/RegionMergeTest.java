@@ -18,6 +18,7 @@ import nokv.raftstore.proto.MergeRegion;
 import nokv.raftstore.proto.Peer;
 import nokv.raftstore.proto.Region;
 import nokv.raftstore.proto.Request;
+import nokv.raftstore.proto.Response;
 import nokv.raftstore.proto.TransferLeader;
 import nokv.raftstore.raft.Message;
 import nokv.raftstore.store.region.RegionTransitions;
@@ -131,6 +132,19 @@ class RegionMergeTest {
     awaitSource(cluster, Region::hasMerge);
     assertEquals("j", cluster.administer(1, region -> merge(cluster, region)).getFirst().getEndKey().toStringUtf8());
     checkWhole(cluster);
+  }
+
+  /** The leader's region still contains the keys of the neighbour, as it would after the merge. */
+  @Test
+  void aLeaderThatHasNotAppliedASplitDoesNotReportTheMergeAsDone() {
+    var script = new ScriptedCluster(1, 3);
+    Region region = script.region(1);
+    Region later = region.toBuilder().setId(9).setStartKey(ByteString.copyFromUtf8("m"))
+        .setEpoch(region.getEpoch().toBuilder().setVersion(region.getEpoch().getVersion() + 1)).build();
+    Response answer = script.get(script.store(1).endpoint.handle(Request.newBuilder()
+        .setContext(SimulatedCluster.context(region)).setMergeRegion(MergeRegion.newBuilder().setNeighbour(later))
+        .build()));
+    assertTrue(answer.getRegionError().hasServerIsBusy(), answer::toString);
   }
 
   @Test
