@@ -22,6 +22,7 @@ import nokv.api.KeyRange;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
+import nokv.raftstore.store.SimulatedNetwork.NetworkLink;
 import nokv.spi.EventLog;
 import nokv.spi.txn.Footprint;
 import nokv.spi.txn.Stages;
@@ -263,6 +264,19 @@ final class FullClusterTest {
     assertEquals(Map.of(), leader.stats());
     assertEquals(List.of("writes-accepted", "writes-refused"), script.store(1).environment.events().after(0).stream()
         .map(EventLog.Event::kind).filter(kind -> kind.startsWith("writes-")).limit(2).toList());
+  }
+
+  /** The disk is still far above the floor at which a leader leaves in any case. */
+  @Test
+  void aFullLeaderThatHearsOnlyOneFollowerMakesWayForTheOthers() {
+    script.cluster.network.brokenLinks.addAll(List.of(new NetworkLink(1, 3), new NetworkLink(3, 1)));
+    script.store(1).limitDisk(DISK_BYTES);
+    for (int refusals = 0; script.leader(1) <= 1; script.pass(Duration.ofMillis(100))) {
+      refusals = add() == null ? 0 : refusals + 1;
+      assertTrue(refusals < 100, "the leader stays");
+    }
+    assertNull(add());
+    script.cluster.network.brokenLinks.clear();
   }
 
   @Test

@@ -65,6 +65,7 @@ public final class MajoritySpace {
   private volatile @Nullable Refusal lastRefusal;
   private volatile @Nullable String warning;
   private int checksWithoutMajority;
+  private boolean areMostFull;
   private long nextCheckTick;
   private long nextHalvingTick;
 
@@ -87,6 +88,15 @@ public final class MajoritySpace {
   /** Returns true if this store's disk is full, and one of its regions has no majority that takes new data. */
   public boolean isLacking() {
     return checksWithoutMajority == CHECKS;
+  }
+
+  /**
+   * Returns true if this store's disk is a reason for another to lead: it is nearly exhausted, or it denies a region its
+   * majority. Disks that fill up together reach their floors at slightly different times, which is no reason. A store
+   * that this one does not hear may have space, behind a broken link.
+   */
+  boolean isWorseThanMajority() {
+    return isLacking() ? !areMostFull : own().compareTo(EngineLog.Space.RESERVE) >= 0;
   }
 
   /** Returns the state of this store's own disk. */
@@ -112,15 +122,19 @@ public final class MajoritySpace {
       checksWithoutMajority = 0;
     } else if (loop.ticks() >= nextCheckTick) {
       nextCheckTick = loop.ticks() + options.electionTicks();
-      boolean lacking = peers.activePeers().stream()
-          .anyMatch(peer -> ofMajority(peer.region(), known, DiskRoom::dataBytes, 0) == 0);
-      checksWithoutMajority = lacking ? Math.min(CHECKS, checksWithoutMajority + 1) : 0;
+      checksWithoutMajority = lacksMajority(known, 0) ? Math.min(CHECKS, checksWithoutMajority + 1) : 0;
+      areMostFull = lacksMajority(known, DiskRoom.PLENTY);
     }
     if (loop.ticks() >= nextHalvingTick) {
       nextHalvingTick = loop.ticks() + options.electionTicks() / StoreLiveness.SIGNS_PER_ELECTION;
       recentBytes.updateAndGet(bytes -> bytes / 2);
     }
     reportRefusals();
+  }
+
+  private boolean lacksMajority(Map<Long, DiskRoom> known, long ofAbsent) {
+    return peers.activePeers().stream()
+        .anyMatch(peer -> ofMajority(peer.region(), known, DiskRoom::dataBytes, ofAbsent) == 0);
   }
 
   private void reportRefusals() {
