@@ -19,6 +19,8 @@ final class HeapLender {
   /** The pools of young objects are full before each collection, so they support no threshold. */
   private final List<MemoryPoolMXBean> oldPools = ManagementFactory.getMemoryPoolMXBeans().stream()
       .filter(pool -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported()).toList();
+  /** The size of the old objects after their last collection. Each collection changes it. */
+  private long lastCollectedBytes;
 
   private HeapLender() {}
 
@@ -35,11 +37,15 @@ final class HeapLender {
 
   private void measure() {
     long limitBytes = 0;
-    long liveBytes = 0;
+    long usedBytes = 0;
+    long collectedBytes = 0;
     for (MemoryPoolMXBean pool : oldPools) {
-      limitBytes = Math.max(limitBytes, pool.getUsage().getMax());
-      if (pool.getCollectionUsage() instanceof MemoryUsage collected) liveBytes += collected.getUsed();
+      MemoryUsage usage = pool.getUsage();
+      limitBytes = Math.max(limitBytes, usage.getMax());
+      usedBytes += usage.getUsed();
+      if (pool.getCollectionUsage() instanceof MemoryUsage collected) collectedBytes += collected.getUsed();
     }
-    SpareHeap.OF_PROCESS.update(limitBytes, liveBytes);
+    SpareHeap.OF_PROCESS.update(limitBytes, usedBytes, collectedBytes != lastCollectedBytes);
+    lastCollectedBytes = collectedBytes;
   }
 }

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * other blocks. A block at the end of `main` that was used since it entered goes round again.
  *
  * Partitions and filters serve a hundred blocks each, so they enter `main` at once. A partition saves the most reads
- * for its size, and outlasts a few rounds without a use.
+ * for its size, and outlasts a few rounds without a use. A filter that has only come with its partition is a spare: it
+ * enters at the end, and so stays only while there is room or it is used.
  *
  * Invariants:
  * - Reading a block also marks its partition. So if a partition is found unused, its blocks are unused too and are
@@ -125,22 +126,29 @@ public final class BlockCache {
 
   /** Adds an object that was read after a cache miss. Returns it, or the copy that is cached already. */
   <T extends CacheEntry> T put(Slots<T> slots, int number, T read) {
+    return put(slots, number, read, false);
+  }
+
+  /** @param isSpare true if it should be the first to go */
+  <T extends CacheEntry> T put(Slots<T> slots, int number, T read, boolean isSpare) {
     if (read instanceof Block) misses.increment();
     lock.lock();
     try {
       T kept = slots.entries.get(number);
       if (kept != null) return kept;
-      if (!slots.closed) add(slots, number, read);
+      if (!slots.closed) add(slots, number, read, isSpare);
       return read;
     } finally {
       lock.unlock();
     }
   }
 
-  private <T extends CacheEntry> void add(Slots<T> slots, int number, T read) {
+  private <T extends CacheEntry> void add(Slots<T> slots, int number, T read, boolean isSpare) {
     slots.entries.set(number, read);
     read.inYoungQueue = read instanceof Block;
-    (read.inYoungQueue ? young : main).add(new Slot(slots, number));
+    ArrayDeque<Slot> queue = read.inYoungQueue ? young : main;
+    if (isSpare) queue.addFirst(new Slot(slots, number));
+    else queue.add(new Slot(slots, number));
     if (read.inYoungQueue) youngBytes += read.weight();
     else indexBytes += read.weight();
     bytes += read.weight();

@@ -32,6 +32,9 @@ public final class TableReader implements AutoCloseable {
   private static final int MERGE_AHEAD_BYTES = 256 << 10;
   private static final int MAX_BLOCKS_AHEAD = SCAN_AHEAD_BYTES / TableWriter.BLOCK_BYTES;
 
+  /** How a filter is cached when its partition is read. */
+  private enum FilterUse { NONE, SPARE, NEEDED }
+
   private final VfsFile file;
   private final BlockCache cache;
   private final Fetcher fetcher;
@@ -220,7 +223,7 @@ public final class TableReader implements AutoCloseable {
       IndexPartition part = cache.get(partitions, number);
       if (part == null) {
         cache.countLookupRead();
-        part = missingPartition(number, false).partition();
+        part = missingPartition(number, FilterUse.SPARE).partition();
       }
       for (int i = part.index.find(lookup.target(), lookup.length()); i < part.index.blocks(); i++) {
         switch (dataBlock(part, i).find(lookup)) {
@@ -249,7 +252,7 @@ public final class TableReader implements AutoCloseable {
       IndexPartition part = partitions.peek(number);
       if (part != null && !part.needsFilter) return false;
       cache.countLookupRead();
-      filter = missingPartition(number, true).filter();
+      filter = missingPartition(number, part == null ? FilterUse.SPARE : FilterUse.NEEDED).filter();
     }
     if (filter.mayContain(hash)) return false;
     filter.markUsed();
@@ -267,7 +270,7 @@ public final class TableReader implements AutoCloseable {
     if (number == index.blocks()) return false;
     if (index.find(to, to.length) != number) return true;
     BloomFilter filter = cache.get(filters, number);
-    return (filter != null ? filter : missingPartition(number, true).filter())
+    return (filter != null ? filter : missingPartition(number, FilterUse.NEEDED).filter())
         .mayContain(BloomFilter.hash(from, component));
   }
 
@@ -361,28 +364,27 @@ public final class TableReader implements AutoCloseable {
 
   private IndexPartition partition(int number) {
     IndexPartition part = cache.get(partitions, number);
-    return part != null ? part : missingPartition(number, false).partition();
+    return part != null ? part : missingPartition(number, FilterUse.NONE).partition();
   }
 
-  /** @param withFilter true to cache the filter, too */
-  private IndexPartition.WithFilter missingPartition(int number, boolean withFilter) {
+  private IndexPartition.WithFilter missingPartition(int number, FilterUse use) {
     boolean slow = needsFetch(index.handle(number))
         || (!footer.hasPartitions() && needsFetch(footer.handles()[TableFormat.PARTITIONS]));
-    var slot = new BlockCache.Slot(withFilter ? filters : partitions, number);
-    return slow ? fetcher.fetch(slot, () -> loadPartition(number, withFilter)) : loadPartition(number, withFilter);
+    var slot = new BlockCache.Slot(use == FilterUse.NEEDED ? filters : partitions, number);
+    return slow ? fetcher.fetch(slot, () -> loadPartition(number, use)) : loadPartition(number, use);
   }
 
   private boolean needsFetch(Handle handle) {
     return fetcher.isNeeded() && !file.isCached(handle.offset(), handle.end() - handle.offset());
   }
 
-  private IndexPartition.WithFilter loadPartition(int number, boolean withFilter) {
+  private IndexPartition.WithFilter loadPartition(int number, FilterUse use) {
     IndexPartition.WithFilter read = readPartition(number);
     cache.countIndexMiss();
     IndexPartition part = cache.put(partitions, number, read.partition());
-    if (!withFilter) return new IndexPartition.WithFilter(part, read.filter());
+    if (use == FilterUse.NONE) return new IndexPartition.WithFilter(part, read.filter());
     part.needsFilter = false;
-    return new IndexPartition.WithFilter(part, cache.put(filters, number, read.filter()));
+    return new IndexPartition.WithFilter(part, cache.put(filters, number, read.filter(), use == FilterUse.SPARE));
   }
 
   /** Reads a partition, bypassing the cache. */

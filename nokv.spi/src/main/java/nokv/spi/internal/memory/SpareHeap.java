@@ -17,8 +17,9 @@ import nokv.spi.MemoryBudget;
  *   caches = min(5/8 usable, 7/8 usable - others) - required
  *
  * - `usable` is the heap for objects that live long.
- * - `others` is what the last collection of these objects found beside the caches. It covers memory that grows slowly,
- *   and that of plugins, which announce nothing.
+ * - `others` is what these objects take beside the caches. It covers memory that grows slowly, and that of plugins,
+ *   which announce nothing. Garbage must not count, and G1 frees it in several steps. So `others` may fall at any time,
+ *   but rises only to the least that is seen in the two seconds after a collection.
  * - `required` is the most that a request has lately announced, before it allocated. It fades with time, so callers
  *   release nothing.
  */
@@ -34,6 +35,7 @@ public final class SpareHeap {
   private static final int SMALL_REQUEST_DIVISOR = 16;
   /** With four updates a second, a requirement halves in eleven seconds. */
   private static final int FADING_DIVISOR = 64;
+  private static final int UPDATES_AFTER_COLLECTION = 8;
 
   /**
    * A cache that borrows.
@@ -52,8 +54,10 @@ public final class SpareHeap {
   private final long heapBytes;
   private final Map<Borrower, Long> loans = new IdentityHashMap<>();
   private long usableBytes;
-  private long lastLiveBytes;
   private long otherBytes;
+  /** The updates that are left of the time after a collection, and the least of other memory in that time. */
+  private int watchedUpdates;
+  private long leastOtherBytes;
   /** Changed under the lock, after the caches have shrunk. */
   private volatile long requiredBytes;
 
@@ -101,14 +105,19 @@ public final class SpareHeap {
    * Takes a measurement of the heap; call it four times a second.
    *
    * @param oldLimitBytes the most that the collector can keep as old objects
-   * @param liveBytes their size after their last collection; 0 = there was none
+   * @param oldBytes their size, with their garbage
+   * @param wereCollected true if they were collected since the last call
    */
-  public synchronized void update(long oldLimitBytes, long liveBytes) {
+  public synchronized void update(long oldLimitBytes, long oldBytes, boolean wereCollected) {
     usableBytes = Math.min(oldLimitBytes, heapBytes - YOUNG_BYTES);
-    if (liveBytes != lastLiveBytes) {
-      lastLiveBytes = liveBytes;
-      otherBytes = liveBytes - loans.keySet().stream().mapToLong(cache -> cache.usedBytes.getAsLong()).sum();
+    long seen = oldBytes - loans.keySet().stream().mapToLong(cache -> cache.usedBytes.getAsLong()).sum();
+    if (wereCollected && watchedUpdates == 0) {
+      watchedUpdates = UPDATES_AFTER_COLLECTION;
+      leastOtherBytes = seen;
     }
+    leastOtherBytes = Math.min(leastOtherBytes, seen);
+    otherBytes = watchedUpdates == 1 ? leastOtherBytes : Math.min(otherBytes, seen);
+    if (watchedUpdates > 0) watchedUpdates--;
     long faded = requiredBytes - requiredBytes / FADING_DIVISOR;
     requiredBytes = faded <= heapBytes / SMALL_REQUEST_DIVISOR ? 0 : faded;
     divide(requiredBytes);

@@ -24,8 +24,12 @@ final class SpareHeapTest {
     heap.add(borrower);
   }
 
-  private void pass(int seconds, long liveBytes) {
-    for (int i = 0; i < 4 * seconds; i++) heap.update(HEAP, liveBytes);
+  private void pass(int seconds, long otherBytes) {
+    for (int i = 0; i < 4 * seconds; i++) heap.update(HEAP, cache.get() + otherBytes, false);
+  }
+
+  private void collect(long otherBytes) {
+    heap.update(HEAP, cache.get() + otherBytes, true);
   }
 
   @Test
@@ -55,17 +59,27 @@ final class SpareHeapTest {
   @Test
   void aCacheGivesWayToMemoryThatNothingHasAnnounced() {
     pass(1, 0);
-    pass(1, FULL + 100 * MIB);
+    collect(800 * MIB);
+    pass(10, 800 * MIB);
+    assertEquals(880 * MIB, cache.get());
+    pass(1, 50 * MIB);
     assertEquals(FULL, cache.get());
-    pass(10, FULL + 800 * MIB);
-    assertEquals(880 * MIB, cache.get(), "one collection counts once");
-    pass(1, cache.get() + 50 * MIB);
+  }
+
+  @Test
+  void garbageTakesNothingFromACache() {
+    pass(10, 700 * MIB);
+    assertEquals(FULL, cache.get());
+    collect(700 * MIB);
+    collect(300 * MIB);
+    collect(100 * MIB);
+    pass(10, 700 * MIB);
     assertEquals(FULL, cache.get());
   }
 
   @Test
   void aCollectorWithASmallOldGenerationGetsSmallerCaches() {
-    heap.update(1280 * MIB, 0);
+    heap.update(1280 * MIB, 0, false);
     assertEquals(800 * MIB, cache.get());
   }
 
@@ -74,7 +88,7 @@ final class SpareHeapTest {
     var small = new SpareHeap(64 * MIB);
     var loan = new AtomicLong();
     small.add(new SpareHeap.Borrower(16 * MIB, () -> 0, loan::addAndGet));
-    small.update(64 * MIB, 0);
+    small.update(64 * MIB, 0, false);
     assertEquals(0, loan.get());
   }
 
