@@ -190,7 +190,9 @@ final class EngineMemory {
 
     /** Limit for the row cache. The row caches of all engines take at most half of what indexes and filters leave. */
     long rowBytes() {
-      return (cache.capacityBytes() - cache.indexBytes()) / 2 / Math.max(1, shares.size());
+      long capacity = cache.capacityBytes();
+      // A limit near zero would change with every partition that is read.
+      return Math.max(capacity / 16, capacity - cache.indexBytes()) / 2 / Math.max(1, shares.size());
     }
 
     /** Limit for the engine's queued commits. */
