@@ -76,7 +76,7 @@ public final class DiskLedger {
   private final List<Reservation> reservations = new ArrayList<>();
   private final Reserve reserve;
   private final RecurringProblem problem;
-  /** True from a call of {@link #onTimer} until a quota is probed, which must wait for a moment without jobs. */
+  /** True from a call of {@link #onTimer} until a quota is probed, which must wait until no job writes. */
   private boolean isProbeDue;
   /** The output of jobs that have just ended; it fades with time. Readers may hold their inputs for a moment. */
   private long replacedBytes;
@@ -346,6 +346,8 @@ public final class DiskLedger {
     /** True if its output replaces nothing. */
     private final boolean adds;
     private volatile long written;
+    /** True if the job has begun or has written since the last call of {@link #onTimer}. */
+    private volatile boolean isActive = true;
     private long measuredAt;
     private boolean isExhausted;
 
@@ -363,6 +365,7 @@ public final class DiskLedger {
     @SuppressWarnings("NonAtomicVolatileUpdate") // one thread at a time
     public void onWritten(long more) {
       written += more;
+      isActive = true;
       Balance last = balance;
       long step = Math.max(last.reserve() / 32, (last.unused() - last.floor(writer)) / 4);
       if (writer == DiskWriter.FLUSH || written - measuredAt < step) return;
@@ -456,6 +459,7 @@ public final class DiskLedger {
       replacedBytes = Math.min(replacedBytes, store.obsoleteBytes()) / 2;
       isProbeDue = free.hasQuota();
       review();
+      for (Reservation each : reservations) each.isActive = false;
       return needsFreeing() || problem.isOpen();
     } finally {
       lock.unlock();
@@ -483,7 +487,8 @@ public final class DiskLedger {
   }
 
   private void probeQuota() {
-    if (!isProbeDue || !reservations.isEmpty()) return;
+    // A probe takes all space for a moment, in which a job would fail. But a job may itself wait for the probe.
+    if (!isProbeDue || reservations.stream().anyMatch(each -> each.isActive)) return;
     isProbeDue = false;
     reserve.probeQuota(balance);
     measure();

@@ -184,6 +184,23 @@ final class DiskLedgerTest {
     assertFalse(ledger.isFull());
   }
 
+  /** A staged snapshot keeps its reservation while its installation waits for a flush. */
+  @Test
+  void aQuotaEndsBesideAJobThatWaitsButNotBesideOneThatWrites() {
+    DiskLedger ledger = openUnderQuota();
+    try (var job = ledger.reserveForImport(1000)) {
+      leaveFree(0);
+      ledger.onNoSpace(DiskWriter.FLUSH, 0, new DiskFullException("quota"));
+      leaveFree(4 * RESERVE);
+      for (int second = 0; second < 3; second++) {
+        job.onWritten(1);
+        assertTrue(ledger.onTimer() && ledger.isFull());
+      }
+      ledger.onTimer();
+      assertFalse(ledger.isFull());
+    }
+  }
+
   private DiskLedger openUnderQuota() {
     return open(new ForwardingVfs(disk) {
       @Override
