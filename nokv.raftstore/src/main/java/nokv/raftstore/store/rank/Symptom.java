@@ -9,7 +9,7 @@ public enum Symptom {
   SLOW_FILE(Rank.SLOW, 5, 25, "the sync of a file takes seconds"),
   SLOW_APPLYING(Rank.SLOW, 5, 25, "its engine takes seconds to apply committed entries"),
   // Only a leader can have these two. A store without leaders cannot see them end, so it waits longer.
-  NO_COMMITS(Rank.SLOW, 0, 100, "its followers do not store the entries that it sends"),
+  NO_COMMITS(Rank.SLOW, 0, 500, "its followers do not store the entries that it sends"),
   SLOW_READS(Rank.SLOW, 0, 500, "its disk reads much more slowly than the others");
 
   final Rank rank;
