@@ -3,6 +3,7 @@ package nokv.raftstore.store;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -19,6 +20,7 @@ import java.util.stream.Stream;
 import nokv.api.ColumnFamily;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
+import nokv.api.OutcomeUnknownException;
 import nokv.api.Transaction;
 import nokv.api.TransactionOptions;
 import nokv.api.WriteBatch;
@@ -264,6 +266,19 @@ final class FullClusterTest {
     assertEquals(Map.of(), leader.stats());
     assertEquals(List.of("writes-accepted", "writes-refused"), script.store(1).environment.events().after(0).stream()
         .map(EventLog.Event::kind).filter(kind -> kind.startsWith("writes-")).limit(2).toList());
+  }
+
+  @Test
+  void aBatchWhoseKeysAreRefusedAfterItsRangeWasDeletedDoesNotClaimToHaveHadNoEffect() {
+    script.cluster.stores.forEach(store -> store.limitDisk(DISK_BYTES));
+    fill();
+    var range = KeyRange.prefix(key(0));
+    assertInstanceOf(DiskFullException.class, outcome(script.client.writeAsync(
+        new WriteBatch().deleteRange(DATA, range).put(DATA, key(2), new byte[10 * VALUE_BYTES]))));
+    assertNotNull(script.get(script.client.getAsync(DATA, key(0))));
+    assertInstanceOf(OutcomeUnknownException.class, outcome(script.client.writeAsync(
+        new WriteBatch().deleteRange(DATA, range).put(DATA, key(1), new byte[10 * VALUE_BYTES]))));
+    assertNull(script.get(script.client.getAsync(DATA, key(0))));
   }
 
   /** The disk is still far above the floor at which a leader leaves in any case. */

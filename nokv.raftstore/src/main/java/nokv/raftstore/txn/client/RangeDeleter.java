@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import nokv.api.KeyRange;
 import nokv.api.OutcomeUnknownException;
 import nokv.api.WriteBatch;
@@ -21,20 +22,38 @@ import nokv.spi.txn.Stages;
 
 /**
  * Deletes ranges of keys with a one-phase commit in each region. The part of each region is deleted once, also if
- * requests are repeated while regions split or merge. Thread-safe.
+ * requests are repeated while regions split or merge. Thread-safe; for one batch.
+ *
+ * @param hasDeleted true once a part of the batch has taken effect
  */
-record RangeDeleter(RaftStore store) {
+record RangeDeleter(RaftStore store, AtomicBoolean hasDeleted) {
   private static final int PARALLEL_REGIONS = 32;
   /** Stands for the version of a commit that has had no effect and will have none. It needs a newer start version. */
   private static final long AGAIN = -1;
 
+  RangeDeleter(RaftStore store) {
+    this(store, new AtomicBoolean());
+  }
+
   /**
    * Writes a batch with range deletes: as one commit if it lies in one region and needs no steps. A range cannot be
-   * locked, so any other batch deletes its ranges first, one after the other, and then commits its keys.
+   * locked, so any other batch deletes its ranges first, one after the other, and then commits its keys. If it fails
+   * after a part has taken effect, it fails with {@link OutcomeUnknownException}, whatever the cause.
    *
    * @param keys the writes of single keys that no later range delete of the batch covers, in key order
    */
   CompletionStage<Long> write(Operation operation, List<WriteBatch.DeleteRange> deletes, List<Mutation> keys) {
+    return attempt(operation, deletes, keys).exceptionallyCompose(error -> {
+      Throwable cause = Stages.cause(error);
+      return CompletableFuture.failedFuture(!hasDeleted.get() || cause instanceof OutcomeUnknownException
+          ? cause
+          : new OutcomeUnknownException("the batch has deleted some or all of its ranges, and the rest of it has "
+              + "failed; repeat the batch. Of that rest: " + cause.getMessage(), cause));
+    });
+  }
+
+  private CompletionStage<Long> attempt(Operation operation, List<WriteBatch.DeleteRange> deletes,
+      List<Mutation> keys) {
     if (deletes.size() == 1 && keys.isEmpty()) return deleteRanges(operation, deletes, 0);
     // The ranges come first: all get one version, and the engine lets the later entry win.
     var all = new ArrayList<Mutation>(deletes.size() + keys.size());
@@ -44,7 +63,7 @@ record RangeDeleter(RaftStore store) {
     return operation.router.region(deletes.getFirst().range().start()).thenCompose(region -> isWithin(region, all)
         ? store.largeCommits.run(operation, all, admitted -> commit(admitted, all))
             .thenCompose(version -> version == AGAIN
-                ? write(operation, deletes, keys)
+                ? attempt(operation, deletes, keys)
                 : CompletableFuture.completedFuture(version))
         : writeInParts(operation, deletes, keys));
   }
@@ -80,10 +99,11 @@ record RangeDeleter(RaftStore store) {
   }
 
   private CompletionStage<Long> deleteRange(Operation operation, int family, KeyRange range) {
-    return commit(operation, List.of(mutation(family, range))).thenCompose(
-        version -> version == AGAIN
-            ? deleteRegions(operation, family, range)
-            : CompletableFuture.completedFuture(version));
+    return commit(operation, List.of(mutation(family, range))).thenCompose(version -> {
+      if (version == AGAIN) return deleteRegions(operation, family, range);
+      hasDeleted.set(true);
+      return CompletableFuture.completedFuture(version);
+    });
   }
 
   private static Mutation mutation(int family, KeyRange range) {
