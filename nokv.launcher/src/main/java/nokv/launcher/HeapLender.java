@@ -24,12 +24,8 @@ final class HeapLender {
 
   private HeapLender() {}
 
-  /**
-   * Lends the spare heap to the caches until the environment is closed. A budget below the heap is set, or the machine
-   * cannot hold a full heap; then nothing is lent.
-   */
+  /** Lends the spare heap to the caches until the environment is closed. */
   static void start(Environment environment) {
-    if (environment.memory().limitBytes() < Runtime.getRuntime().maxMemory()) return;
     SpareHeap.grantTo(environment.memory());
     environment.timer().schedule(DELAY,
         () -> PeriodicTask.start(environment, "spare heap", INTERVAL, new HeapLender()::measure));

@@ -31,7 +31,8 @@ import org.slf4j.LoggerFactory;
  * @param memtables number of memtables, including the active one, above which writers are throttled
  * @param fixedMemtables true if the memtables keep their size when other parts need memory
  * @param fixedCache the same for the block cache
- * @param boundedCache true if an option limits the caches, so that they must not borrow spare heap
+ * @param boundedCache true if the caches must not borrow spare heap: an option limits them, or the budget is less than
+ *     the heap, as on a machine that cannot hold a full one
  * @param queueBytes limit for asynchronous commits in the queue
  */
 record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterval, Memtable.Structure memtable,
@@ -145,7 +146,7 @@ record EngineOptions(int backgroundThreads, SyncPolicy sync, Duration syncInterv
         SyncPolicy.valueOf(options.text("sync").toUpperCase(Locale.ROOT)), options.duration("sync_interval"),
         Memtable.Structure.valueOf(options.text("memtable").toUpperCase(Locale.ROOT)), memtable, memtables,
         options.has("memtable_size") && !lowered, cache, options.has("block_cache_size") && !lowered,
-        options.has("block_cache_size") || options.has("memory_budget"), levels, (int) slowdown,
+        options.has("block_cache_size") || options.has("memory_budget") || budget < heapBytes, levels, (int) slowdown,
         options.size("wal_segment_size"), options.size("manifest_size"),
         Math.min(MAX_QUEUE_BYTES, budget / 16), options.size("reserve_size"), options.size("compaction_rate"),
         options.integer("key_write_limit"), options.bool("verify_tables"), compressions(options));
