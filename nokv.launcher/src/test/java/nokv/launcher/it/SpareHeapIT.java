@@ -23,8 +23,8 @@ final class SpareHeapIT {
   private static final Map<String, String> HEAP = Map.of("NOKV_OPTS", "-Xmx512m");
   private static final int KEYS = 900_000;
   private static final int KEYS_PER_COMMAND = 1000;
-  /** Half of the heap beside 128 MiB of cache is for clients, and an argument counts twice. So it is in 0.5.0. */
-  private static final int LARGEST_VALUE_BYTES = (96 << 20) - 4096;
+  /** Half of the heap beside 128 MiB of cache is for clients, and an argument counts twice, as in 0.5.0. */
+  private static final int LARGEST_VALUE_BYTES = (96 << 20) - (128 << 10);
 
   @TempDir
   Path directory;
