@@ -152,7 +152,9 @@ public final class DiskHealth {
 
   private void findSymptoms() {
     if (diskFull != null) symptoms.add(Symptom.FULL);
-    if (space.isWorseThanMajority()) symptoms.add(Symptom.NEARLY_FULL);
+    if (space.deniesMajority()) symptoms.add(Symptom.FULL_WITHOUT_MAJORITY);
+    // Disks that fill up together reach their floors at slightly different times, which is no reason to move a leader.
+    if (space.own().compareTo(EngineLog.Space.RESERVE) >= 0 && !space.isLacking()) symptoms.add(Symptom.NEARLY_FULL);
     if (monitor.readsSlowly()) symptoms.add(Symptom.SLOW_READS);
     judge(logWriter.syncTicks(), Symptom.SLOW_LOG, 1, RaftLogWriter.HANGING_ELECTIONS);
     judge(monitor.longestSync().dividedBy(options.tick()), Symptom.SLOW_FILE, SLOW_ELECTIONS, HANGING_ELECTIONS);

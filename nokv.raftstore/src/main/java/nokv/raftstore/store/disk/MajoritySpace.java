@@ -91,12 +91,11 @@ public final class MajoritySpace {
   }
 
   /**
-   * Returns true if this store's disk is a reason for another to lead: it is nearly exhausted, or it denies a region its
-   * majority. Disks that fill up together reach their floors at slightly different times, which is no reason. A store
-   * that this one does not hear may have space, behind a broken link.
+   * Returns true if this store's disk is full, and a region might have a majority with space under another leader: a
+   * store that this one does not hear may be behind a broken link.
    */
-  boolean isWorseThanMajority() {
-    return isLacking() ? !areMostFull : own().compareTo(EngineLog.Space.RESERVE) >= 0;
+  boolean deniesMajority() {
+    return isLacking() && !areMostFull;
   }
 
   /** Returns the state of this store's own disk. */

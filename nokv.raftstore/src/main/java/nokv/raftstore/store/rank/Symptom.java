@@ -4,6 +4,7 @@ package nokv.raftstore.store.rank;
 public enum Symptom {
   FULL(Rank.CANNOT_WRITE, 0, 25, "its disk is full"),
   HANGING(Rank.CANNOT_WRITE, 0, 25, "its disk hangs"),
+  FULL_WITHOUT_MAJORITY(Rank.CANNOT_WRITE, 5, 25, "its disk is full, and it hears no majority with space"),
   NEARLY_FULL(Rank.SLOW, 5, 25, "its disk is nearly full"),
   SLOW_LOG(Rank.SLOW, 5, 25, "each sync of its log takes an election timeout or longer"),
   SLOW_FILE(Rank.SLOW, 5, 25, "the sync of a file takes seconds"),
