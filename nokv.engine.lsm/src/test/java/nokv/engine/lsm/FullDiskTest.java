@@ -22,6 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.ColumnFamily;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -92,6 +93,31 @@ class FullDiskTest {
       assertEquals("disk-free", reported.getFirst());
     }
     assertEquals(List.of(), EngineOpeningTest.problems(disk));
+  }
+
+  /** A cluster renews its leases all the time, and a full store flushes every second. */
+  @Test
+  void theStoresOwnRecordsDoNotUseUpTheReserveOfAFullDisk() {
+    var disk = MemVfs.plain();
+    disk.capacity(8 << 20);
+    // As if no compaction of level 0 had room.
+    try (var node = new SingleThreadedNode(disk, 1, Map.of("level0_compaction_trigger", "400",
+        "level0_slowdown_trigger", "1000"))) {
+      for (int key = 0, refusals = 0; refusals < 10; key++) {
+        refusals = put(node, key * 7919 % 100_000, 150) ? 0 : refusals + 1;
+        if (refusals > 0) node.fireTimers();
+        if (key % 50 == 0) node.runTasks();
+      }
+      int before = disk.list("db/sst").size();
+      for (int second = 0; second < 60; second++) {
+        node.write(new EngineBatch().put(ColumnFamily.REDIS_SYSTEM.id(), new byte[1], ++version, 0, 0, new byte[16]));
+        node.engine.retain(KeyRange.ALL, version);
+        node.await(node.engine.flush());
+        node.fireTimers();
+      }
+      int added = disk.list("db/sst").size() - before;
+      assertTrue(added < 10, added + " more tables");
+    }
   }
 
   @Test
