@@ -112,6 +112,7 @@ final class EngineStats implements AutoCloseable {
     gauges.gauge("cache.fetches", (CumulativeGauge<Long>) fetcher::started);
     gauges.gauge("cache.fetch_millis", (CumulativeGauge<Long>) fetcher::millis);
     gauges.gauge("cache.pending_fetches", fetcher::pending);
+    gauges.gauge("cache.running_fetch_millis", fetcher::longestRunningMillis);
   }
 
   void addValues(ValueStore values, GarbageState garbage) {

@@ -127,9 +127,9 @@ public final class DiskMonitor {
     return readsSlowly;
   }
 
-  /** Returns the age of the oldest sync that is running on any file of the store. */
-  public Duration longestSync() {
-    return Duration.ofMillis(metric("disk.running_sync_millis"));
+  /** Returns the age of the oldest sync or read that is running on any file of the store. */
+  public Duration longestOperation() {
+    return Duration.ofMillis(Math.max(metric("disk.running_sync_millis"), metric("cache.running_fetch_millis")));
   }
 
   /** Returns the rank of the store, which its reports carry. */

@@ -12,6 +12,8 @@ import nokv.raftstore.proto.StoreStatus;
 import nokv.raftstore.proto.StoreStatusRequest;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Goal: each symptom gives a store its rank, and leaders follow the ranks. Method: a cluster led by store 1. */
 final class RanksTest {
@@ -39,16 +41,18 @@ final class RanksTest {
     return script.peer(2, 1).node.term() - firstTerm;
   }
 
-  @Test
-  void aLeaderWhoseFlushHangsHandsOverWithinSecondsEvenIfItsRegionSleeps() {
+  @ParameterizedTest
+  @ValueSource(strings = {"disk.running_sync_millis", "cache.running_fetch_millis"})
+  void aLeaderWhoseFlushOrReadHangsHandsOverWithinSecondsEvenIfItsRegionSleeps(String metric) {
     script.runUntil("sleep", () -> script.peer(1, 1).ticker.isAsleep());
     long since = script.cluster.world.millis();
-    script.store(1).environment.metrics().register("disk.running_sync_millis",
+    script.store(1).environment.metrics().remove(metric);
+    script.store(1).environment.metrics().register(metric,
         (Gauge<Long>) () -> script.cluster.world.millis() - since);
     script.pass(Duration.ofSeconds(7));
     assertNotEquals(1, script.leader(1));
     assertEquals(StoreRank.RANK_SLOW, statusOf(1).getRank());
-    assertEquals("the sync of a file takes seconds", statusOf(1).getRankReason());
+    assertEquals("a sync or a read of a file takes seconds", statusOf(1).getRankReason());
     assertTrue(script.store(1).store.diskMonitor().warning().contains("store 1 has the rank \"slow\", because"));
     writeFor(30);
     assertEquals(StoreRank.RANK_CANNOT_WRITE, statusOf(1).getRank());

@@ -192,6 +192,14 @@ public final class Fetcher implements AutoCloseable {
     return (nanos + unfinished.size() * clock.nanos()) / 1_000_000;
   }
 
+  /** Returns for how long the oldest running fetch has waited for the disk. Its time in the queue does not count. */
+  public long longestRunningMillis() {
+    long now = clock.nanos();
+    long longest = 0;
+    for (Fetch<?> fetch : unfinished.values()) if (fetch.isReading) longest = Math.max(longest, now - fetch.readNanos);
+    return longest / 1_000_000;
+  }
+
   /** Number of fetches that are running or queued. */
   public int pending() {
     return unfinished.size();
@@ -212,6 +220,9 @@ public final class Fetcher implements AutoCloseable {
     /** Its place in the order of all fetches. */
     volatile long number;
     final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
+    /** When its read began. Published by {@link #isReading}. */
+    long readNanos;
+    volatile boolean isReading;
     private final Supplier<T> load;
     private final AtomicBoolean begun = new AtomicBoolean();
     /** Apart from {@link #ended}, because a thread that waits for a future helps to run its continuations. */
@@ -241,6 +252,8 @@ public final class Fetcher implements AutoCloseable {
     private T load() {
       try {
         if (closed) throw new ClosedException("the store was closed");
+        readNanos = clock.nanos();
+        isReading = true;
         return load.get();
       } finally {
         onFinished(id);

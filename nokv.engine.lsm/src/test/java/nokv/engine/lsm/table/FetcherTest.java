@@ -63,6 +63,23 @@ final class FetcherTest {
   }
 
   @Test
+  void theLongestRunningFetchCountsItsReadButNotItsTimeInTheQueue() {
+    var clock = new ManualClock();
+    var workers = new ArrayList<Runnable>();
+    var fetcher = new Fetcher(workers::add, clock);
+    var seen = new ArrayList<Long>();
+    fetcher.start("a", () -> {
+      clock.advance(Duration.ofSeconds(2));
+      return seen.add(fetcher.longestRunningMillis());
+    });
+    clock.advance(Duration.ofSeconds(3));
+    seen.add(fetcher.longestRunningMillis());
+    workers.getFirst().run();
+    seen.add(fetcher.longestRunningMillis());
+    assertEquals(List.of(0L, 2000L, 0L), seen);
+  }
+
+  @Test
   void theTimeOfAFetchCountsWhileItHangsAndOnlyOnce() {
     var clock = new ManualClock();
     var workers = new ArrayList<Runnable>();

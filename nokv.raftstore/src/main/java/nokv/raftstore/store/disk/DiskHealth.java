@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * new data before that happens, see {@link MajoritySpace}.
  */
 public final class DiskHealth {
-  /** Election timeouts after which a sync of any file, or the applying of an entry, is slow; and after which it hangs. */
+  /** Election timeouts after which a sync, a read or the applying of an entry is slow; and after which it hangs. */
   private static final int SLOW_ELECTIONS = 5;
   private static final int HANGING_ELECTIONS = 50;
   /** Stores the state of a region again, unchanged. */
@@ -157,7 +157,7 @@ public final class DiskHealth {
     if (space.own().compareTo(EngineLog.Space.RESERVE) >= 0 && !space.isLacking()) symptoms.add(Symptom.NEARLY_FULL);
     if (monitor.readsSlowly()) symptoms.add(Symptom.SLOW_READS);
     judge(logWriter.syncTicks(), Symptom.SLOW_LOG, 1, RaftLogWriter.HANGING_ELECTIONS);
-    judge(monitor.longestSync().dividedBy(options.tick()), Symptom.SLOW_FILE, SLOW_ELECTIONS, HANGING_ELECTIONS);
+    judge(monitor.longestOperation().dividedBy(options.tick()), Symptom.SLOW_FILE, SLOW_ELECTIONS, HANGING_ELECTIONS);
     // A follower may lag because it catches up.
     long lagTicks = 0;
     for (RegionPeer peer : peers.busy()) {

@@ -7,7 +7,7 @@ public enum Symptom {
   FULL_WITHOUT_MAJORITY(Rank.CANNOT_WRITE, 5, 25, "its disk is full, and it hears no majority with space"),
   NEARLY_FULL(Rank.SLOW, 5, 25, "its disk is nearly full"),
   SLOW_LOG(Rank.SLOW, 5, 25, "each sync of its log takes an election timeout or longer"),
-  SLOW_FILE(Rank.SLOW, 5, 25, "the sync of a file takes seconds"),
+  SLOW_FILE(Rank.SLOW, 5, 25, "a sync or a read of a file takes seconds"),
   SLOW_APPLYING(Rank.SLOW, 5, 25, "its engine takes seconds to apply committed entries"),
   // Only a leader can have these two. A store without leaders cannot see them end, so it waits longer.
   NO_COMMITS(Rank.SLOW, 0, 500, "its followers do not store the entries that it sends"),
