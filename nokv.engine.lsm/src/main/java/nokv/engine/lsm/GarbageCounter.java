@@ -82,9 +82,10 @@ final class GarbageCounter {
   /** The counted table, if a purge could drop its tombstones. */
   private @Nullable TableFile purgeable;
   private boolean oldestIsDelete;
-  // The oldest entry of the remembered key: when it has expired, unless a newer one replaces it; and its size.
+  // The oldest entry of the remembered key: its expiry, unless a newer one replaces it; its size; its sequence.
   private long oldestExpiresAt;
   private long oldestBytes;
+  private long oldestSequence;
   private byte[] key = new byte[64];
   private int keyLength;
   private long keys;
@@ -202,6 +203,7 @@ final class GarbageCounter {
           ? GarbageForecast.droppedAt(entry.version(), header, replacedAt)
           : GarbageForecast.NEVER;
       replacedAt = entry.version();
+      oldestSequence = entry.sequence();
       oldestIsDelete = header.kind() == Kind.DELETE;
     }
     countHidden(replacedAt);
@@ -242,7 +244,9 @@ final class GarbageCounter {
     ValueHeader older = lookup.header();
     long bytes = keysPerLookup * ((long) keyLength + older.valueLength());
     tree.add(version, bytes);
-    if (table != null && lookup.foundVersion() < version) hidden.merge(table.meta.number(), bytes, Long::sum);
+    if (table != null && lookup.compareFoundTo(version, oldestSequence) < 0) {
+      hidden.merge(table.meta.number(), bytes, Long::sum);
+    }
     if (older.isPointer()) values.add(version, keysPerLookup * older.pointer().length());
   }
 

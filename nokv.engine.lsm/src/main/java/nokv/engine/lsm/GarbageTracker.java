@@ -71,12 +71,10 @@ final class GarbageTracker {
   /** A quiet store waits one scan for this much work before it counts its memtable again, up to a limit. */
   private static final long MEMTABLE_WORK_PER_SCAN = 1 << 15;
   private static final int MAX_SCANS_BETWEEN_COUNTS = 20;
-  /**
-   * A purge must free this part of its table, and more than the overhead of a file, or else most of its table. A full
-   * store flushes its own records into tiny tables, which would otherwise use up the reserve.
-   */
-  private static final int PURGED_PART = 64;
-  private static final long MIN_PURGED_BYTES = 4 << 10;
+  /** A purge may rewrite at most this many bytes for each byte that it frees. */
+  private static final int BYTES_PER_PURGED_BYTE = 64;
+  /** On a full disk, a memtable is flushed if it hides this many bytes, which is about the overhead of a file. */
+  private static final long MIN_HIDDEN_BYTES = 4 << 10;
   private static final int MAX_PURGES_PER_SCAN = 64;
 
   private final Clock clock;
@@ -292,7 +290,7 @@ final class GarbageTracker {
     // One flush is cheap, but every few of them cause a compaction.
     Bytes perFlush = tolerated(input / options.levels().level0Trigger(), live);
     flushing = inActive.exceeds(perFlush) || (urgent && inActive.values > 0)
-        || (space.isFull() && inActive.tree >= MIN_PURGED_BYTES);
+        || (space.isFull() && inActive.tree >= MIN_HIDDEN_BYTES);
     if (flushing) manualFlush.sealActive();
   }
 
@@ -341,8 +339,7 @@ final class GarbageTracker {
     for (TableFile table : levels.all().stream().sorted(Comparator.comparingDouble(share)).toList()) {
       long freed = hidden.getOrDefault(table.meta.number(), 0L);
       long surviving = (long) (share.applyAsDouble(table) * table.meta.bytes());
-      long least = Math.max(Math.min(MIN_PURGED_BYTES, table.rawBytes() / 2), table.rawBytes() / PURGED_PART);
-      if (freed <= least || surviving > room) continue;
+      if (freed <= table.rawBytes() / BYTES_PER_PURGED_BYTE || surviving > room) continue;
       survivingBytes.put(table.meta.number(), surviving);
       if (survivingBytes.size() == MAX_PURGES_PER_SCAN) break;
     }

@@ -15,6 +15,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import nokv.api.ColumnFamily;
 import nokv.api.DiskFullException;
 import nokv.api.KeyRange;
 import nokv.api.Timestamp;
@@ -92,6 +93,25 @@ final class PurgeTest {
       node.write(new EngineBatch().deleteRange(0, KeyRange.ALL, ++version));
       version += READER_LAG;
       assertTrue(write(node, 60, () -> add(0)));
+    }
+  }
+
+  /** A store of a cluster rewrites the state of its regions at one version, also while its disk is full. */
+  @Test
+  void ownRecordsThatAreRewrittenAtOneVersionDoNotUseUpTheReserve() {
+    disk.capacity(12 << 20);
+    try (var node = open(1)) {
+      fill(node);
+      var state = new byte[4000];
+      var random = new SplittableRandom(1);
+      for (int second = 0; second < 600; second++) {
+        random.nextBytes(state);
+        node.write(new EngineBatch().put(ColumnFamily.LOCAL.id(), COUNTER, 1, 0, 0, state.clone()));
+        node.awaitThrottled(node.engine.flush());
+        node.fireTimers();
+        assertArrayEquals(state, node.engine.get(ColumnFamily.LOCAL.id(), COUNTER, Timestamp.MAX), "second " + second);
+      }
+      assertTrue(write(node, 5, () -> remove(0, Removal.OLDEST_FIRST)));
     }
   }
 

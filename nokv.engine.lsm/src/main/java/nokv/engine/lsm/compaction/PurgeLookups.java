@@ -35,7 +35,8 @@ public final class PurgeLookups
     if (rangeTombstones.covers(family, key, version, sequence, limit)) return true;
     lookup.reset(family, key, limit, Long.MAX_VALUE, true);
     for (TableFile table : newer) {
-      if (table.meta.span().contains(family, key) && table.get(lookup) && lookup.foundVersion() > version) return true;
+      boolean found = table.meta.span().contains(family, key) && table.get(lookup);
+      if (found && lookup.compareFoundTo(version, sequence) > 0) return true;
     }
     return false;
   }

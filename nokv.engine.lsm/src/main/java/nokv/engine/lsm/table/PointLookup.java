@@ -84,6 +84,13 @@ public final class PointLookup {
     return foundVersion;
   }
 
+  /** Compares the result with another entry of the key: positive if the result is newer, and therefore hides it. */
+  public int compareFoundTo(long otherVersion, long otherSequence) {
+    return foundVersion == otherVersion
+        ? Long.compare(foundSequence, otherSequence)
+        : Long.compare(foundVersion, otherVersion);
+  }
+
   public long foundSequence() {
     return foundSequence;
   }
