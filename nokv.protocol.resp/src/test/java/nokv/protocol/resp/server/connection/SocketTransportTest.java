@@ -1,11 +1,13 @@
 package nokv.protocol.resp.server.connection;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler.Sharable;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -14,13 +16,17 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.uring.IoUringServerSocketChannel;
 import java.net.InetAddress;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Goal: the server starts wherever Java runs, and its event loops are fair. Method: handlers that fail as io_uring does
@@ -44,14 +50,34 @@ final class SocketTransportTest {
   }
 
   /** Without {@link RingHandler}, the C library aborts the JVM within the first thousand or so. */
-  @Test
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
   @Tag("long")
-  void eventLoopsEndWithoutCorruptingTheNativeHeap() {
+  void eventLoopsEndWithoutCorruptingTheNativeHeap(boolean areInUse) {
     IntStream.range(0, 10_000).parallel().forEach(round -> {
-      var loops = SocketTransport.open(2).loops();
-      for (var loop : loops) loop.submit(() -> {}).syncUninterruptibly();
-      assertTrue(loops.shutdownGracefully(0, 5, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.MINUTES));
+      var transport = SocketTransport.open(2);
+      for (var loop : transport.loops()) loop.submit(() -> {}).syncUninterruptibly();
+      List<Channel> sockets = areInUse ? use(transport) : List.of();
+      var end = transport.loops().shutdownGracefully(0, 5, TimeUnit.SECONDS);
+      try {
+        for (int i = 0; areInUse && i < 20; i++) transport.loops().submit(() -> {}).awaitUninterruptibly(10);
+      } catch (RejectedExecutionException e) {
+        // The loop has ended.
+      }
+      assertTrue(end.awaitUninterruptibly(1, TimeUnit.MINUTES));
+      for (Channel socket : sockets) assertFalse(socket.isOpen());
     });
+  }
+
+  /** Gives the loops operations that are still pending at their end: timeouts, an accept, and reads. */
+  private static List<Channel> use(SocketTransport transport) {
+    for (var loop : transport.loops()) {
+      var _ = loop.schedule(() -> {}, 1, TimeUnit.MINUTES);
+    }
+    var server = new ServerBootstrap().group(transport.loops()).channel(transport.channel())
+        .childHandler(new SlowEcho()).bind(InetAddress.getLoopbackAddress(), 0).syncUninterruptibly().channel();
+    return List.of(server, new Bootstrap().group(transport.loops()).channel(transport.clientChannel())
+        .handler(new SlowEcho()).connect(server.localAddress()).syncUninterruptibly().channel());
   }
 
   /** Two sockets on one loop echo a byte to each other, so that the loop always has another event. */
