@@ -1,5 +1,7 @@
 package nokv.raftstore;
 
+import static java.util.function.BinaryOperator.maxBy;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -10,7 +12,6 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
-import java.util.function.ToLongFunction;
 import nokv.raftstore.health.HealthSummary;
 import nokv.raftstore.proto.RegionStatus;
 import nokv.raftstore.proto.StoreStatus;
@@ -86,7 +87,7 @@ final class ProcessCommands {
     return levels;
   }
 
-  /** A store with a new disk lags in no region, because it has none yet. */
+  /** Returns how many of the stores that answer vote in each region. */
   private static Map<Long, Integer> votersByRegion(Map<Long, StoreStatus> stores) {
     var voters = new HashMap<Long, Integer>();
     stores.forEach((id, store) -> {
@@ -100,23 +101,20 @@ final class ProcessCommands {
   }
 
   private static List<Map<String, Object>> describe(Map<Long, StoreStatus> stores, boolean eachHasAll) {
-    var committed = new HashMap<Long, Long>();
+    var newest = new HashMap<Long, RegionStatus>();
     for (StoreStatus store : stores.values()) {
       for (RegionStatus region : store.getRegionsList()) {
-        committed.merge(region.getRegion().getId(), region.getCommitted(), Math::max);
+        newest.merge(region.getRegion().getId(), region, maxBy(Comparator.comparingLong(RegionStatus::getCommitted)));
       }
     }
     var rows = new ArrayList<Map<String, Object>>();
     new TreeMap<>(stores).forEach((id, store) -> {
-      ToLongFunction<RegionStatus> entries = region -> committed.getOrDefault(region.getRegion().getId(), 0L)
-          - region.getApplied();
-      var behind = store.getRegionsList().stream().filter(region -> entries.applyAsLong(region) > 0)
-          .sorted(Comparator.comparingLong(entries).reversed()).toList();
+      List<Map.Entry<Long, Long>> behind = lags(store, newest, eachHasAll);
       var lagging = new ArrayList<Map<String, Object>>();
-      for (RegionStatus region : behind.subList(0, Math.min(behind.size(), MAX_LAGGING_REGIONS))) {
+      for (Map.Entry<Long, Long> region : behind.subList(0, Math.min(behind.size(), MAX_LAGGING_REGIONS))) {
         var lag = new LinkedHashMap<String, Object>();
-        lag.put("region", region.getRegion().getId());
-        lag.put("entries", entries.applyAsLong(region));
+        lag.put("region", region.getKey());
+        lag.put("entries", region.getValue());
         lagging.add(lag);
       }
       var row = new LinkedHashMap<String, Object>();
@@ -136,5 +134,24 @@ final class ProcessCommands {
       rows.add(row);
     });
     return rows;
+  }
+
+  /**
+   * Returns by how many entries a store lags in each region, the greatest lag first. If the store needs a copy and has
+   * none, it lags by the whole log.
+   */
+  private static List<Map.Entry<Long, Long>> lags(StoreStatus store, Map<Long, RegionStatus> newest, boolean needsAll) {
+    var lags = new TreeMap<Long, Long>();
+    newest.forEach((id, status) -> {
+      if (needsAll || RebuildProgress.isOnStore(status.getRegion(), store.getStoreId())) {
+        lags.put(id, status.getCommitted());
+      }
+    });
+    for (RegionStatus own : store.getRegionsList()) {
+      long id = own.getRegion().getId();
+      lags.put(id, newest.getOrDefault(id, own).getCommitted() - own.getApplied());
+    }
+    return lags.entrySet().stream().filter(lag -> lag.getValue() > 0)
+        .sorted(Map.Entry.<Long, Long>comparingByValue().reversed()).toList();
   }
 }

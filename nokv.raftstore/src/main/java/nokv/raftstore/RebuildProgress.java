@@ -52,7 +52,7 @@ final class RebuildProgress {
         .mapToLong(DiskMonitor::stagedBytes).sum();
   }
 
-  private static boolean isOnStore(Region region, long store) {
+  static boolean isOnStore(Region region, long store) {
     return region.getPeersList().stream().anyMatch(peer -> peer.getStoreId() == store);
   }
 }

@@ -55,6 +55,23 @@ final class ProcessCommandsTest {
     assertEquals(0, RebuildProgress.copiedBytes(3, answers.values()));
   }
 
+  @Test
+  void aStoreThatNeedsACopyAndHasNoneLagsByTheWholeLog() {
+    var leader = withPeer(1, false).toBuilder().setStoreId(1);
+    leader.getRegionsBuilder(0).setCommitted(70).setApplied(70);
+    List<?> wholeLog = List.of(Map.of("region", 1L, "entries", 70L));
+    assertEquals(wholeLog, lagsOfAnEmptyStore(leader.build(), 2));
+    assertEquals(List.of(), lagsOfAnEmptyStore(leader.build(), 1));
+    leader.getRegionsBuilder(0).getRegionBuilder().addPeersBuilder().setStoreId(2).setLearner(true);
+    assertEquals(wholeLog, lagsOfAnEmptyStore(leader.build(), 1));
+  }
+
+  private static Object lagsOfAnEmptyStore(StoreStatus leader, int replicas) {
+    var answers = Map.of(1L, leader, 2L, StoreStatus.newBuilder().setStoreId(2).build());
+    var rows = (List<?>) ProcessCommands.list(() -> answers, () -> List.of(1L, 2L), () -> replicas).get("processes");
+    return ((Map<?, ?>) rows.getLast()).get("lagging");
+  }
+
   private static boolean warns(Map<Long, StoreStatus> answers, int replicas) {
     return ProcessCommands.list(() -> answers, () -> List.of(1L, 2L), () -> replicas).containsKey("warning");
   }
