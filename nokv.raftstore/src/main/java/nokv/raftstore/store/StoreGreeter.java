@@ -251,6 +251,11 @@ final class StoreGreeter {
     // A store with an undecided origin has not displaced an earlier directory. The response to its own greeting says if
     // there was one.
     boolean settled = identity.getOrigin() != Origin.UNDECIDED;
+    if (!settled && !identities.isOnlyDirectory(identity)) {
+      // The store will replace its directory. Its greeting may have overtaken this answer, so it is asked again.
+      admitted.complete(null);
+      return;
+    }
     (settled ? identities.record(identity) : CompletableFuture.<Void>completedFuture(null))
         .thenRun(() -> loop.post(() -> onIdentified(other)));
   }

@@ -101,6 +101,21 @@ class IdentityTest {
     cluster.healAndAwaitEqualReplicas();
   }
 
+  /** The answer of the empty store says that it has no origin yet, and arrives after its greeting as a new store. */
+  @Test
+  void aStoreThatHasLostItsDiskIsRebuiltEvenIfItsGreetingOvertakesItsAnswer() {
+    var cluster = started(6, 5);
+    cluster.stores.forEach(SimulatedStore::crash);
+    cluster.stores.get(0).loseDisk();
+    cluster.network.responseDelay = response -> response.hasStoreGreeting()
+        && response.getStoreGreeting().getIdentity().getOrigin() == Origin.UNDECIDED
+            ? Duration.ofSeconds(1)
+            : Duration.ZERO;
+    cluster.stores.forEach(SimulatedStore::start);
+    cluster.await("a whole replica on each store", PATIENCE, () -> haveAll(cluster, 3));
+    cluster.awaitEqualReplicas();
+  }
+
   @Test
   void aClusterBeginsInWhateverOrderItsStoresAreStartedAndAgreesOnOneId() {
     var cluster = cluster(5);

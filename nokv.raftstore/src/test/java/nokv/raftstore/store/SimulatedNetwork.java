@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.UnaryOperator;
@@ -57,6 +58,8 @@ final class SimulatedNetwork {
   UnaryOperator<SnapshotChunk> onChunk = UnaryOperator.identity();
   /** By sending store: the time that each chunk of a snapshot takes. */
   final Map<Long, Duration> chunkDelays = new HashMap<>();
+  /** Returns the time that a response takes in addition to the usual delay. */
+  Function<Response, Duration> responseDelay = response -> Duration.ZERO;
   /** Selects further messages that a script drops; null if none. */
   @Nullable
   MessageFilter filter;
@@ -209,7 +212,7 @@ final class SimulatedNetwork {
     if (!stores.containsKey(store) || world.random().nextDouble() < loss / 4 || isDropped(store, asker, response)) {
       return;
     }
-    carrier.schedule(delay(), () -> {
+    carrier.schedule(delay().plus(responseDelay.apply(response)), () -> {
       if (!isCut(store, asker)) answer.complete(response);
     });
   }
