@@ -90,7 +90,8 @@ final class FullDisks implements FullDiskProperty.Rig {
 
   @Override
   public void onFilled(long bytes) {
-    if (!hasOtherProgram || isTaken || bytes < freeBytes / 3) return;
+    // Half of the data must clearly exceed the floor of new data, or removing it cannot end the full disk.
+    if (!hasOtherProgram || isTaken || bytes < freeBytes / 2) return;
     isTaken = true;
     world.note("history", "another program fills the disks");
     disks.forEach(disk -> disk.limit(0));
