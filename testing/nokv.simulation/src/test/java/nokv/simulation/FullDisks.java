@@ -94,7 +94,9 @@ final class FullDisks implements FullDiskProperty.Rig {
     if (!hasOtherProgram || isTaken || bytes < freeBytes / 2) return;
     isTaken = true;
     world.note("history", "another program fills the disks");
-    disks.forEach(disk -> disk.limit(0));
+    // It takes the same amount of each disk, so that they stay equal.
+    long capacity = disks.stream().mapToLong(SimulatedDisk::usedBytes).min().orElseThrow();
+    disks.forEach(disk -> disk.limit(capacity - disk.usedBytes()));
   }
 
   @Override
