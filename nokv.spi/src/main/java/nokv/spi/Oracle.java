@@ -12,7 +12,8 @@ import nokv.api.Timestamp;
 public interface Oracle extends AutoCloseable {
   /**
    * Returns a timestamp if one is available without waiting. This is the hot path of an embedded store, so
-   * implementations must not allocate or hold a lock for long.
+   * implementations must not allocate or hold a lock for long. An oracle may always return 0: an embedded store then
+   * calls {@link #next} about once a second, and continues from the answer by its monotonic clock.
    *
    * @return the timestamp; 0 = none available, use {@link #next}
    */

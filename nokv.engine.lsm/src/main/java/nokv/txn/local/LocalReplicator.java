@@ -11,6 +11,7 @@ import nokv.spi.Oracle;
 import nokv.spi.Register;
 import nokv.spi.Replicator;
 import nokv.spi.StorageEngine;
+import nokv.spi.internal.assembly.InterpolatingOracle;
 import org.jspecify.annotations.Nullable;
 
 /** The {@code local} replicator: no replication, a single engine is the whole store. Thread-safe. */
@@ -35,7 +36,9 @@ final class LocalReplicator implements Replicator {
   @Override
   public synchronized KvStore store(Oracle oracle) {
     if (store != null) throw new IllegalStateException("the store of this replicator is open already");
-    store = new LocalStore(engine, oracle, environment, settings);
+    // The local oracle has timestamps without a request, unless its disk is stalled.
+    Oracle prompt = oracle instanceof LocalOracle ? oracle : new InterpolatingOracle(oracle, environment.clock());
+    store = new LocalStore(engine, prompt, environment, settings);
     return store;
   }
 

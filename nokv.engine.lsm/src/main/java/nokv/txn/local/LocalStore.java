@@ -294,7 +294,9 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   public <T> Optional<T> unwrap(Class<T> type) {
     if (type == TransactionRetry.class) return Optional.of(type.cast(retry));
     if (type == FormatUpgrade.Origin.class) return Optional.of(type.cast(new FormatUpgrade.Origin(isNew)));
-    Object found = type == WriteThrottle.class ? engine : this;
+    Object found = type == WriteThrottle.class || type == StorageEngine.class
+        ? engine
+        : type == Oracle.class ? oracle : this;
     return type.isInstance(found) ? Optional.of(type.cast(found)) : Optional.empty();
   }
 
@@ -361,8 +363,8 @@ final class LocalStore extends AbstractLocalReader implements KvStore, KeyGroups
   }
 
   private static UnavailableException noTimestamps() {
-    return new UnavailableException("the oracle cannot assign timestamps without blocking, which the local replicator "
-        + "needs; set plugins.oracle to local");
+    return new UnavailableException("the oracle has had no timestamp for this write in " + ORACLE_ATTEMPTS
+        + " attempts; nothing was written. Check the speed of the disk, and try again");
   }
 
   // Snapshots and transactions

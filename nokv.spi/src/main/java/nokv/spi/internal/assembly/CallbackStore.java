@@ -22,6 +22,7 @@ import nokv.spi.ForwardingKvStore;
 import nokv.spi.ForwardingReader;
 import nokv.spi.ForwardingTransaction;
 import nokv.spi.Node;
+import nokv.spi.Oracle;
 import nokv.spi.txn.Stages;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +38,7 @@ final class CallbackStore extends ForwardingKvStore {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
     KvStore ordered = embedded
-        ? new TimestampGate(store, node.oracle(), io)
+        ? new TimestampGate(store, store.unwrap(Oracle.class).orElseGet(node::oracle), io)
         : ClientWriteQueue.of(new ClientReadQueue(store, io), io, node.environment().clock());
     return new CallbackStore(ordered, io);
   }
