@@ -6,7 +6,7 @@ function attribute(name) {
 # The only tests that may be skipped, because no installed program would let them run.
 function inapplicable() {
   return class ~ /^Released/ && method ~ /^records/ ||
-    class ~ /ContractTest/ && /to test what a power loss leaves|the file system does not encrypt/ ||
+    class ~ /ContractTest/ && /to test what a power loss leaves|the file system does not encrypt|to run a real store/ ||
     class == "TranscriptTest" && options ~ /-Draft.transcripts=none( |$)/ || # they are not part of the project
     class == "KafkaVersionTest" && method == "whereKafkaKeepsTheOffsetsAFlushIsOnDisk" # runs with the older Kafkas
 }

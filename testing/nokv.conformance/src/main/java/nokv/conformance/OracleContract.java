@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import nokv.api.ClosedException;
+import nokv.api.ConfigException;
 import nokv.api.Timestamp;
 import nokv.spi.NodeConfig;
 import nokv.spi.Oracle;
@@ -130,5 +131,16 @@ public abstract class OracleContract extends ProviderContract<OracleProvider> {
     next();
     oracle.close();
     assertThrows(ClosedException.class, this::next);
+  }
+
+  /** An oracle that needs a topology, see {@link #config}, may refuse an embedded store when that opens. */
+  @Test
+  void aRealStoreRunsOnIt() {
+    oracle.close();
+    try {
+      new RealStore(environment(), withOptions(NodeConfig.embedded("store"))).inMemory().with(provider()).run();
+    } catch (ConfigException refusal) {
+      if (config().topology().embedded()) throw refusal;
+    }
   }
 }

@@ -26,6 +26,7 @@ import nokv.spi.EngineBatch;
 import nokv.spi.EngineCursor;
 import nokv.spi.EngineLog;
 import nokv.spi.Kind;
+import nokv.spi.NodeConfig;
 import nokv.spi.Options;
 import nokv.spi.PluginRegistry;
 import nokv.spi.StorageEngine;
@@ -388,5 +389,10 @@ public abstract class StorageEngineContract extends OnDiskContract<StorageEngine
     assertThrows(ReadOnlyException.class, () -> engine.write(put("a", 40, "1")));
     closeEngine();
     assertEquals(before, files());
+  }
+
+  @Test
+  void aRealStoreRunsOnIt() {
+    new RealStore(environment(), withOptions(NodeConfig.embedded("store"))).on(disk()).with(provider()).run();
   }
 }

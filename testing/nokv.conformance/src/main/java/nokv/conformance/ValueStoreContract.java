@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import nokv.api.CorruptException;
 import nokv.api.InvalidArgumentException;
+import nokv.spi.NodeConfig;
 import nokv.spi.ValuePointer;
 import nokv.spi.ValueStore;
 import nokv.spi.ValueStore.Live;
@@ -284,5 +285,10 @@ public abstract class ValueStoreContract extends OnDiskContract<ValueStoreProvid
     } catch (InvalidArgumentException e) {
       return abort("checkpoint is not implemented: " + e.getMessage());
     }
+  }
+
+  @Test
+  void aRealStoreRunsOnIt() {
+    new RealStore(environment(), withOptions(NodeConfig.embedded("store"))).on(disk()).with(provider()).run();
   }
 }

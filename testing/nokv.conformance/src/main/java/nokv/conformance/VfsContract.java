@@ -22,6 +22,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
+import nokv.spi.NodeConfig;
 import nokv.spi.PluginRegistry;
 import nokv.spi.Vfs;
 import nokv.spi.Vfs.Mode;
@@ -622,5 +623,10 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
       if (vfs.exists(at("next"))) vfs.delete(at("next"));
       old = found;
     }
+  }
+
+  @Test
+  void aRealStoreRunsOnIt() {
+    new RealStore(environment(), NodeConfig.embedded(at("store"))).on(vfs).run();
   }
 }
