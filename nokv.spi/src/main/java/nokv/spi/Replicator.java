@@ -11,6 +11,29 @@ import nokv.spi.txn.Primary;
 /**
  * Provides a {@link KvStore} over storage engines: {@code local} over the engine of this process, {@code raft} over the
  * engines of a cluster. Thread-safe.
+ *
+ * <h2>Optional capabilities</h2>
+ * The store needs only the methods of {@link KvStore}. Frontends and services look for the following types with
+ * {@link nokv.api.Reader#unwrap}, and work without each of them. Most are in {@code nokv.spi.txn}.
+ *
+ * <pre>
+ *  offered by   type               what is lost without it
+ *  transaction  CommitDeadline     a key whose TTL is extended in the moment of its expiry can return after another
+ *                                  client has seen it as expired
+ *               Footprint          a Redis command must fit one transaction; it is not staged in several. A full
+ *                                  disk refuses removals that also write
+ *               WriteSet           speed: batches of commands are not limited by their number of records
+ *  snapshot     WrittenFamilies    speed: a standby asks for the changes of every column family
+ *  store        KeyHistory         WATCH misses a key that another gateway has created and deleted again
+ *               KeyGroups.Sampler  speed: DBSIZE and INFO count the keys of a large store, and do not estimate them
+ *               BatchReader        speed: the reads of several clients share no request, and run off the event loops
+ *               RegionLookup       speed: writes to different regions share a commit
+ *               Primary            every gateway is an equal; there is no primary for Sentinel clients or FAILOVER
+ *               StorageEngine      a single node reports appendfsync no
+ * </pre>
+ *
+ * <p>The bundled replicators also offer types that are not exported. With those, the Redis frontend slows heavy writers
+ * while compactions lag, reads from a follower's own replica, and reports the health of replicas.
  */
 public interface Replicator extends AutoCloseable {
   /**

@@ -1,8 +1,10 @@
 package nokv.spi;
 
+import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
@@ -27,8 +29,7 @@ import org.jspecify.annotations.Nullable;
 public interface StorageEngine extends AutoCloseable {
   /**
    * Name of the value by which a store knows that it continues from a checkpoint: the time of that, in milliseconds
-   * since 1970, 8 bytes, big-endian. A checkpoint of a store that has the value keeps it. Preview: this constant may
-   * change in any release.
+   * since 1970, 8 bytes, big-endian. A checkpoint of a store that has the value keeps it. Preview.
    */
   String CHECKPOINT_TIME = "checkpoint.time";
 
@@ -68,10 +69,20 @@ public interface StorageEngine extends AutoCloseable {
   default void prefetch(int family, List<byte[]> keys) {}
 
   /**
+   * Returns how long an acknowledged write may stay unsynced, so that a frontend can tell its clients what a write
+   * survives. An engine that forwards its writes returns the answer of the engine below it. Preview.
+   *
+   * @return zero if each write is synced first; {@code ChronoUnit.FOREVER} if there is no limit; by default empty,
+   *     which means that it is not known
+   */
+  default Optional<Duration> maxSyncDelay() {
+    return Optional.empty();
+  }
+
+  /**
    * Returns true if event loops may call this engine's reads, which saves a change of thread for data in memory. Reads
    * and cursors must then wait for a disk only through {@link nokv.spi.txn.Stages#await}, and pass on its exceptions.
-   * An engine that only forwards reads returns the answer of the engine below it. Preview: this method may change in
-   * any release.
+   * An engine that only forwards reads returns the answer of the engine below it. Preview.
    *
    * @return the same at every call; false = reads run on threads that may block
    */
@@ -94,7 +105,7 @@ public interface StorageEngine extends AutoCloseable {
   /**
    * Checks for a conflict: returns the newest version of a key as {@link #find} sees it, if that is above a given one.
    * An engine need not read the value, nor files that have only older versions. May block on reads of other files.
-   * Preview: this method may change in any release.
+   * Preview.
    *
    * @param version the greatest version to ignore; at least 0
    * @param family ID of the column family
@@ -302,7 +313,7 @@ public interface StorageEngine extends AutoCloseable {
 
   /**
    * Draws a few thousand heads of each of the {@link KeyGroups}, without a scan. Their weights add up to an
-   * estimate of all. May block on file reads. Preview: this method may change in any release.
+   * estimate of all. May block on file reads. Preview.
    *
    * @param readTimestamp decides which keys have expired
    * @return the samples; null if the engine cannot draw them
@@ -324,7 +335,7 @@ public interface StorageEngine extends AutoCloseable {
   /**
    * Returns a view of {@link #vfs} for bulk writes that should yield the disk to clients, such as snapshots and
    * backups. A write may sync its file and pause, so it blocks, and its failure is final for the file. Do not close the
-   * view. Preview: this method may change in any release.
+   * view. Preview.
    *
    * @return the view; by default the file system itself
    * @throws InvalidArgumentException if the engine does not use one
@@ -404,8 +415,7 @@ public interface StorageEngine extends AutoCloseable {
 
   /**
    * Begins to take versions that arrive over time and become visible together, such as a region's snapshot. Without
-   * this support, a snapshot is written twice: to a file, and by {@link #ingest(Iterator)}. Preview: this method may
-   * change in any release.
+   * this support, a snapshot is written twice: to a file, and by {@link #ingest(Iterator)}. Preview.
    *
    * @return completes with an empty set of versions, to be installed or discarded; null = not supported
    */
@@ -415,7 +425,7 @@ public interface StorageEngine extends AutoCloseable {
 
   /**
    * Like {@link #stage()}, and reserves disk space for the versions until they are installed or discarded. By default,
-   * nothing is reserved. Preview: this method may change in any release.
+   * nothing is reserved. Preview.
    *
    * @param bytes their expected size on the disk
    * @return as for {@link #stage()}. Fails with {@link nokv.api.DiskFullException} if they do not fit

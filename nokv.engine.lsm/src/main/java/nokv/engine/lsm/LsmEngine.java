@@ -1,10 +1,12 @@
 package nokv.engine.lsm;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -382,6 +384,15 @@ final class LsmEngine implements StorageEngine, WriteThrottle {
   @Override
   public PinnedSuperVersion pin() {
     return PinnedSuperVersion.pinCurrent(versions, memtableWriter::visible);
+  }
+
+  @Override
+  public Optional<Duration> maxSyncDelay() {
+    return Optional.of(switch (options.sync()) {
+      case ALWAYS -> Duration.ZERO;
+      case INTERVAL -> options.syncInterval();
+      case NONE -> ChronoUnit.FOREVER.getDuration();
+    });
   }
 
   @Override

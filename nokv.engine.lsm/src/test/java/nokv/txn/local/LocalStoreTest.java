@@ -38,7 +38,7 @@ import nokv.api.TransactionOptions;
 import nokv.api.TransactionTooLargeException;
 import nokv.api.WriteBatch;
 import nokv.conformance.InMemoryEngine;
-import nokv.spi.internal.commit.CommitDeadline;
+import nokv.spi.txn.CommitDeadline;
 import nokv.spi.txn.Limits;
 import nokv.spi.txn.Stages;
 import org.junit.jupiter.api.AfterEach;

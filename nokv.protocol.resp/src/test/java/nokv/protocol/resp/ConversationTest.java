@@ -12,13 +12,17 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
 import nokv.protocol.resp.commands.call.CommandTable;
 import nokv.testkit.RawClient;
 import nokv.testkit.Seeds;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Compares the replies and errors of every command with those of a real Redis 7.0.15, byte for byte. The files consist
@@ -75,6 +79,22 @@ final class ConversationTest {
         String recorded = Files.readString(FOLDER.resolve(file), StandardCharsets.UTF_8);
         assertIterableEquals(recorded.lines().toList(), talk(recorded, missing.address(), false).lines().toList(),
             file + ", seed " + seed);
+      }
+    }
+  }
+
+  /** @param shared true to run as one of several gateways */
+  @Tag("extended")
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void repliesAreTheSameOnAReplicatorWithoutOptionalCapabilities(boolean shared) throws IOException {
+    try (KvStore store = new StoreWithoutCapabilities(NoKV.options().vfs("mem").open());
+        var plain = shared ? TestServer.gatewayOn(store) : TestServer.on(store, false);
+        var full = TestServer.inMemory(shared)) {
+      for (String file : files().toList()) {
+        String recorded = Files.readString(FOLDER.resolve(file), StandardCharsets.UTF_8);
+        assertIterableEquals(talk(recorded, full.address(), false).lines().toList(),
+            talk(recorded, plain.address(), false).lines().toList(), file);
       }
     }
   }

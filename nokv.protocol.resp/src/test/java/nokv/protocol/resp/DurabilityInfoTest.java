@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.util.List;
+import nokv.api.KvStore;
+import nokv.api.NoKV;
 import nokv.protocol.resp.settings.Durability;
 import nokv.spi.NodeConfig;
 import nokv.spi.VfsException;
@@ -66,15 +68,29 @@ final class DurabilityInfoTest {
   @Test
   void aNodeInMemoryClaimsNoAppendOnlyFile() {
     var plugins = new NodeConfig.Plugins("mem", "vlog", "lsm", "local", "local", List.of("resp"));
-    assertEquals(new Durability(false, "always"), Durability.of(NodeConfig.embedded("db").withPlugins(plugins)));
+    assertFalse(isAppendOnly(NodeConfig.embedded("db").withPlugins(plugins)));
   }
 
   @Test
   void aWrappedFileSystemIsAsDurableAsTheInnermost() {
     var plugins = new NodeConfig.Plugins("fault", "vlog", "lsm", "local", "local", List.of("resp"));
     NodeConfig config = NodeConfig.embedded("db").withPlugins(plugins).with("fault", "inner", "encrypted");
-    assertTrue(Durability.of(config).appendOnly());
-    assertFalse(Durability.of(config.with("encrypted", "inner", "mem")).appendOnly());
+    assertTrue(isAppendOnly(config));
+    assertFalse(isAppendOnly(config.with("encrypted", "inner", "mem")));
+  }
+
+  private static boolean isAppendOnly(NodeConfig config) {
+    try (KvStore store = NoKV.options().vfs("mem").open()) {
+      return Durability.of(config, store).appendOnly();
+    }
+  }
+
+  @Test
+  void anEngineThatPromisesNothingIsNotReportedAsSyncing() throws IOException {
+    try (var served = TestServer.on(new StoreWithoutCapabilities(NoKV.options().vfs("mem").open()));
+        RawClient client = served.client()) {
+      assertEquals("no", parameter(client, "appendfsync"));
+    }
   }
 
   @Test

@@ -157,7 +157,7 @@ public final class RespFrontend implements ProtocolFrontend {
     this.sharedStore = !config.topology().embedded();
     this.formatLevel = new KnownFormatLevel(store, config, environment.events());
     this.metrics = new ServerMetrics(environment.metrics(), environment.clock(), sharedStore);
-    this.clients = new Clients(Durability.of(config));
+    this.clients = new Clients(Durability.of(config, store));
     warnOfFewDescriptors(clients.settings);
     this.gateways = new GatewayRegistry(unguarded(), environment, options, config.topology(), sharedStore);
     this.links = new GatewayLinks(gateways, environment, options, sharedStore);

@@ -3,7 +3,7 @@ package nokv.protocol.resp.commands.storage.data;
 import java.util.HashMap;
 import java.util.Map;
 import nokv.protocol.resp.wire.ByteString;
-import nokv.spi.internal.commit.CommitDeadline;
+import nokv.spi.txn.CommitDeadline;
 
 /**
  * Makes a transaction commit before the old expiry of each key or field whose life it extends. Other clients may see
