@@ -1,17 +1,19 @@
 package nokv.spi.txn;
 
 import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Work that an event loop does with a store across a network. The messages that the work causes leave together at
  * its end, or before it waits. Confined to one thread.
  *
- * <p>Preview: this class may change in a later release.
+ * <p>Preview.
  */
 public final class LoopScope {
   private static final ScopedValue<LoopScope> CURRENT = ScopedValue.newInstance();
 
   private final ArrayDeque<Runnable> deferred = new ArrayDeque<>();
+  private @Nullable Runnable insteadOfWaiting;
 
   /**
    * Runs work in this scope, and then what it has deferred.
@@ -24,6 +26,17 @@ public final class LoopScope {
     } finally {
       runDeferred();
     }
+  }
+
+  /**
+   * Sets what happens from now on when the work would wait.
+   *
+   * @param action throws; null = the work waits, after its messages have left
+   * @deprecated use the asynchronous methods of the store on an event loop
+   */
+  @Deprecated
+  public void insteadOfWaiting(@Nullable Runnable action) {
+    insteadOfWaiting = action;
   }
 
   /**
@@ -47,7 +60,10 @@ public final class LoopScope {
 
   /** Called before a thread waits for a result. */
   static void beforeWait() {
-    if (CURRENT.isBound()) CURRENT.get().runDeferred();
+    if (!CURRENT.isBound()) return;
+    LoopScope scope = CURRENT.get();
+    if (scope.insteadOfWaiting != null) scope.insteadOfWaiting.run();
+    scope.runDeferred();
   }
 
   private void runDeferred() {
