@@ -4,6 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,6 +22,7 @@ import nokv.launcher.InProcessLauncher;
 import nokv.launcher.ThreeMembers;
 import nokv.spi.internal.version.BuildVersion;
 import nokv.testkit.Await;
+import nokv.testkit.FreePorts;
 import nokv.testkit.LongRun;
 import nokv.testkit.Program;
 import nokv.testkit.ServerProcess;
@@ -105,6 +109,74 @@ final class ExamplesIT {
         output.lines().filter(line -> line.matches("(apples|pears|plums|session|after) .*"))
             .collect(Collectors.joining("\n")),
         output);
+  }
+
+  @Tag("long")
+  @Test
+  void theEmbeddedProgramRunsFromAShadedJar(@TempDir Path work) throws Exception {
+    maven(work, "embedded", "package");
+    String output = Program.run(new ProcessBuilder(Program.jdkTool("java"), "-jar",
+        work.resolve("embedded/target/embedded-1.jar").toString(), work.resolve("data").toString())).successfulOutput();
+    assertTrue(output.contains("after reopening, plums = 4"), output);
+  }
+
+  /** Each build runs the contract of its plugin: that of the file system on JUnit 6, the others on JUnit 5. */
+  @Tag("long")
+  @Test
+  void pluginsForThreeSlotsAndAReporterRunOnANodeAndInACluster(@TempDir Path work) throws Exception {
+    Path plugins = Files.createDirectories(work.resolve("plugins"));
+    for (String example : List.of("vfs-metered", "values-in-files", "oracle-register", "reporter-statsd")) {
+      maven(work, example, "package");
+      Files.copy(work.resolve(example + "/target/" + example + "-1.jar"), plugins.resolve(example + ".jar"));
+    }
+    Map<String, String> installed = Map.of("NOKV_PLUGINS", plugins.toString());
+    var selection = List.of("-Dplugins.vfs=metered", "-Dplugins.value_store=files", "-Dfiles.threshold=2048",
+        "-Dplugins.oracle=register", "-Dengine.memtable_size=1MiB");
+    String large = "v".repeat(100_000);
+    try (var statsd = new DatagramSocket(0, InetAddress.getByName("127.0.0.1"))) {
+      statsd.setSoTimeout(20_000);
+      String[] options = Stream.concat(selection.stream(), Stream.of("-Dmetrics.reporters=statsd",
+          "-Dmetrics.report_interval=1s", "-Dstatsd.address=127.0.0.1:" + statsd.getLocalPort()))
+          .toArray(String[]::new);
+      for (int run = 0; run < 2; run++) {
+        try (var server = ServerProcess.start(ServerProcess.DISTRIBUTION, installed, work.resolve("node"), options);
+            Jedis client = RedisClients.connect(server)) {
+          assertEquals(run == 0 ? null : large, client.get("large"));
+          client.set("large", large);
+          assertTrue(server.get("/metrics").contains("nokv_metered_wal_written_bytes"));
+          statsd.receive(new DatagramPacket(new byte[512], 512));
+          server.kill();
+        }
+      }
+    }
+    checkCluster(work, installed, selection, large);
+  }
+
+  private static void checkCluster(Path work, Map<String, String> installed, List<String> selection, String value)
+      throws Exception {
+    String members = Stream.generate(() -> "127.0.0.1:" + FreePorts.free()).limit(3).collect(Collectors.joining(","));
+    List<Integer> ports = Stream.generate(FreePorts::free).limit(3).toList();
+    var stores = new ArrayList<ServerProcess>();
+    try {
+      for (int id = 1; id <= 3; id++) {
+        var arguments = new ArrayList<>(List.of("serve", "--members", members, "--store-id", "" + id, "--workdir",
+            work.resolve("store" + id).toString(), "-Dresp.listen_addr=127.0.0.1:" + ports.get(id - 1),
+            "-Dmetrics.listen_addr=127.0.0.1:0"));
+        arguments.addAll(selection);
+        stores.add(ServerProcess.launch(ServerProcess.DISTRIBUTION, installed, arguments));
+      }
+      for (ServerProcess store : stores) store.await("NoKV");
+      for (int i = 0; i < 30; i++) {
+        try (var writer = new Jedis("127.0.0.1", ports.get(i % 3), 30_000);
+            var reader = new Jedis("127.0.0.1", ports.get((i + 1) % 3), 30_000)) {
+          writer.set("key" + i, value);
+          assertEquals(i + 1, writer.incr("count"));
+          assertEquals(value, reader.get("key" + i));
+        }
+      }
+    } finally {
+      stores.forEach(ServerProcess::close);
+    }
   }
 
   @Tag("long")
@@ -201,7 +273,7 @@ final class ExamplesIT {
     }
   }
 
-  /** The plugin of the README. Its build runs its contract. */
+  /** The build of the plugin runs its contract. */
   @Tag("slow")
   @Test
   void aRedisTypeBuiltOutOfTreeSurvivesAKillAndARestoreWithoutItsPlugin(@TempDir Path work) throws Exception {

@@ -1,0 +1,109 @@
+package example.register;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
+import nokv.api.BusyException;
+import nokv.api.ClosedException;
+import nokv.api.Timestamp;
+import nokv.api.UnavailableException;
+import nokv.spi.Environment;
+import nokv.spi.Oracle;
+import nokv.spi.Register;
+import nokv.spi.Replicator;
+
+/**
+ * A register holds a bound above all timestamps. A process takes timestamps for the requests that wait by raising the
+ * bound with one compare-and-set. Thread-safe.
+ */
+final class RegisterOracle implements Oracle {
+  private static final int MAX_WAITING = 10_000;
+  private static final int MAX_ATTEMPTS = 100;
+
+  private final Environment environment;
+  private final Replicator replicator;
+  private final Register bound;
+  /** The wall clock is read once, so that time keeps its rate if the clock is set. */
+  private final long openedMillis;
+  private final long openedNanos;
+  private final AtomicLong batches = new AtomicLong();
+  // Guarded by this.
+  private List<CompletableFuture<Long>> waiting = new ArrayList<>();
+  private List<CompletableFuture<Long>> running = List.of();
+  private boolean closed;
+
+  RegisterOracle(Environment environment, Replicator replicator) {
+    this.environment = environment;
+    this.replicator = replicator;
+    bound = replicator.register("register-oracle.bound");
+    openedMillis = environment.clock().millis();
+    openedNanos = environment.clock().nanos();
+  }
+
+  /** Another process may have taken later timestamps, so none can be kept in stock. */
+  @Override
+  public long tryNext() {
+    return 0;
+  }
+
+  @Override
+  public synchronized CompletionStage<Long> next() {
+    if (closed) return CompletableFuture.failedFuture(new ClosedException("the oracle was closed"));
+    if (waiting.size() == MAX_WAITING) {
+      return CompletableFuture.failedFuture(new BusyException("too many requests wait for a timestamp; try again"));
+    }
+    var request = new CompletableFuture<Long>();
+    waiting.add(request);
+    if (running.isEmpty()) startBatch();
+    return request;
+  }
+
+  private synchronized void startBatch() {
+    List<CompletableFuture<Long>> batch = waiting;
+    running = batch;
+    waiting = new ArrayList<>();
+    if (batch.isEmpty()) return;
+    batches.incrementAndGet();
+    CompletableFuture.completedFuture(replicator).thenComposeAsync(Replicator::newestVersion, environment.io())
+        .thenCompose(newest -> take(batch.size(), newest, MAX_ATTEMPTS)).whenComplete((first, failure) -> {
+          startBatch();
+          for (int i = 0; i < batch.size(); i++) {
+            if (failure == null) batch.get(i).complete(first + i);
+            else batch.get(i).completeExceptionally(failure);
+          }
+        });
+  }
+
+  /** Completes with the first of so many timestamps. */
+  private CompletionStage<Long> take(int count, long newestVersion, int attempts) {
+    if (attempts == 0) throw new UnavailableException("other processes keep taking the timestamps; try again");
+    return bound.read().thenCompose(stored -> {
+      long now = openedMillis + (environment.clock().nanos() - openedNanos) / 1_000_000;
+      long first = Math.max(Math.max(stored, newestVersion) + 1, Timestamp.of(now, 0));
+      // The bundled replicators answer true to one caller only. The gap makes the value distinctive for any other.
+      long gap = environment.random().getAsLong() & 0xffff;
+      return bound.compareAndSet(stored, first + count + gap).thenCompose(
+          isSet -> isSet ? CompletableFuture.completedFuture(first) : take(count, newestVersion, attempts - 1));
+    });
+  }
+
+  @Override
+  public Map<String, Object> stats() {
+    return Map.of("batches", batches.get());
+  }
+
+  @Override
+  public void close() {
+    var open = new ArrayList<CompletableFuture<Long>>();
+    synchronized (this) {
+      closed = true;
+      open.addAll(running);
+      open.addAll(waiting);
+      waiting.clear();
+    }
+    for (var request : open) request.completeExceptionally(new ClosedException("the oracle was closed"));
+  }
+}

@@ -1,0 +1,5 @@
+module example.register {
+  requires nokv.spi;
+
+  provides nokv.spi.OracleProvider with example.register.RegisterOracleProvider;
+}

@@ -1,0 +1,5 @@
+module example.files {
+  requires nokv.spi;
+
+  provides nokv.spi.ValueStoreProvider with example.files.FileValuesProvider;
+}

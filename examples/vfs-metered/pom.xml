@@ -1,0 +1,47 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>example</groupId>
+  <artifactId>vfs-metered</artifactId>
+  <version>1</version>
+  <description>A third-party plugin: a file system that counts the traffic of each kind of file. Build it with mvn package and put the jar into the plugins folder.</description>
+
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <nokv.version>0.5.0</nokv.version>
+    <!-- The contracts run on JUnit 5.14 and on JUnit 6. -->
+    <junit.version>6.1.3</junit.version>
+  </properties>
+
+  <dependencyManagement>
+    <dependencies>
+      <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>${junit.version}</version><type>pom</type><scope>import</scope></dependency>
+    </dependencies>
+  </dependencyManagement>
+
+  <dependencies>
+    <dependency><groupId>nokv</groupId><artifactId>nokv.spi</artifactId><version>${nokv.version}</version><scope>provided</scope></dependency>
+    <!-- The contract, with JUnit, and the parts of NoKV on which it runs the plugin. -->
+    <dependency><groupId>nokv</groupId><artifactId>nokv.conformance</artifactId><version>${nokv.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>nokv</groupId><artifactId>nokv-embedded</artifactId><version>${nokv.version}</version><scope>test</scope></dependency>
+  </dependencies>
+
+  <build>
+    <!-- The default versions of Maven 3.8 know neither modules nor this JUnit. -->
+    <plugins>
+      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
+      <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
+      <plugin>
+        <artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
+        <configuration>
+          <useModulePath>false</useModulePath>
+          <argLine>--enable-native-access=ALL-UNNAMED</argLine>
+          <redirectTestOutputToFile>true</redirectTestOutputToFile>
+        </configuration>
+      </plugin>
+      <plugin><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version></plugin>
+    </plugins>
+  </build>
+</project>
