@@ -78,6 +78,7 @@
     <spring-boot.version>4.2.0</spring-boot.version>
     <!-- The starter also runs on this one. -->
     <spring-boot-3.version>3.5.16</spring-boot-3.version>
+    <junit.version>5.14.4</junit.version>
     <luajava.version>4.0.2</luajava.version>
     <metrics.version>4.2.40</metrics.version>
     <jline.version>4.6.0</jline.version>
@@ -203,7 +204,7 @@
       <dependency><groupId>io.grpc</groupId><artifactId>grpc-bom</artifactId><version>${grpc.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
 
-      <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>6.1.3</version><type>pom</type><scope>import</scope></dependency>
+      <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>${junit.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId><version>8.0.2</version></dependency>
       <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.7.0.RELEASE</version></dependency>
       <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.8.0</version></dependency>

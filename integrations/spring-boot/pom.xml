@@ -12,6 +12,8 @@
 
   <properties>
     <maven.test.skip>${test.core_only}</maven.test.skip>
+    <!-- The test framework of Spring 7 needs JUnit 6. -->
+    <junit.version>6.1.3</junit.version>
     <!-- The versions of Spring that the two of Spring Boot bring. -->
     <spring.version>7.1.0</spring.version>
     <spring-6.version>6.2.19</spring-6.version>
