@@ -98,6 +98,28 @@ final class ClusterClientsTest {
     }
   }
 
+  /** StackExchange.Redis subscribes at each server that calls itself a master. */
+  @Test
+  void inClusterModeEveryCommandNamesTheRoleThatClusterNodesShows() throws IOException {
+    try (var first = TestServer.inMemory(true, "cluster", "yes"); var second = first.startAnother("cluster", "yes")) {
+      awaitEachOther(first, second);
+      try (var a = first.client(); var b = second.client()) {
+        Await.until("one master", () -> a.call("CLUSTER SLOTS").equals(b.call("CLUSTER SLOTS")));
+        int masters = 0;
+        for (RawClient client : List.of(a, b)) {
+          boolean isMaster = client.call("CLUSTER NODES").contains("myself,master");
+          String role = isMaster ? "master" : "slave";
+          assertTrue(client.call("INFO replication").contains("role:" + role + "\r\n"));
+          assertTrue(client.call("ROLE").contains("\r\n" + role + "\r\n"));
+          assertTrue(client.call("HELLO").contains("\r\n" + (isMaster ? "master" : "replica") + "\r\n"));
+          assertEquals("+OK\r\n", client.call("SET k v"));
+          if (isMaster) masters++;
+        }
+        assertEquals(1, masters);
+      }
+    }
+  }
+
   @Test
   void aClusterScanListsEveryKeyOnceAtEitherGateway() throws IOException {
     try (var client = one.client(); var second = other.client()) {

@@ -51,7 +51,8 @@ public final class AllCommands {
 
   private static void addConnection(CommandTableBuilder commands, ServerComponents server) {
     ClientPause pause = server.pause();
-    new ConnectionCommands(server.tracking(), server.monitors(), server.watches()).bind(commands);
+    new ConnectionCommands(server.tracking(), server.monitors(), server.watches(), call -> Roles.of(server, call))
+        .bind(commands);
     new TransactionCommands(server.watches(), server.runner()).bind(commands);
     new ClientCommands(server.connections(), server.monitors()).bind(commands);
     commands.add("client|pause", pause::pause);

@@ -108,9 +108,13 @@ record ClusterCommands(GatewayRegistry gateways, GatewayLinks links, ClusterMode
 
   /** Returns the gateways as a client sees them, its master first. */
   private List<Gateway> shard(Call call) {
-    String host = call.client() instanceof Session client ? client.host() : "";
-    Gateway master = gateways.masterOf(host, each -> mode != ClusterMode.YES || links.listsAllKeys(each));
+    Gateway master = master(call);
     return Stream.concat(Stream.of(master), gateways.except(master).stream()).toList();
+  }
+
+  Gateway master(Call call) {
+    String host = call.client() instanceof Session client ? client.host() : "";
+    return gateways.masterOf(host, each -> mode != ClusterMode.YES || links.listsAllKeys(each));
   }
 
   void slots(Call call) {

@@ -1,6 +1,7 @@
 package nokv.protocol.resp.server.admin;
 
 import java.util.Locale;
+import java.util.function.Function;
 import nokv.protocol.resp.commands.KeyCommands;
 import nokv.protocol.resp.commands.acl.Acl;
 import nokv.protocol.resp.commands.acl.AclSelector;
@@ -13,6 +14,7 @@ import nokv.protocol.resp.server.connection.Session;
 import nokv.protocol.resp.server.events.AbsentKeyWatches;
 import nokv.protocol.resp.server.events.Monitors;
 import nokv.protocol.resp.server.events.TrackingTable;
+import nokv.protocol.resp.settings.ClusterMode;
 import nokv.protocol.resp.wire.RedisError;
 import nokv.protocol.resp.wire.RedisNumbers;
 import nokv.protocol.resp.wire.ReplyWriter;
@@ -21,7 +23,8 @@ import nokv.protocol.resp.wire.ReplyWriter;
  * Commands on the connection itself. Commands with {@code Access.SESSION} run on the connection's
  * event loop as they arrive.
  */
-record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWatches watches) {
+record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWatches watches,
+    Function<Call, Roles> roles) {
   void bind(CommandTableBuilder commands) {
     commands.add("ping", ConnectionCommands::ping);
     commands.add("echo", call -> call.reply().bulk(call.arg(1)));
@@ -29,7 +32,7 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     commands.add("reset", this::reset);
     commands.add("select", ConnectionCommands::select);
     commands.add("auth", ConnectionCommands::auth);
-    commands.add("hello", ConnectionCommands::hello);
+    commands.add("hello", this::hello);
     commands.add("client|getname", ConnectionCommands::clientGetname);
     commands.add("client|id", call -> call.reply().integer(Session.of(call).id));
     commands.add("client|info", ConnectionCommands::clientInfo);
@@ -81,7 +84,7 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     call.reply().ok();
   }
 
-  private static void hello(Call call) {
+  private void hello(Call call) {
     Session session = Session.of(call);
     boolean resp3 = session.resp3;
     if (call.count() > 1) {
@@ -120,9 +123,15 @@ record ConnectionCommands(TrackingTable tracking, Monitors monitors, AbsentKeyWa
     reply.field("proto").integer(resp3 ? 3 : 2);
     reply.field("id").integer(session.id);
     reply.field("mode").bulk(sentinel ? "sentinel" : call.context.settings().clusterMode().redisName());
-    if (!sentinel) reply.field("role").bulk(call.context.settings().isReplica() ? "replica" : "master");
+    if (!sentinel) reply.field("role").bulk(isReplica(call) ? "replica" : "master");
     reply.bulk("modules");
     ModuleCommands.list(call);
+  }
+
+  /** Outside cluster mode, a follower stays a master here, because it takes the writes of clients that check this. */
+  private boolean isReplica(Call call) {
+    return call.context.settings().isReplica()
+        || (call.context.settings().clusterMode() == ClusterMode.YES && roles.apply(call).isFollower());
   }
 
   private static String checkName(String what, String name) {

@@ -286,7 +286,7 @@ final class InfoReply {
   private void replication() {
     // Proxies choose the server for writes by its role.
     if (!settings.isStandby()) {
-      new Roles(server.replication(), server.gateways(), settings.alwaysMaster).info().forEach(this::field);
+      Roles.of(server, call).info().forEach(this::field);
       return;
     }
     server.replication().info().forEach((name, value) -> field(name, name.equals("role") ? "slave" : value));

@@ -6,25 +6,45 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import nokv.protocol.resp.commands.call.Call;
+import nokv.protocol.resp.server.ServerComponents;
 import nokv.protocol.resp.server.events.Replication;
 import nokv.protocol.resp.server.gateways.Gateway;
 import nokv.protocol.resp.server.gateways.GatewayHealth;
 import nokv.protocol.resp.server.gateways.GatewayRegistry;
+import nokv.protocol.resp.settings.ClusterMode;
+import nokv.protocol.resp.settings.ServerSettings;
 import nokv.protocol.resp.wire.ReplyWriter;
 import nokv.spi.internal.health.StoreHealth;
+import org.jspecify.annotations.Nullable;
 
 /**
  * ROLE and INFO replication. If the cluster has a primary, they show the other stores as its replicas, unless it
  * follows a Redis itself. Offsets count log entries, except while a Redis follows this gateway and compares its own.
  *
+ * @param primary the gateway that is shown as the master; null = each one is a master without replicas
  * @param alwaysMaster true if each gateway shows itself as the master of the others
  */
-record Roles(Replication replication, GatewayRegistry gateways, boolean alwaysMaster) {
+record Roles(Replication replication, GatewayRegistry gateways, @Nullable Gateway primary, boolean alwaysMaster) {
   private static final Pattern ONLINE = Pattern.compile("ip=(.*),port=(\\d+),state=online,offset=(-?\\d+),.*");
+
+  /** Returns the roles that the client of a call sees. In cluster mode, they are those of CLUSTER NODES. */
+  static Roles of(ServerComponents server, Call call) {
+    ServerSettings settings = call.context.settings();
+    Gateway master = settings.clusterMode() == ClusterMode.YES
+        && !server.gateways().except(server.gateways().self()).isEmpty()
+            ? new ClusterCommands(server.gateways(), server.links(), ClusterMode.YES).master(call)
+            : server.gateways().primary();
+    return new Roles(server.replication(), server.gateways(), master, settings.alwaysMaster);
+  }
+
+  /** Returns true if this gateway is shown as the replica of another one. */
+  boolean isFollower() {
+    return primary != null && !alwaysMaster && (!primary.hasAddressOf(gateways.self()) || gateways.isDeposed());
+  }
 
   Map<String, Object> info() {
     Map<String, Object> own = replication.info();
-    Gateway primary = gateways.primary();
     if (primary == null || !"master".equals(own.get("role"))) return own;
     var fields = new LinkedHashMap<String, Object>();
     GatewayHealth health = gateways.health();
@@ -32,13 +52,12 @@ record Roles(Replication replication, GatewayRegistry gateways, boolean alwaysMa
     long offset = streams && own.get("master_repl_offset") instanceof Number bytes
         ? bytes.longValue()
         : health.cluster().committedEntries();
-    boolean deposed = gateways.isDeposed();
-    if (alwaysMaster || primary.hasAddressOf(gateways.self()) && !deposed) {
+    if (!isFollower()) {
       int count = ((Number) own.getOrDefault("connected_slaves", 0)).intValue();
       fields.put("role", "master");
       fields.put("connected_slaves", count);
       for (int i = 0; i < count; i++) fields.put("slave" + i, own.getOrDefault("slave" + i, ""));
-      for (Gateway each : followers(gateways.self(), health)) {
+      for (Gateway each : followers(health)) {
         long lagSeconds = health.storeOf(each) instanceof StoreHealth store ? store.lagMillis() / 1000 : 0;
         fields.put("slave" + count++, "ip=" + each.host() + ",port=" + each.port() + ",state=online,offset="
             + health.offset(each, offset) + ",lag=" + lagSeconds);
@@ -67,15 +86,15 @@ record Roles(Replication replication, GatewayRegistry gateways, boolean alwaysMa
   }
 
   /** Locks send WAIT for as many replicas as INFO lists, so it lists no more than can acknowledge a write. */
-  private List<Gateway> followers(Gateway primary, GatewayHealth health) {
-    List<Gateway> others = gateways.except(primary);
+  private List<Gateway> followers(GatewayHealth health) {
+    List<Gateway> others = gateways.except(gateways.self());
     if (health.cluster().stores().isEmpty()) return others;
     return others.stream().filter(each -> health.storeOf(each) instanceof StoreHealth store && store.replicates())
         .limit(health.cluster().followersWithin(Long.MAX_VALUE)).toList();
   }
 
   void role(ReplyWriter reply) {
-    if (gateways.primary() == null || !"master".equals(replication.info().get("role"))) {
+    if (primary == null || !"master".equals(replication.info().get("role"))) {
       replication.role(reply);
       return;
     }

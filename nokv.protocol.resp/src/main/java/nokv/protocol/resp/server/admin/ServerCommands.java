@@ -175,7 +175,7 @@ record ServerCommands(ServerComponents server) {
       return;
     }
     if (!call.context.settings().isStandby()) {
-      new Roles(server.replication(), server.gateways(), call.context.settings().alwaysMaster).role(call.reply());
+      Roles.of(server, call).role(call.reply());
       return;
     }
     // The address of the source's Redis front is not known here.
