@@ -32,9 +32,10 @@ final class MemtableArena implements AutoCloseable {
   private static final int MAX_CHUNKS = 1 << (Integer.SIZE - 1 - PLACE_BITS);
 
   private final Arena arena = Arena.ofShared();
-  private MemorySegment[] chunks = new MemorySegment[64];
+  /** Both arrays are volatile, because a reader could otherwise see a larger copy before its content. */
+  private volatile MemorySegment[] chunks = new MemorySegment[64];
   /** The used bytes of each full chunk; 0 = not full yet. */
-  private int[] fullBytes = new int[64];
+  private volatile int[] fullBytes = new int[64];
   private int count;
   /** Number of chunks in memory: {@link #count} and those left from an earlier use. */
   private int allocatedChunks;

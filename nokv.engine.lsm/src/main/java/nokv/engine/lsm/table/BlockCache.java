@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A cache of table blocks, index partitions and filters, limited by bytes. Thread-safe. */
 public final class BlockCache {
-  private static final int YOUNG_SHARE = 10;
+  private static final int YOUNG_DIVISOR = 10;
   private static final int MIN_STALE = 1024;
   private static final byte IDLE_ROUNDS_OF_PARTITION = 3;
 
@@ -113,7 +113,7 @@ public final class BlockCache {
 
   /** Returns the cached object, or null. */
   <T extends CacheEntry> @Nullable T get(Slots<T> slots, int number) {
-    T kept = slots.entries.getOpaque(number);
+    T kept = slots.entries.getAcquire(number);
     if (kept == null) return null;
     if (kept.awaited) {
       kept.awaited = false;
@@ -182,7 +182,7 @@ public final class BlockCache {
   }
 
   private void evict() {
-    boolean fromYoung = main.isEmpty() || (!young.isEmpty() && youngBytes > limitBytes() / YOUNG_SHARE);
+    boolean fromYoung = main.isEmpty() || (!young.isEmpty() && youngBytes > limitBytes() / YOUNG_DIVISOR);
     Slot slot = fromYoung ? young.remove() : main.remove();
     CacheEntry kept = slot.entry();
     if (kept == null) {
