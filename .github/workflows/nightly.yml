@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The script builds the last release from the history.
           fetch-depth: 0
@@ -19,7 +19,9 @@ jobs:
       # As root, because the script installs packages and starts services.
       - run: sudo --preserve-env=JAVA_HOME env "PATH=$PATH" .ci/all -Draft.transcripts=none
       - if: failure()
-        uses: actions/upload-artifact@v4
+        run: sudo chown -R "$USER" target/all
+      - if: failure()
+        uses: actions/upload-artifact@v6
         with:
           name: logs
           path: target/all
@@ -27,7 +29,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: ./.github/actions/tools

@@ -4,12 +4,12 @@ runs:
   using: composite
   steps:
     # The tests also start NoKV with a Java that is too old. The last version becomes the default.
-    - uses: actions/setup-java@v4
+    - uses: actions/setup-java@v5
       with:
         distribution: temurin
         java-version: |
           17
           25
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none

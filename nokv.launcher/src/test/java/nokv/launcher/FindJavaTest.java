@@ -6,9 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import nokv.testkit.Program;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The start scripts choose the Java that the user has set, if it is new enough for what they do. */
 final class FindJavaTest {
@@ -54,6 +57,22 @@ final class FindJavaTest {
     assertEquals("java-25.0.1-1", found("", old, runtime));
     assertEquals("java-26-2", found("nokv_tool=javac", runtime, jdk));
     assertEquals("java-26-2", found("nokv_tool=javac", jdk, old));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"brew/opt/openjdk@25/libexec/openjdk.jdk/Contents/Home", "brew/opt/openjdk/libexec",
+      "user/Library/Java/JavaVirtualMachines/temurin-25/Contents/Home", "user/.jdks/temurin-25"})
+  void theJdkOfHomebrewOrIntelliJIsFound(String place) throws Exception {
+    Path jdk = directory.resolve(place);
+    Files.createDirectories(jdk.getParent());
+    Files.move(home("25", "java", "javac"), jdk);
+    // Only the folders below the two variables are searched, because this machine has other installations.
+    String script = Files.readString(SCRIPT).replaceAll(" /(usr|opt|Library)/\\S*\\*\\S*", "");
+    var builder = new ProcessBuilder("/bin/sh", "-eu", "-c",
+        "command() { false; }\n" + script + "\necho \"$JAVA_HOME\"");
+    builder.environment().putAll(Map.of("JAVA_HOME", "", "HOME", directory + "/user", "HOMEBREW_PREFIX",
+        directory + "/brew"));
+    assertEquals(jdk.toString(), Program.run(builder.redirectErrorStream(true)).out().strip());
   }
 
   @Test

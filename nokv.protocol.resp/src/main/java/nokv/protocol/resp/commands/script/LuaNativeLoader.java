@@ -50,9 +50,15 @@ final class LuaNativeLoader {
       return new Lua51();
     } catch (LinkageError | ReflectiveOperationException | IOException | RuntimeException e) {
       throw new NoKVException("scripts are not available: loading Lua 5.1 for " + System.getProperty("os.name") + " "
-          + System.getProperty("os.arch") + " failed; if its temporary directory is the reason, set another one with "
-          + "NOKV_OPTS=-Djava.io.tmpdir=DIR: " + e, e);
+          + System.getProperty("os.arch") + " failed; " + advice(String.valueOf(e.getMessage())) + ": " + e, e);
     }
+  }
+
+  /** The library is linked with glibc. The dynamic linker of musl names what it misses in these words. */
+  static String advice(String failure) {
+    return failure.contains("Error loading shared library") || failure.contains("Error relocating")
+        ? "the library needs glibc, so on Alpine run `apk add gcompat libstdc++`"
+        : "if its temporary directory is the reason, set another one with NOKV_OPTS=-Djava.io.tmpdir=DIR";
   }
 
   private static void load() throws IOException, ReflectiveOperationException {

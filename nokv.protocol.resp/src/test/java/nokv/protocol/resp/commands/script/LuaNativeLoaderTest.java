@@ -1,6 +1,7 @@
 package nokv.protocol.resp.commands.script;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.File;
 import java.io.IOException;
@@ -54,5 +55,12 @@ final class LuaNativeLoaderTest {
   void aKilledProcessLeavesNoLibraryBehind() throws Exception {
     assertEquals("42.0", run(directory));
     assertEquals(List.of(), List.of(new File(directory.toString()).list()));
+  }
+
+  @Test
+  void aMissingGlibcIsNotBlamedOnTheTemporaryDirectory() {
+    String musl = "liblua5164.so: Error loading shared library ld-linux-x86-64.so.2: No such file or directory";
+    assertTrue(LuaNativeLoader.advice(musl).contains("gcompat"));
+    assertTrue(LuaNativeLoader.advice("failed to map segment from shared object").contains("java.io.tmpdir"));
   }
 }
