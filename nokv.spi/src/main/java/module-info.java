@@ -1,7 +1,11 @@
 /**
  * The API for applications, and the interfaces for plugins. An application begins at {@link nokv.api.NoKV}. A plugin
- * fills one of the five slots of {@link nokv.spi}: {@link nokv.spi.Vfs}, {@link nokv.spi.ValueStore},
- * {@link nokv.spi.StorageEngine}, {@link nokv.spi.Replicator} or {@link nokv.spi.Oracle}.
+ * fills one of five slots: {@link nokv.spi.Vfs}, {@link nokv.spi.ValueStore}, {@link nokv.spi.Replicator},
+ * {@link nokv.spi.Oracle} or {@link nokv.spi.ProtocolFrontend}. It can also replace the {@link nokv.spi.StorageEngine}
+ * between them. All of these interfaces are stable.
+ *
+ * <p>Everything that is exported keeps working in later releases. An API that is marked as a <em>preview</em> may be
+ * deprecated and replaced by another one, but keeps working, too.
  */
 @SuppressWarnings("module") // the modules that some packages are exported to are built later
 module nokv.spi {

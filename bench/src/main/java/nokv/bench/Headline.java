@@ -16,6 +16,10 @@ record Headline(String question, String conditions, String block, Function<Table
   static final String FAULTS = "faults";
 
   static final List<Headline> ALL = List.of(
+      new Headline("How fast is the embedded store?", "Random puts a second, one thread, without fsync", "rocksdb",
+          table -> rates(table, "fillrandom:large")),
+      new Headline("How fast is a cluster for Java clients?", "Durable puts a second, 64 in flight", "etcd",
+          table -> rates(table, "put:64")),
       new Headline("What does a failover lose?",
           "Acknowledged jobs lost when the primary cannot replicate; fewer is better", FAULTS,
           table -> column(table, "cannot send", "lost").stream().filter(bar -> bar.label.endsWith("Sentinel"))

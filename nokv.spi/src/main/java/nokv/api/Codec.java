@@ -69,7 +69,7 @@ public interface Codec<T> {
    * <pre>{@code
    * Codec<User> codec = Codec.of("user-json", mapper::writeValueAsBytes, bytes -> mapper.readValue(bytes, User.class));
    * }</pre>
-   * Preview: this method may change in any release.
+   * Preview.
    *
    * @param <T> the type of the values
    * @param name names the format and the type. Keep it as long as the codec reads what it wrote earlier
@@ -91,7 +91,7 @@ public interface Codec<T> {
    * {@code UUID}, {@code URI}, or a date, time, amount or zone of {@code java.time}; or a record, an array, a
    * {@code List}, {@code Set}, {@code Optional}, or a {@code Map} whose keys have one of the simple types.
    *
-   * <p>Preview: this method may change in any release.
+   * <p>Preview.
    *
    * @param <T> the record
    * @param type its class. In a named module, it is public and exported, or its package is open to {@code nokv.maps}
@@ -103,7 +103,7 @@ public interface Codec<T> {
   }
 
   /**
-   * A function of a codec, which may throw checked exceptions. Preview: this interface may change in any release.
+   * A function of a codec, which may throw checked exceptions. Preview.
    *
    * @param <A> the type of the argument
    * @param <R> the type of the result

@@ -39,7 +39,7 @@ public interface KvStore extends Reader, AutoCloseable {
 
   /**
    * Opens a map by its name, or creates it. Each map has keys of its own, and a store can have any number of maps. The
-   * call reads the store, so keep its result. Preview: this method may change in any release.
+   * call reads the store, so keep its result. Preview.
    *
    * <p>The map remembers the names of its codecs: see {@link Codec#of(String, Codec.Conversion, Codec.Conversion)}. A
    * class that implements {@link Codec} is known by its own name. The {@linkplain Codec#record record} of the values
@@ -59,7 +59,7 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Lists the maps by name. Preview: this method may change in any release.
+   * Lists the maps by name. Preview.
    *
    * @return the maps
    */
@@ -73,7 +73,7 @@ public interface KvStore extends Reader, AutoCloseable {
    *
    * <p>A {@link NamedMap} of the dropped map throws {@link ClosedException}: at once if this object has opened it,
    * otherwise after at most a quarter of a second, unless it reads an entry that is not deleted yet. Its writes until
-   * then are deleted later, and never reach a new map of that name. Preview: this method may change in any release.
+   * then are deleted later, and never reach a new map of that name. Preview.
    *
    * @param name the map's name
    * @return false if there is none
@@ -199,8 +199,7 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Writes an entry with a limited lifetime, unless the key exists. Throws like {@link #transact}. Preview: this method
-   * may change in any release.
+   * Writes an entry with a limited lifetime, unless the key exists. Throws like {@link #transact}. Preview.
    *
    * @param family the column family
    * @param key the key
@@ -238,7 +237,7 @@ public interface KvStore extends Reader, AutoCloseable {
 
   /**
    * Replaces the value of a key if it has the expected one, by an entry with a limited lifetime. With the same value,
-   * this renews a lease. Throws like {@link #transact}. Preview: this method may change in any release.
+   * this renews a lease. Throws like {@link #transact}. Preview.
    *
    * @param family the column family
    * @param key the key
@@ -309,8 +308,7 @@ public interface KvStore extends Reader, AutoCloseable {
   /**
    * Runs a transaction like {@link #transact(Consumer)}, with a chosen isolation level and a time limit for all
    * attempts. The limit replaces that of 100 attempts, and until then an {@link UnavailableException} is repeated too.
-   * When the time is over, the call throws the failure of its last attempt. Preview: this method may change in any
-   * release.
+   * When the time is over, the call throws the failure of its last attempt. Preview.
    *
    * <p>No attempt begins after the limit, and no wait for a turn lasts beyond it. A running attempt is not aborted. In
    * a cluster, its requests wait for an answer only as long as the attempt had left when it began. They get at least
@@ -330,8 +328,7 @@ public interface KvStore extends Reader, AutoCloseable {
   }
 
   /**
-   * Runs a transaction like {@link #transact(TransactionOptions, Duration, Consumer)} and returns its result. Preview:
-   * this method may change in any release.
+   * Runs a transaction like {@link #transact(TransactionOptions, Duration, Consumer)} and returns its result. Preview.
    *
    * @param <T> the type of the result
    * @param options the isolation level, or read-only

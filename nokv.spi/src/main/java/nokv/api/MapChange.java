@@ -3,7 +3,7 @@ package nokv.api;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One committed write of one key of a map, see {@link NamedMap#decode}. Preview: this record may change in any release.
+ * One committed write of one key of a map, see {@link NamedMap#decode}. Preview.
  *
  * @param key the key
  * @param value the new value; null if the key was deleted. The key need not have existed

@@ -1,7 +1,7 @@
 package nokv.api;
 
 /**
- * One version of one key of a {@link NamedMap}. Preview: this record may change in any release.
+ * One version of one key of a {@link NamedMap}. Preview.
  *
  * @param key the key
  * @param value the value

@@ -1,8 +1,7 @@
 package nokv.api;
 
 /**
- * What a store knows of a {@link NamedMap}. Tools use it to read a map without having its codecs. Preview: this class
- * may change in any release.
+ * What a store knows of a {@link NamedMap}. Tools use it to read a map without having its codecs. Preview.
  *
  * @param name the map's name
  * @param keys the name of the codec of its keys, such as {@code text}

@@ -4,7 +4,7 @@ import java.util.List;
 
 /**
  * Implements named maps and the codecs of records. The module {@code nokv.maps} provides it; applications do not call
- * it. Preview: this interface may change in any release.
+ * it. Preview.
  */
 public interface MapProvider {
   /** Does {@link KvStore#map}, with the names by which the map remembers its codecs. */

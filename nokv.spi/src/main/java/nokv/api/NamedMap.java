@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * It is thread-safe and needs no closing. Keys and values are never null. Each method throws like the one of the store
  * that it uses. After {@link KvStore#dropMap}, it throws {@link ClosedException}.
  *
- * <p>Preview: this interface may change in any release.
+ * <p>Preview.
  *
  * @param <K> the type of the keys
  * @param <V> the type of the values
@@ -61,8 +61,7 @@ public interface NamedMap<K, V> {
   V get(K key);
 
   /**
-   * Returns the values of several keys. Those that are not in memory are loaded in parallel. Preview:
-   * this method may change in any release.
+   * Returns the values of several keys. Those that are not in memory are loaded in parallel. Preview.
    *
    * @param keys the keys, which may repeat
    * @return the values in the order of {@code keys}; null for each key that is absent, deleted or expired

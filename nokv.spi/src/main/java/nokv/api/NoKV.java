@@ -178,7 +178,7 @@ public final class NoKV {
     /**
      * Makes {@link #open} return a client of a cluster instead of an embedded store. The client keeps no data in a
      * directory. It connects when it is first used, so it opens even while the cluster is down. Needs the artifacts
-     * {@code nokv.raftstore} and {@code nokv.tso}. Preview: this method may change in any release.
+     * {@code nokv.raftstore} and {@code nokv.tso}. Preview.
      * <pre>{@code
      * KvStore store = NoKV.options().members("10.0.0.1,10.0.0.2,10.0.0.3").tls(ca, certificate, key).open();
      * }</pre>
@@ -196,7 +196,7 @@ public final class NoKV {
     /**
      * Connects to the {@link #members} with mutual TLS. Short for setting {@code security.tls_ca},
      * {@code security.tls_cert} and {@code security.tls_key}; set only the first if the stores require no certificate.
-     * Preview: this method may change in any release.
+     * Preview.
      *
      * @param ca PEM file with the authorities of the stores' certificates
      * @param certificate PEM file with this client's certificate, followed by the intermediate certificates

@@ -205,7 +205,7 @@ public interface Reader {
 
   /**
    * Finds an object of a type among this one and those that it wraps, from the outside in. Calls of the result bypass
-   * the wrappers around it. A transaction or snapshot wraps its store. Preview: this method may change in any release.
+   * the wrappers around it. A transaction or snapshot wraps its store. Preview.
    *
    * @param <T> the type
    * @param type a class or interface

@@ -65,7 +65,7 @@ public final class Tuple {
   }
 
   /**
-   * Returns a part of any type. Preview: this method may change in any release.
+   * Returns a part of any type. Preview.
    *
    * @param index position of the part, from 0
    * @return a {@link String}, {@link Long}, {@link Double} or byte array

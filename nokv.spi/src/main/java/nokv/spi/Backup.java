@@ -345,8 +345,7 @@ public record Backup(long from, long to, List<Table> tables, boolean everyVersio
 
   /**
    * Like {@link #paths}, and also compares the versions of the tables with those of the backup. This finds a table of a
-   * later backup, and one of an earlier backup in an incremental one. Reads no data blocks. Preview: this method may
-   * change in any release.
+   * later backup, and one of an earlier backup in an incremental one. Reads no data blocks. Preview.
    *
    * @param vfs the file system of the backup
    * @param directory the directory of the backup

@@ -39,8 +39,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
   }
 
   /**
-   * Reads the descriptors for the restore of one state. Those of later backups may be damaged. Preview: this method may
-   * change in any release.
+   * Reads the descriptors for the restore of one state. Those of later backups may be damaged. Preview.
    *
    * @param vfs the file system
    * @param directories the directories of the backups, in order. One with numbered backups stands for these
@@ -236,8 +235,7 @@ public record BackupChain(Vfs vfs, List<String> directories, List<Backup> backup
 
   /**
    * Restores the state at a version into the directory of a node, which has an {@link UnfinishedMark} meanwhile. A
-   * store that was restored before stays as it is if a backup is damaged or missing. Blocks. Preview: this method may
-   * change in any release.
+   * store that was restored before stays as it is if a backup is damaged or missing. Blocks. Preview.
    *
    * @param node the target, whose engine is not open yet
    * @param at the version; 0 = that of the last backup

@@ -157,14 +157,14 @@ public class EngineBatch {
 
   /**
    * Declares that the batch only serves to remove data, although some entries may be puts. An engine that keeps space
-   * for deletes on a full disk should accept it like those. Preview: this method may change in any release.
+   * for deletes on a full disk should accept it like those. Preview.
    */
   public final void markAsRemoval() {
     removal = true;
   }
 
   /**
-   * Returns whether {@link #markAsRemoval} was called. Preview: this method may change in any release.
+   * Returns whether {@link #markAsRemoval} was called. Preview.
    *
    * @return true if the batch only serves to remove data
    */

@@ -78,7 +78,7 @@ public interface EngineCursor extends AutoCloseable {
 
   /**
    * Returns a cursor that continues this one, and may leave out what is in none of some groups of keys. Closing
-   * either closes both. Preview: this method may change in any release.
+   * either closes both. Preview.
    *
    * @param groups see {@link nokv.spi.txn.KeyGroups}
    * @return the cursor to use from now on

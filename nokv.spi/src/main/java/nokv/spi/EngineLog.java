@@ -98,13 +98,13 @@ public interface EngineLog {
   /**
    * Sets whether {@link #append} may use the space that the engine keeps for deletes on a full disk; by default it may
    * not. Allow it only if the writers of the records heed {@link #space}. The engine still keeps some space for
-   * itself. Does not block. Preview: this method may change in any release.
+   * itself. Does not block. Preview.
    *
    * @param allowed true to use that space
    */
   default void allowReserve(boolean allowed) {}
 
-  /** How much space is left for records. Preview: this type may change in any release. */
+  /** How much space is left for records. Preview. */
   enum Space {
     /** The disk takes new data, as far as the engine knows. */
     ENOUGH,
@@ -117,7 +117,7 @@ public interface EngineLog {
   }
 
   /**
-   * Returns how much space is left for records. Does not block. Preview: this method may change in any release.
+   * Returns how much space is left for records. Does not block. Preview.
    *
    * @return the present state
    */
@@ -127,8 +127,7 @@ public interface EngineLog {
 
   /**
    * Returns how many bytes of records that remove data can still be appended and applied, with {@link #allowReserve}.
-   * Some space then remains for records that cannot wait. Does not block. Preview: this method may change in any
-   * release.
+   * Some space then remains for records that cannot wait. Does not block. Preview.
    *
    * @return an estimate, at least 0; meaningful only if {@link #space} is not {@link Space#ENOUGH}
    */
@@ -138,7 +137,7 @@ public interface EngineLog {
 
   /**
    * Returns the disk space that is left for a snapshot, or for records that add data and their tables. Does not block.
-   * Preview: this method may change in any release.
+   * Preview.
    *
    * @return bytes; negative if that much is missing; {@code Long.MAX_VALUE} if there is plenty, or it is not known
    */
@@ -148,8 +147,7 @@ public interface EngineLog {
 
   /**
    * Returns the disk space that is left for records of any kind and their tables, with {@link #allowReserve}. A little
-   * more is there for the records that let a replicator {@link #release} its log. Does not block. Preview: this method
-   * may change in any release.
+   * more is there for the records that let a replicator {@link #release} its log. Does not block. Preview.
    *
    * @return bytes; negative if that much is missing; {@code Long.MAX_VALUE} if there is plenty, or it is not known
    */

@@ -109,7 +109,7 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
   }
 
   /**
-   * Returns what stops the node after an internal error. Preview: this method may change in any release.
+   * Returns what stops the node after an internal error. Preview.
    *
    * @return the same object for all environments with this event log
    */
@@ -119,7 +119,7 @@ public record Environment(Clock clock, Executor io, Executor background, Timer t
 
   /**
    * Returns this environment for a part that others depend on: a task that throws, or cannot be submitted, stops the
-   * node. Preview: this method may change in any release.
+   * node. Preview.
    *
    * @param part names the part in the message, such as {@code the engine}
    * @return an environment with the same resources

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Stops a node after an internal error. Thread-safe.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public final class FailStop {
   private static final int MAX_CAUSES = 16;

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * {@link #writeAsync} or a transaction of {@link #begin(TransactionOptions)} or {@link #beginAsync}. Transactions and
  * snapshots are those of the inner store; wrap a transaction in a {@link ForwardingTransaction} if necessary.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public abstract class ForwardingKvStore extends ForwardingReader<KvStore> implements KvStore {
   /**

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Base class for readers that wrap another one, such as a {@link nokv.api.Snapshot}. It forwards the basic reads; all
  * others are built on these.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  *
  * @param <R> the type of the wrapped reader
  */

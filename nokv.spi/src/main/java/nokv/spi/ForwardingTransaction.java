@@ -9,7 +9,7 @@ import nokv.api.Transaction;
  * Base class for transactions that wrap another one. It forwards the basic operations to {@link #inner}; override those
  * to change or observe. Every write passes one of the three methods for writes that this class declares.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public abstract class ForwardingTransaction extends ForwardingReader<Transaction> implements Transaction {
   /**

@@ -126,7 +126,7 @@ public final class MemoryBudget {
   /**
    * Returns the default budget, which all stores of this process share unless they set the size of their memory. Its
    * limit is the default of {@link #bytes(Options)}. It refuses a claim only if the claims of that store alone exceed
-   * the limit. Preview: this method may change in any release.
+   * the limit. Preview.
    *
    * @param engine the engine's options
    * @return the budget; empty if the options set {@code memory_budget}, {@code memtable_size} or
@@ -154,7 +154,7 @@ public final class MemoryBudget {
 
   /**
    * Like {@link #bytes(Options)}, for a server, which shares its heap with no application: the default is the heap less
-   * a reserve, if that is more. Preview: this method may change in any release.
+   * a reserve, if that is more. Preview.
    *
    * @param engine the engine's options
    * @param reserveBytes the part of the heap that is left to requests alone
@@ -174,7 +174,7 @@ public final class MemoryBudget {
 
   /**
    * Returns the memory that the machine or container leaves beside the heap and the JVM itself, for memtables and
-   * native libraries. Preview: this method may change in any release.
+   * native libraries. Preview.
    *
    * @return bytes; very many if no limit is known
    */

@@ -137,7 +137,7 @@ public final class Node implements AutoCloseable {
     }
   }
 
-  /** The supplier of the engine that a node passes to its replicator. Preview: it may change in any release. */
+  /** The supplier of the engine that a node passes to its replicator. Preview. */
   public final class EngineOpener implements Supplier<StorageEngine> {
     private EngineOpener() {}
 
@@ -164,8 +164,7 @@ public final class Node implements AutoCloseable {
   /**
    * Opens the engine for an operation that fills the directory, also if an earlier run of it was interrupted. A new
    * store is marked before it is created. An existing one is locked first. The caller sets the mark before its first
-   * change; if it does not, or cancels the mark, closing the node deletes a new store again. Preview: this method may
-   * change in any release.
+   * change; if it does not, or cancels the mark, closing the node deletes a new store again. Preview.
    *
    * @param operation the operation
    * @return its mark
@@ -284,7 +283,7 @@ public final class Node implements AutoCloseable {
 
   /**
    * Makes the checks of a client of the cluster in a store, which opens without them. Afterwards {@link #store} is a
-   * {@link StandbyStore} if the cluster is a standby. Waits up to 3 s. Preview: this method may change in any release.
+   * {@link StandbyStore} if the cluster is a standby. Waits up to 3 s. Preview.
    *
    * @throws NoKVException if the cluster does not answer, or a restore into it has not finished; call it again then
    */
@@ -302,7 +301,7 @@ public final class Node implements AutoCloseable {
   }
 
   /**
-   * Returns the frontends that the stores of a cluster open. Preview: this method may change in any release.
+   * Returns the frontends that the stores of a cluster open. Preview.
    *
    * @param config the configuration of any process of the cluster
    * @param plugins the installed plugins
@@ -317,7 +316,7 @@ public final class Node implements AutoCloseable {
   }
 
   /**
-   * Returns true for a store of a cluster that is also a gateway. Preview: this method may change in any release.
+   * Returns true for a store of a cluster that is also a gateway. Preview.
    *
    * @return true if it has {@link #frontendsInStores}
    */
@@ -361,7 +360,7 @@ public final class Node implements AutoCloseable {
   }
 
   /**
-   * Returns a register of the store, see {@link Replicator#register}. Preview: this method may change in any release.
+   * Returns a register of the store, see {@link Replicator#register}. Preview.
    *
    * @param name the register's name
    * @return the register

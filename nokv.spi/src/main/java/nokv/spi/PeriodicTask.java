@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  * A step that throws runs again after the interval; the first of several failures in a row is logged. No lock is held
  * during a step. Thread-safe.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public final class PeriodicTask implements AutoCloseable {
   private enum State {

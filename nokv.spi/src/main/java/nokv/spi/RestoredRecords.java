@@ -9,7 +9,7 @@ import nokv.spi.standby.StandbyRecord;
 /**
  * The records that a restore changes, see docs/reference/formats/backup.md.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public final class RestoredRecords {
   private static final int REPLICA_FORMAT = 1;

@@ -8,7 +8,7 @@ import nokv.api.KeyRange;
 /**
  * Versions that an engine has written to files of its own, and that no reader sees before {@link #install}. They are
  * lost when the engine is closed or crashes before that. Call a method only after the stage of the previous call has
- * completed. No method blocks. Preview: this interface may change in any release.
+ * completed. No method blocks. Preview.
  */
 public interface StagedVersions {
   /**

@@ -26,8 +26,7 @@ public interface StorageEngineProvider extends Provider {
 
   /**
    * Opens the engine like {@link #open}, and replays its log in place of {@link EngineLog#replay}. An engine whose
-   * recovery reads the log anyway can override this, so that a long log is read once. Preview: this method may change
-   * in any release.
+   * recovery reads the log anyway can override this, so that a long log is read once. Preview.
    *
    * @param environment clock, threads and other resources
    * @param options the provider's validated options
@@ -78,8 +77,7 @@ public interface StorageEngineProvider extends Provider {
   }
 
   /**
-   * Returns the greatest version in an exported table, without reading its entries. Blocks on file reads. Preview: this
-   * method may change in any release.
+   * Returns the greatest version in an exported table, without reading its entries. Blocks on file reads. Preview.
    *
    * @param vfs the file system
    * @param path the table

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * file, such as {@code UNFINISHED-restore}. It is durable before the operation's first change, and deleted when the
  * last one is durable. Only the same operation may use a marked directory. Not thread-safe.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public final class UnfinishedMark {
   static final String INCOMPLETE_CLUSTER = "the cluster is incomplete: `restore` has not finished. Unless it is still "

@@ -79,7 +79,7 @@ public interface ValueStore extends AutoCloseable {
 
   /**
    * Returns the smallest size of values that flushes and compactions may move here, if the engine expects that to save
-   * writes. Preview: this method may change in any release.
+   * writes. Preview.
    *
    * @return bytes; at most {@link #thresholdBytes}, which is the default
    */
@@ -144,7 +144,7 @@ public interface ValueStore extends AutoCloseable {
 
   /**
    * Begins a pass over values in the order of their keys, for which a store may read ahead. The pass reads only values
-   * that were committed before this call. Preview: this method may change in any release.
+   * that were committed before this call. Preview.
    *
    * @param bufferBytes approximate limit for the memory of the pass
    * @return the pass; by default one that calls {@link #read}
@@ -153,7 +153,7 @@ public interface ValueStore extends AutoCloseable {
     return this::read;
   }
 
-  /** A pass over many values. Used by one thread at a time. Preview: this interface may change in any release. */
+  /** A pass over many values. Used by one thread at a time. Preview. */
   @FunctionalInterface
   interface Pass {
     /**
@@ -177,8 +177,7 @@ public interface ValueStore extends AutoCloseable {
 
   /**
    * Returns whether {@link #read} would be served from memory, like {@link VfsFile#isCached}. After false, the engine
-   * may read the value even while its segment is dropped; that read must return the value or throw. Preview: this
-   * method may change in any release.
+   * may read the value even while its segment is dropped; that read must return the value or throw. Preview.
    *
    * @param pointer the location
    * @return false if the read would wait for a device or a network; by default true
@@ -244,7 +243,7 @@ public interface ValueStore extends AutoCloseable {
   /**
    * Limits the size of segments, because the disk has little space: the live values of a segment must fit beside it
    * when it is collected. With a limit, the store should also keep no files for reuse. Called regularly, by any thread;
-   * must not block. Preview: this method may change in any release.
+   * must not block. Preview.
    *
    * @param bytes the size at which the current and later segments should end; {@code Long.MAX_VALUE} = no limit
    */

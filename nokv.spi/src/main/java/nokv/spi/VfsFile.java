@@ -33,7 +33,7 @@ public interface VfsFile extends AutoCloseable {
 
   /**
    * Returns whether a {@link #read} would be served from memory, such as the kernel's page cache. If not, the engine
-   * reads on a thread for which no other client waits. Preview: this method may change in any release.
+   * reads on a thread for which no other client waits. Preview.
    *
    * <p>Implementers: neither wait nor throw, whatever the range and also after {@link #close}. A wrong answer costs
    * only time: true may stall an event loop, and false takes a thread switch.

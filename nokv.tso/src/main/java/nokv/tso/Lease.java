@@ -26,13 +26,13 @@ import nokv.spi.internal.lease.LeaseClock;
 /** The lease as its holder sees it. Guarded by the monitor of its {@link TimestampIssuer}. */
 final class Lease {
   /** The margin is this part of a lease. */
-  private static final int MARGIN_PART = 8;
+  private static final int MARGIN_DIVISOR = 8;
   /** Maximum number of renewals without a request, after which the holder becomes idle. */
   private static final int MAX_CREDIT = 10 * LeaseLength.RENEWALS_PER_LEASE;
   /** The first requests after an idle period buy no renewal. Background work sends so many at a time. */
   private static final int IDLE_CREDIT = -2;
   /** If a renewal takes more than this part of the lease, few requests should wait for one: each pays for all. */
-  private static final int SLOW_RENEWAL_PART = 10;
+  private static final int SLOW_RENEWAL_DIVISOR = 10;
 
   private final LeaseClock clock;
   private final long leaseNanos;
@@ -60,7 +60,7 @@ final class Lease {
   }
 
   static long margin(long nanos) {
-    return nanos / MARGIN_PART;
+    return nanos / MARGIN_DIVISOR;
   }
 
   /** Returns how long the holder relies on a lease. */
@@ -90,7 +90,7 @@ final class Lease {
   /** Begins or renews the lease after a successful compare-and-set, which began at {@code beganNanos}. */
   void start(long beganNanos, int doublings) {
     assert doublings <= LeaseLength.MAX_DOUBLINGS : "a lease is one that observers can look up";
-    renewsSlowly = clock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_PART;
+    renewsSlowly = clock.nanos() - beganNanos > leaseNanos / SLOW_RENEWAL_DIVISOR;
     endNanos = endOf(beganNanos, doublings);
     renewals.inc();
     if (holder) return;

@@ -22,7 +22,7 @@ final class RegisterCalls {
   /** Copies of a register operation, one in each lease, after which it counts as failed. */
   private static final int MAX_COPIES = 30;
   /** A failed operation is repeated after this part of a lease. */
-  private static final int RETRY_PART = 10;
+  private static final int RETRY_DIVISOR = 10;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 
   private final Environment environment;
@@ -80,7 +80,7 @@ final class RegisterCalls {
 
   /** Runs a step after the pause that follows a failed operation. */
   void retry(Runnable step) {
-    schedule(leaseNanos / RETRY_PART, step);
+    schedule(leaseNanos / RETRY_DIVISOR, step);
   }
 
   void schedule(long nanos, Runnable step) {

@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class TimestampIssuer {
   /** A request waits for a late renewal for this part of a lease, at most twice within the timeout of its client. */
-  private static final int GRACE_PART = 5;
+  private static final int GRACE_DIVISOR = 5;
   private static final Duration MAX_GRACE = Duration.ofMillis(200);
 
   private final Ceiling stored;
@@ -71,7 +71,7 @@ final class TimestampIssuer {
     this.calls = calls;
     this.time = time;
     this.marginMillis = Lease.margin(leaseNanos) / 1_000_000;
-    this.graceNanos = Math.min(leaseNanos / GRACE_PART, MAX_GRACE.toNanos());
+    this.graceNanos = Math.min(leaseNanos / GRACE_DIVISOR, MAX_GRACE.toNanos());
     // Each snapshot of the primary updates it. The default reservoir takes a lock, a clock and an exponential.
     this.batches = metrics.histogram("tso.batch_size", () -> new Histogram(new SlidingWindowReservoir(1024)));
     this.confirmations = metrics.counter("tso.confirmations");

@@ -54,12 +54,12 @@ final class TimestampServer implements AutoCloseable {
   /** Number of leases after an unanswered request during which the register is checked frequently. */
   private static final int ACTIVE_LEASES = 5;
   /** A request counts as another one if it arrives this part of a lease after the ceiling was first seen. */
-  private static final int ASKED_AGAIN_PART = 4;
+  private static final int ASKED_AGAIN_DIVISOR = 4;
   /** Parts of a lease: how often a replica is read, and how often a new primary looks for a released lease. */
-  private static final int REPLICA_READS = 10;
-  private static final int PRIMARY_READS = 250;
+  private static final int REPLICA_READS_PER_LEASE = 10;
+  private static final int PRIMARY_READS_PER_LEASE = 250;
   /** A former primary serves for this part of a lease, so that clients see two short pauses instead of their sum. */
-  private static final int RELEASE_DELAY_PART = 5;
+  private static final int RELEASE_DELAY_DIVISOR = 5;
   private static final Logger LOG = LoggerFactory.getLogger("nokv.tso");
 
   private final Environment environment;
@@ -232,14 +232,14 @@ final class TimestampServer implements AutoCloseable {
       long value = reading.ceiling();
       if (!numbers.isOwn(value)) issuer.endLease();
       boolean expired = observer.hasExpired(now);
-      boolean askedAgain = lastUnansweredNanos - observer.sinceNanos() >= leaseNanos / ASKED_AGAIN_PART;
+      boolean askedAgain = lastUnansweredNanos - observer.sinceNanos() >= leaseNanos / ASKED_AGAIN_DIVISOR;
       if (numbers.isFree(value) || (expired && (askedAgain || hasPrimary()))) {
         renew(value);
         return;
       }
       observer.observe(readNanos, now);
       long wait = Math.min(leaseNanos / LeaseLength.RENEWALS_PER_LEASE, observer.untilNanos() - now);
-      if (hasPrimary()) pause(now - asideNanos < leaseNanos ? leaseNanos / PRIMARY_READS : wait, true);
+      if (hasPrimary()) pause(now - asideNanos < leaseNanos ? leaseNanos / PRIMARY_READS_PER_LEASE : wait, true);
       else if (expired || now - lastUnansweredNanos >= ACTIVE_LEASES * leaseNanos) becomeIdle();
       else stepAfter(wait);
     });
@@ -358,7 +358,7 @@ final class TimestampServer implements AutoCloseable {
   private void standAside(Primary cluster) {
     endIdlePeriod();
     asideNanos = clock.nanos();
-    if (!deposed) releaseNanos = asideNanos + leaseNanos / RELEASE_DELAY_PART;
+    if (!deposed) releaseNanos = asideNanos + leaseNanos / RELEASE_DELAY_DIVISOR;
     deposed = true;
     if (!cluster.isHere() && serving() && releaseNanos - asideNanos > 0) {
       pause(releaseNanos - asideNanos, false);
@@ -371,7 +371,7 @@ final class TimestampServer implements AutoCloseable {
       stopped.complete(null);
     } else {
       observeReplica(cluster);
-      pause(leaseNanos / REPLICA_READS, false);
+      pause(leaseNanos / REPLICA_READS_PER_LEASE, false);
     }
   }
 

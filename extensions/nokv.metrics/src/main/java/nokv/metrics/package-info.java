@@ -1,7 +1,7 @@
 /**
  * Reports a node's metrics. A plugin adds a reporter by a {@link nokv.metrics.ReporterProvider}.
  *
- * <p>Preview: this package may change in any release.
+ * <p>Preview.
  */
 @NullMarked
 package nokv.metrics;

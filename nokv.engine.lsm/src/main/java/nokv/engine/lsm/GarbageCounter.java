@@ -38,7 +38,7 @@ final class GarbageCounter {
   private static final int MIN_LOOKUPS = 512;
   private static final int MAX_ROUGH_LOOKUPS = 1 << 14;
   /** One lookup may stand for this part of the bytes in and below the source. */
-  private static final int PART_PER_LOOKUP = 512;
+  private static final int LOOKUP_DIVISOR = 512;
   /** Longer values are usually in the value store. */
   private static final int INLINE_BYTES = 2048;
   /** A lookup may read and cache a block, so it costs as much as passing this many entries. */
@@ -145,7 +145,7 @@ final class GarbageCounter {
       for (ValueSegmentReference each : table.meta.valueReferences()) longest = Math.max(longest, each.lastLength());
     }
     if (!needed) return;
-    long sparsest = bytes / longest / PART_PER_LOOKUP;
+    long sparsest = bytes / longest / LOOKUP_DIVISOR;
     keysPerLookup = 1
         + (thorough ? Math.min(sparsest, entries / MIN_LOOKUPS) : Math.max(sparsest, entries / MAX_ROUGH_LOOKUPS));
   }

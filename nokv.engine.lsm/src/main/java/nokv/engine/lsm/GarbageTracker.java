@@ -55,7 +55,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class GarbageTracker {
   /** The task uses at most this fraction of a thread's time, unless it would run too late. */
-  private static final int SHARE_OF_TIME = 50;
+  private static final int TIME_DIVISOR = 50;
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(4);
   /** The store is quiet after this many scans with fewer than this many bytes written between two. */
   private static final int SCANS_UNTIL_QUIET = 3;
@@ -131,7 +131,7 @@ final class GarbageTracker {
       repeat = scan();
     } finally {
       // Not by Duration.multipliedBy: it initializes BigDecimal, which takes 40 ms in the first second of a process.
-      long pause = Math.clamp(SHARE_OF_TIME * (clock.nanos() - start), GarbageState.INTERVAL.toNanos(),
+      long pause = Math.clamp(TIME_DIVISOR * (clock.nanos() - start), GarbageState.INTERVAL.toNanos(),
           LONGEST_PAUSE.toNanos());
       boolean soon = space.needsFreeing() || (flushing && isQuiet());
       garbage.endScan(soon ? GarbageState.INTERVAL : Duration.ofNanos(pause), repeat, awaitedWatermark);

@@ -28,7 +28,7 @@ final class LogRecycler {
   private static final int CALLS_UNTIL_QUIET = 5;
   private static final long QUIET_BYTES = 256 << 10;
   /** Part of the store that the log of the active memtable may take when the store is quiet. */
-  private static final int QUIET_PART_OF_STORE = 8;
+  private static final int QUIET_LOG_DIVISOR = 8;
 
   private final Environment environment;
   private final Manifest manifest;
@@ -129,7 +129,7 @@ final class LogRecycler {
     long written = wal.bytesWritten();
     quietCalls = written - bytesAtLastCall < QUIET_BYTES ? quietCalls + 1 : 0;
     bytesAtLastCall = written;
-    boolean large = bytesOfActive() > space.dataBytes() / QUIET_PART_OF_STORE;
+    boolean large = bytesOfActive() > space.dataBytes() / QUIET_LOG_DIVISOR;
     if (quietCalls < CALLS_UNTIL_QUIET) return large || wal.hasSpares();
     wal.releaseSpares();
     if (large) sealActive.run();

@@ -51,10 +51,10 @@ final class LocalOracle implements Oracle {
   static final String REGISTER = "oracle.ceiling";
   /** Clock difference, beyond the window, at which a warning is logged. */
   private static final long TOLERANCE_MILLIS = 500;
-  private static final Duration CLOSE_PATIENCE = Duration.ofSeconds(2);
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
   private static final Logger LOG = LoggerFactory.getLogger(LocalOracle.class);
   /** An update of the register is slow if it takes this part of the window. */
-  private static final int SLOW_PART = 8;
+  private static final int SLOW_UPDATE_DIVISOR = 8;
 
   private final Environment environment;
   private final Replicator replicator;
@@ -182,7 +182,7 @@ final class LocalOracle implements Oracle {
     lastUpdate = duration;
     // The next update may also wait for a sync in progress, and one quick update does not make the disk quick.
     long expected = Math.max(2 * repeated, slack - slack / 4);
-    slack = expected < 2 * window / SLOW_PART ? 0 : expected;
+    slack = expected < 2 * window / SLOW_UPDATE_DIVISOR ? 0 : expected;
   }
 
   private void finishExtension(long target, @Nullable Throwable error) {
@@ -236,7 +236,7 @@ final class LocalOracle implements Oracle {
     if (present >= ceiling) return;
     try {
       var lowered = register.compareAndSet(ceiling, present).toCompletableFuture();
-      lowered.get(CLOSE_PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+      lowered.get(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException | TimeoutException e) {
       LOG.debug("the timestamp ceiling was not lowered", e);
     } catch (InterruptedException e) {

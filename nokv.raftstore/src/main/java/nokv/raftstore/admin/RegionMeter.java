@@ -19,7 +19,7 @@ import nokv.spi.Clock;
  */
 final class RegionMeter {
   /** Two small regions together have at most half of the size or load at which they would be split again. */
-  private static final int SMALL_PART = 4;
+  private static final int SMALL_REGION_DIVISOR = 4;
   /** Keys per second above which a region is not merged, because a merge delays its requests. */
   private static final long BUSY_RATE = 100;
   /** Time after which a region that was busy may be merged. */
@@ -66,7 +66,7 @@ final class RegionMeter {
    * @param saturated true if the disk is at its limit, so that any read makes a region too busy to be merged
    */
   Map<Long, Counts> update(RegionLimits limits, boolean saturated) {
-    long busyRate = Math.min(BUSY_RATE, limits.maxRate() / SMALL_PART);
+    long busyRate = Math.min(BUSY_RATE, limits.maxRate() / SMALL_REGION_DIVISOR);
     Map<Long, Counts> usage = traffic.takeUsage();
     long now = clock.nanos();
     double seconds = Math.max(0.001, (now - lastNanos) / 1e9);
@@ -83,7 +83,7 @@ final class RegionMeter {
     sizes.measure();
     for (long id : List.copyOf(changed)) {
       changed.remove(id);
-      markIfSmall(id, limits.maxBytes() / SMALL_PART);
+      markIfSmall(id, limits.maxBytes() / SMALL_REGION_DIVISOR);
     }
     return usage;
   }

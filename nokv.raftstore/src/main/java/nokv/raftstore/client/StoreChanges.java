@@ -37,7 +37,7 @@ public final class StoreChanges {
   /** The alternative is to wake every region. */
   private static final Duration EMPTY_TIMEOUT = Duration.ofSeconds(5);
   /** How long samples that cover all regions wait for the other stores, which may be further ahead. */
-  private static final Duration SAMPLE_PATIENCE = Duration.ofMillis(200);
+  private static final Duration SAMPLE_TIMEOUT = Duration.ofMillis(200);
   /** A reader whose versions are closer than this follows a steady flow of writes. */
   private static final long BUSY_DISTANCE = Timestamp.of(50, 0);
 
@@ -129,7 +129,7 @@ public final class StoreChanges {
         if (missing.decrementAndGet() == 0) {
           enough.complete(true);
         } else if (!covered.get() && samples.combine() != null && !covered.getAndSet(true)) {
-          timer.completeAfter(SAMPLE_PATIENCE).whenComplete((over, closed) -> enough.complete(true));
+          timer.completeAfter(SAMPLE_TIMEOUT).whenComplete((over, closed) -> enough.complete(true));
         }
       });
     }

@@ -55,7 +55,7 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
   /** Time for the answer of a leader that has waited for its followers. */
   private static final Duration ANSWER_TIME = Duration.ofMillis(250);
-  private static final long PATIENCE_MILLIS = 2_000;
+  private static final long TIMEOUT_MILLIS = 2_000;
   /** Below the time limit of the probe for {@code /health}, which must not take a frozen leader for a slow one. */
   private static final long FRESH_NANOS = 1_500_000_000;
   private static final Request POLL = request(ReplicationQuery.newBuilder());
@@ -85,7 +85,7 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
   private Timer.@Nullable Cancellable nextRound;
   private long elapsedMillis;
   /** When the last round was published that was complete. */
-  private long completeMillis = -PATIENCE_MILLIS;
+  private long completeMillis = -TIMEOUT_MILLIS;
   /** True if the last round was not published. */
   private boolean withheld;
   private long majorityMillis;
@@ -199,14 +199,14 @@ public final class HealthPoller implements ClusterMonitor, AutoCloseable {
     if (reaches) majorityMillis = elapsedMillis;
     boolean worse = !found.isComplete() || found.storesMayFail() < health.storesMayFail()
         || health.warning() == null && found.warning(ids, stores.replicas()) != null;
-    withheld = worse && reaches && elapsedMillis - completeMillis < PATIENCE_MILLIS && !hasLostStore(found, ids);
+    withheld = worse && reaches && elapsedMillis - completeMillis < TIMEOUT_MILLIS && !hasLostStore(found, ids);
     if (withheld) return;
     if (found.isComplete()) completeMillis = elapsedMillis;
 
     int voters = found.voters().orElse(health.voters());
     ClusterHealth.State state = ClusterHealth.State.UNAVAILABLE;
     if (found.isComplete() || reaches && 2 * silent < voters) state = ClusterHealth.State.AVAILABLE;
-    else if (elapsedMillis - majorityMillis >= PATIENCE_MILLIS) state = ClusterHealth.State.CUT_OFF;
+    else if (elapsedMillis - majorityMillis >= TIMEOUT_MILLIS) state = ClusterHealth.State.CUT_OFF;
     long now = environment.clock().nanos();
     List<StoreHealth> described = ids.stream()
         .map(id -> found.describe(id, contact(id).address, Math.max(0, now - contact(id).answeredNanos) / 1_000_000))

@@ -72,7 +72,7 @@ public interface Network extends AutoCloseable {
   void close();
 
   /**
-   * Says that a store has stopped sending signs of life. Calls to it then fail until it answers again, so that their
+   * Says that a store has stopped sending heartbeats. Calls to it then fail until it answers again, so that their
    * senders find its successor before the connection times out.
    */
   default void suspect(long storeId) {}

@@ -32,7 +32,7 @@ final class ReceiveMemory {
   private static final long MIN_UNANNOUNCED_BYTES = 8 << 20;
 
   /** Part of the limit that small entries take at most. */
-  private static final int LITTLE = 8;
+  private static final int SMALL_ENTRIES_DIVISOR = 8;
 
   private final long limitBytes;
   private final AtomicLong requestBytes = new AtomicLong();
@@ -89,7 +89,7 @@ final class ReceiveMemory {
   boolean tryReserveArrival(long bytes, long pendingBytes) {
     long before = arrivingBytes.getAndAdd(bytes);
     long held = before + pendingBytes;
-    if (held <= limitBytes / LITTLE || held + bytes <= limitBytes) {
+    if (held <= limitBytes / SMALL_ENTRIES_DIVISOR || held + bytes <= limitBytes) {
       requireHeap(held + bytes);
       return true;
     }

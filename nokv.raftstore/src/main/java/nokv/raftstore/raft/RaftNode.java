@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * the node.
  */
 public final class RaftNode {
-  private static final int MAX_PATIENCE = 3;
-  /** Election timeouts without a further mistake after which the patience decreases. */
+  private static final int MAX_DOUBLINGS = 3;
+  /** Election timeouts without a further mistake after which the timeout is halved again. */
   private static final int CALM_ELECTIONS = 50;
 
   private final RaftOptions options;
@@ -58,10 +58,10 @@ public final class RaftNode {
   /** Remaining ticks in which this node starts no election, because it has stepped down. */
   private int abstainTicks;
   /** Doublings of the election timeout, because nodes that seemed to be silent were only slow. */
-  private int patience;
+  private int doublings;
   /** Ticks since the term has changed. */
   private int termTicks;
-  /** Ticks since {@link #patience} has changed. */
+  /** Ticks since {@link #doublings} has changed. */
   private int calmTicks;
   /** True if the current campaign has begun because no leader was heard for an election timeout. */
   private boolean timedOut;
@@ -93,8 +93,8 @@ public final class RaftNode {
     if (leasePromiseTicks > 0) leasePromiseTicks--;
     if (abstainTicks > 0) abstainTicks--;
     termTicks++;
-    if (patience > 0 && ++calmTicks > CALM_ELECTIONS * options.electionTicks()) {
-      patience--;
+    if (doublings > 0 && ++calmTicks > CALM_ELECTIONS * options.electionTicks()) {
+      doublings--;
       calmTicks = 0;
     }
     role.tick();
@@ -118,7 +118,7 @@ public final class RaftNode {
     abstainTicks = (int) Math.max(0, abstainTicks - ticks);
     termTicks += slept;
     long calmPeriod = (long) CALM_ELECTIONS * options.electionTicks();
-    patience = (int) Math.max(0, patience - (calmTicks + ticks) / calmPeriod);
+    doublings = (int) Math.max(0, doublings - (calmTicks + ticks) / calmPeriod);
     calmTicks = (int) ((calmTicks + ticks) % calmPeriod);
     restartElectionTimeout();
     if (role instanceof Leader leading) leading.resume(slept);
@@ -180,13 +180,13 @@ public final class RaftNode {
    * (Chandra and Toueg 1996, section 6.2), so that a busy machine keeps its leaders.
    */
   void onSlowNode() {
-    patience = Math.min(MAX_PATIENCE, patience + 1);
+    doublings = Math.min(MAX_DOUBLINGS, doublings + 1);
     calmTicks = 0;
   }
 
   /** Returns the ticks after which a leader that hears from no majority steps down. */
   public int quorumTicks() {
-    return options.electionTicks() << patience;
+    return options.electionTicks() << doublings;
   }
 
   private void stepStale(Message message) {
@@ -304,7 +304,7 @@ public final class RaftNode {
 
   private void restartElectionTimeout() {
     electionElapsed = 0;
-    electionTimeout = randomTimeout() << patience;
+    electionTimeout = randomTimeout() << doublings;
   }
 
   private int randomTimeout() {

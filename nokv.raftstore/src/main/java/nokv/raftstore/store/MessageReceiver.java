@@ -216,7 +216,7 @@ final class MessageReceiver {
   private void receiveNote(RaftMessage note) {
     liveness.onMessage(note.getFrom().getStoreId());
     if (note.getRegionId() == 0)
-      liveness.onSignOfLife(note);
+      liveness.onHeartbeat(note);
     if (note.getRegionId() == 0 || loop.stopReason() != null) return;
     if (note.getLost()) {
       receiveLost(note);

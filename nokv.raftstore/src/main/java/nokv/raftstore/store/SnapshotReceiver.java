@@ -175,7 +175,7 @@ final class SnapshotReceiver {
   private void suspend(IncomingSnapshot snapshot) {
     snapshot.stream = null;
     if (!snapshot.isResumable() || suspended() > MAX_SUSPENDED_SNAPSHOTS) end(snapshot);
-    else awaitResume(snapshot, snapshot.entries(), OutgoingSnapshot.PATIENCE);
+    else awaitResume(snapshot, snapshot.entries(), OutgoingSnapshot.RESUME_TIMEOUT);
     admitWaiting();
   }
 

@@ -45,7 +45,7 @@ final class HundredStoresTest {
   }
 
   @Test
-  void anIdleStoreSendsOnlySignsOfLifeAndTheRegionsOfALostOneElectAtOnce() {
+  void anIdleStoreSendsOnlyHeartbeatsAndTheRegionsOfALostOneElectAtOnce() {
     try {
       cluster.start();
       awaitLeaders();

@@ -205,7 +205,7 @@ class RebuildTest {
     joining.disk().capacity(1L << 30);
     cutAfter(40);
     long free = joining.disk().freeBytes("store");
-    cluster.pass(OutgoingSnapshot.PATIENCE.plusSeconds(5));
+    cluster.pass(OutgoingSnapshot.RESUME_TIMEOUT.plusSeconds(5));
     assertFalse(leader.store.peers.findActive(1).snapshots.isSending());
     assertEquals(0, leader.store.peers.snapshotQueue.heldBytes());
     assertEquals(0, report().getTransfersCount());

@@ -196,9 +196,9 @@ final class SleepingRegionsTest {
     compareIdleEvents(10_000);
   }
 
-  /** Method: count tasks. Each tick takes one, and so does each sign of life that arrives. */
+  /** Method: count tasks. Each tick takes one, and so does each heartbeat that arrives. */
   @Test
-  void anIdleStoreTicksOnlyForItsSignsOfLife() {
+  void anIdleStoreTicksOnlyForItsHeartbeats() {
     start(FEW, null);
     awaitLastingSleep();
     long sent = cluster.network.sent;
@@ -209,7 +209,7 @@ final class SleepingRegionsTest {
       else if (store(1).ranLast()) tasks++;
     }
     assertEquals(200.0, (double) store(1).store.loop.ticksRun() - ticks, 4, "ticks that count");
-    assertEquals(300.0, (double) cluster.network.sent - sent, 12, "signs of life");
+    assertEquals(300.0, (double) cluster.network.sent - sent, 12, "heartbeats");
     assertTrue(tasks < 200, tasks + " tasks");
   }
 
@@ -459,7 +459,7 @@ final class SleepingRegionsTest {
     awaitEqualSleepingReplicas();
   }
 
-  /** The store goes on sending signs of life. */
+  /** The store goes on sending heartbeats. */
   @Test
   void sleepingLeadersLeaveAHangingDiskAndTheirRegionsSleepAgain() {
     start(FEW, null);

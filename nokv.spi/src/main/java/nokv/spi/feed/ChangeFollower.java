@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>No method blocks. Make the next call only after the previous call and its stage have completed.
  *
- * <p>Preview: this class may change in any release.
+ * <p>Preview.
  */
 public final class ChangeFollower {
   private final KvStore store;

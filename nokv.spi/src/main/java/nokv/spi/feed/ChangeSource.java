@@ -57,8 +57,7 @@ public interface ChangeSource {
   Snapshot snapshotAt(long version);
 
   /**
-   * Checks that a reader can continue after a version: the store has not gone back to an earlier state since. Preview:
-   * this method may change in any release.
+   * Checks that a reader can continue after a version: the store has not gone back to an earlier state since. Preview.
    *
    * @param version the version
    * @param issued true if a feed has returned the version; false if it may stand for a time
@@ -69,8 +68,7 @@ public interface ChangeSource {
   }
 
   /**
-   * Returns when the store last went back to an earlier state, together with its feeds. Preview: this method may change
-   * in any release.
+   * Returns when the store last went back to an earlier state, together with its feeds. Preview.
    *
    * @return completes with the last version before it continued; 0 = it is not known to have gone back
    */

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * A store across a network whose independent reads can share a request. A frontend uses it for the reads of several
  * clients, but only if it is the outermost store: these reads would bypass a wrapper. Thread-safe.
  *
- * <p>Preview: this interface may change in a later release.
+ * <p>Preview.
  */
 @FunctionalInterface
 public interface BatchReader {

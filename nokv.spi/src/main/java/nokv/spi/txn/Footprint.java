@@ -94,15 +94,14 @@ public final class Footprint {
   }
 
   /**
-   * Throws {@link TransactionTooLargeException} if the records of a write set cannot have this size. Preview: this
-   * method may change in any release.
+   * Throws {@link TransactionTooLargeException} if the records of a write set cannot have this size. Preview.
    */
   public void checkFits(long records, long keyAndValueBytes) {
     checkSize(records * WriteSet.OVERHEAD_BYTES + keyAndValueBytes);
   }
 
   /**
-   * Returns the size limit. Preview: this method may change in any release.
+   * Returns the size limit. Preview.
    *
    * @return bytes
    */
@@ -111,7 +110,7 @@ public final class Footprint {
   }
 
   /**
-   * Returns what the reads and writes so far leave of the limit. Preview: this method may change in any release.
+   * Returns what the reads and writes so far leave of the limit. Preview.
    *
    * @return bytes, as {@link WriteSet#byteSize} counts them
    */
@@ -121,14 +120,14 @@ public final class Footprint {
 
   /**
    * Declares that the writes only serve to remove data, although some may be puts. A full disk then accepts them like
-   * deletes. Preview: this method may change in any release.
+   * deletes. Preview.
    */
   public void markAsRemoval() {
     removal = true;
   }
 
   /**
-   * Returns whether {@link #markAsRemoval} was called. Preview: this method may change in any release.
+   * Returns whether {@link #markAsRemoval} was called. Preview.
    *
    * @return true if the writes only serve to remove data
    */

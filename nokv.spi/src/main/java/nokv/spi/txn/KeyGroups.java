@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * with the same name and group. Its <em>head</em> is its metadata record, whose rest is {@code 00}. A set of groups is
  * an {@code int} with one bit for each.
  *
- * <p>Preview: this class and its members may change in any release.
+ * <p>Preview.
  */
 public final class KeyGroups {
   /** The ID of the column family whose keys are grouped. */

@@ -7,7 +7,7 @@ import nokv.api.ColumnFamily;
  * A store that several processes write, and that can tell what reads cannot: that an absent key has existed in between.
  * Thread-safe.
  *
- * <p>Preview: this interface may change in a later release.
+ * <p>Preview.
  */
 @FunctionalInterface
 public interface KeyHistory {

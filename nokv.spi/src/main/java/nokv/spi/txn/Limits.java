@@ -145,7 +145,7 @@ public final class Limits {
 
   /**
    * Checks the size of a batch. The limit does not apply to a single value, nor to one that is followed by a short
-   * head of its item, see {@link KeyGroups}. Preview: this method may change in any release.
+   * head of its item, see {@link KeyGroups}. Preview.
    *
    * @param batch the writes
    * @param maxBytes the limit of a transaction

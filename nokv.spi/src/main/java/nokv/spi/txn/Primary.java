@@ -7,7 +7,7 @@ import java.util.concurrent.CompletionStage;
  * replicator offers it to the oracle, and {@link nokv.api.KvStore#unwrap} to a frontend. The answers may be out of
  * date, so nothing but speed and advice to clients may depend on them. Thread-safe.
  *
- * <p>Preview: this interface may change in a later release.
+ * <p>Preview.
  */
 public interface Primary {
   /**

@@ -28,8 +28,7 @@ public final class ReadSet {
   public ReadSet() {}
 
   /**
-   * Leaves out some of the following reads, for which the caller reads another key that changes with them. Preview:
-   * this method may change in any release.
+   * Leaves out some of the following reads, for which the caller reads another key that changes with them. Preview.
    *
    * @param family ID of the column family
    * @param reads tests the start and the end of a range; a single key is both
@@ -41,7 +40,7 @@ public final class ReadSet {
 
   /**
    * Validates only the heads of grouped keys, see {@link KeyGroups}: the caller reads the head of each item that it
-   * reads, and every change of an item writes its head. Preview: this method may change in any release.
+   * reads, and every change of an item writes its head. Preview.
    */
   public void keepHeads() {
     headsOnly = true;
@@ -49,8 +48,7 @@ public final class ReadSet {
   }
 
   /**
-   * Returns true if only the heads in the ranges of a family have to be unchanged. Preview: this method may change in
-   * any release.
+   * Returns true if only the heads in the ranges of a family have to be unchanged. Preview.
    *
    * @param family ID of the column family
    * @return true for the grouped family after {@link #keepHeads}

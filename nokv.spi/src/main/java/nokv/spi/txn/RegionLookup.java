@@ -4,7 +4,7 @@ package nokv.spi.txn;
  * A store that keeps its keys in regions, which commit and fail independently. A frontend uses it to choose the writes
  * that share a commit. Thread-safe.
  *
- * <p>Preview: this interface may change in a later release.
+ * <p>Preview.
  */
 @FunctionalInterface
 public interface RegionLookup {

@@ -120,7 +120,7 @@ public final class WriteSet {
 
   /**
    * Takes back the write of a key, if there is one. {@link nokv.api.Reader#unwrap} finds the set of a transaction.
-   * Preview: this method may change in any release.
+   * Preview.
    *
    * @param key the key
    */
@@ -163,7 +163,7 @@ public final class WriteSet {
   }
 
   /**
-   * Passes all writes to an action, in the order of their keys. Preview: this method may change in any release.
+   * Passes all writes to an action, in the order of their keys. Preview.
    *
    * @param action must change neither this set nor the arrays
    */

@@ -73,8 +73,7 @@ public interface RedisCall {
 
   /**
    * Announces that the handler will write or remove at least so many different records of the key at a position. If
-   * they cannot fit into the heap, the server ends the command here, without an effect. Preview: this method may change
-   * in any release.
+   * they cannot fit into the heap, the server ends the command here, without an effect. Preview.
    */
   default void expectWrites(int position, long records) {}
 
@@ -104,15 +103,14 @@ public interface RedisCall {
   void setString(int key, byte[] string);
 
   /**
-   * Returns the length of the string at a key in bytes, or 0 if the key does not exist. Preview: this method may change
-   * in any release.
+   * Returns the length of the string at a key in bytes, or 0 if the key does not exist. Preview.
    */
   default int stringLength(int key) {
     return string(key) instanceof byte[] string ? string.length : 0;
   }
 
   /**
-   * Returns a part of the string at a key, at the cost of GETRANGE. Preview: this method may change in any release.
+   * Returns a part of the string at a key, at the cost of GETRANGE. Preview.
    *
    * @throws IndexOutOfBoundsException if the part is not within the string
    */
@@ -123,7 +121,7 @@ public interface RedisCall {
 
   /**
    * Overwrites a part of the string at a key, at the cost of SETRANGE. Many parts are cheapest in the order of their
-   * offsets. Preview: this method may change in any release.
+   * offsets. Preview.
    *
    * @throws IndexOutOfBoundsException if the part is not within the string
    */

@@ -46,8 +46,7 @@ public interface SortedSetValue {
   List<ScoredMember> range(double start, double end);
 
   /**
-   * Returns a part of {@link #range(double, double)}, without reading the members after it. Preview: this method may
-   * change in any release.
+   * Returns a part of {@link #range(double, double)}, without reading the members after it. Preview.
    *
    * @param offset the number of members to skip
    * @param limit the greatest number of members to return

@@ -15,7 +15,7 @@
  * interfaces. Arrays are not copied: a plugin must not change an argument, nor an array that it has passed to the
  * server.
  *
- * <p>Preview: this package may change in any release.
+ * <p>Preview.
  */
 @NullMarked
 package nokv.redis;

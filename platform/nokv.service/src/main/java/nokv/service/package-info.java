@@ -2,7 +2,7 @@
  * Services: plugins that run above the store, in a server and in an application alike. Implement
  * {@link nokv.service.ServiceProvider}; {@code docs/guide/services.md} has an example.
  *
- * <p>Preview: this package may change in any release.
+ * <p>Preview.
  */
 @NullMarked
 package nokv.service;

@@ -31,7 +31,7 @@ public final class FullDiskProperty {
   /** Holds all data of this check. */
   public static final ColumnFamily FAMILY = new ColumnFamily(77, "filler");
   /** The longest time for which a removal may be refused, or its space may be missing. */
-  private static final int PATIENCE_SECONDS = 150;
+  private static final int TIMEOUT_SECONDS = 150;
   /** The disks count as full after refusals for this long: the first ones only make the stores free their logs. */
   private static final int FULL_SECONDS = 4;
   private static final int ITEMS_PER_BATCH = 40;
@@ -233,7 +233,7 @@ public final class FullDiskProperty {
   }
 
   private void giveUpIfLate(String what, int seconds, NoKVException failure) {
-    require(seconds < PATIENCE_SECONDS, () -> what + " fails for " + seconds + " s: " + failure);
+    require(seconds < TIMEOUT_SECONDS, () -> what + " fails for " + seconds + " s: " + failure);
   }
 
   private void require(boolean holds, Supplier<String> problem) {

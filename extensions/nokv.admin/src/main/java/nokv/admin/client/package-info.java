@@ -1,7 +1,7 @@
 /**
  * Client of a running node's admin endpoint.
  *
- * <p>Preview: this package may change in any release.
+ * <p>Preview.
  */
 @NullMarked
 package nokv.admin.client;

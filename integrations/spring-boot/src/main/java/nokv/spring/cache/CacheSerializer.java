@@ -6,7 +6,7 @@ import java.io.IOException;
  * Turns cached values into bytes and back, instead of Java's serialization. Declare one bean of this type. Values that
  * another class of serializer has written count as absent. Implementations must be thread-safe.
  *
- * <p>Preview: this interface may change in a later release.
+ * <p>Preview.
  */
 public interface CacheSerializer {
   /**

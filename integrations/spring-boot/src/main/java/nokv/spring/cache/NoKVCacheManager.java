@@ -66,8 +66,7 @@ public final class NoKVCacheManager
   }
 
   /**
-   * Creates a manager, which loads the classes of values with this thread's context class loader. Preview: this
-   * constructor may change in a later release.
+   * Creates a manager, which loads the classes of values with this thread's context class loader. Preview.
    *
    * @param store the store; the caller closes it
    * @param settings the settings of all caches

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Binds the meters {@code cache.size}, {@code cache.gets}, {@code cache.puts} and {@code cache.evictions} with the
  * tags of Spring Boot, also for caches that are created later.
  *
- * <p>Preview: this class may change in a later release.
+ * <p>Preview.
  */
 public final class NoKVCacheMetrics implements MeterBinder {
   private static final String SUFFIX = "(?i)(?<=.)cacheManager$";

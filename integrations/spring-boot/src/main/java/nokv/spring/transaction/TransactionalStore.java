@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * writes return the version 0. Snapshots, feeds, the transactions of {@link #begin}, and creating or dropping a map
  * stay independent. Outside of a transaction, it is the store that it wraps. Needs {@code spring-tx}. Thread-safe.
  *
- * <p>Preview: this class may change in a later release.
+ * <p>Preview.
  */
 public final class TransactionalStore extends ForwardingKvStore {
   /** Bound while a map is opened or dropped: its handle outlives a transaction that is rolled back. */

@@ -20,7 +20,7 @@ public final class CollectionRounds {
   /** Approximate limit for the segments that the value store names. */
   private static final long DUE_BYTES = 256L << 20;
   /** A round is enlarged up to this part of the value store. Its live values take their space twice until it ends. */
-  private static final int PART_OF_STORE = 8;
+  private static final int MAX_ROUND_DIVISOR = 8;
   private static final int SPARE_PER_ROUND = 4;
   /** A segment with a smaller share of garbage is collected only if the value store names it. */
   private static final double MIN_GARBAGE = 0.1;
@@ -48,7 +48,7 @@ public final class CollectionRounds {
   private void enlarge(List<Segment> round, long tableBytes, long spareBytes) {
     Set<SegmentId> due = ids(round);
     long garbage = round.stream().mapToLong(Segment::discardedBytes).sum();
-    long room = Math.min(bytes(values.segments()) / PART_OF_STORE, spareBytes / SPARE_PER_ROUND) - bytes(round);
+    long room = Math.min(bytes(values.segments()) / MAX_ROUND_DIVISOR, spareBytes / SPARE_PER_ROUND) - bytes(round);
     for (Segment segment : candidates()) {
       if (due.contains(id(segment))) continue;
       if (garbage >= tableBytes || segment.bytes() > room) return;

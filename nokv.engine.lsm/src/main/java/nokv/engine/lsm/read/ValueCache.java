@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ValueCache {
   /** Values take at most this part of the block cache's memory, and one value this part of theirs. */
-  private static final int SHARE = 4;
-  private static final int SHARE_OF_ONE = 16;
+  private static final int CAPACITY_DIVISOR = 4;
+  private static final int MAX_VALUE_DIVISOR = 16;
   /** Number of pointers, by hash, that are remembered to recognize a second read. */
   private static final int REMEMBERED = 1 << 10;
   private static final int OVERHEAD_BYTES = 150;
@@ -72,7 +72,7 @@ public final class ValueCache {
     int hash = pointer.hashCode();
     int slot = hash * 0x9E3779B1 >>> Integer.SIZE - Integer.numberOfTrailingZeros(REMEMBERED);
     if (lastRead[slot] != hash) lastRead[slot] = hash;
-    else if (weight(value) <= limit() / SHARE_OF_ONE) add(new CachedValue(pointer, value.clone()));
+    else if (weight(value) <= limit() / MAX_VALUE_DIVISOR) add(new CachedValue(pointer, value.clone()));
   }
 
   /** Returns the cached value itself without counting a use, or null. */
@@ -82,7 +82,7 @@ public final class ValueCache {
 
   /** Returns true if the value is small enough to be cached. */
   boolean fits(ValuePointer pointer) {
-    return (long) pointer.length() + OVERHEAD_BYTES <= limit() / SHARE_OF_ONE;
+    return (long) pointer.length() + OVERHEAD_BYTES <= limit() / MAX_VALUE_DIVISOR;
   }
 
   /** Caches a value that {@link #fits} and has come from the disk. The caller must not change it. */
@@ -93,7 +93,7 @@ public final class ValueCache {
   }
 
   private long limit() {
-    return (blocks.limitBytes() + bytes) / SHARE;
+    return (blocks.limitBytes() + bytes) / CAPACITY_DIVISOR;
   }
 
   private synchronized void add(CachedValue added) {

@@ -79,7 +79,7 @@ public final class Wal implements AutoCloseable {
   /** A group of this size extends the file itself: zeros would double its cost, and spare it no sync of metadata. */
   private static final long UNALLOCATED_BYTES = 2 * ALLOCATION_BYTES;
   /** The part of a segment that is allocated at once if its size is limited. */
-  private static final int PART_ALLOCATED = 4;
+  private static final int ALLOCATION_DIVISOR = 4;
   /** The lowest limit for the size of segments. */
   private static final long SMALL_SEGMENT_BYTES = 16 << 10;
 
@@ -272,7 +272,7 @@ public final class Wal implements AutoCloseable {
   private void allocate(VfsFile target, long needed) {
     if (needed <= allocated) return;
     long further = Math.clamp(needed / GROWTH_DIVISOR, FIRST_ALLOCATION_BYTES, ALLOCATION_BYTES);
-    long size = Math.max(needed, Math.min(segmentBytes, needed + Math.min(further, segmentLimit / PART_ALLOCATED)));
+    long size = Math.max(needed, Math.min(segmentBytes, needed + Math.min(further, segmentLimit / ALLOCATION_DIVISOR)));
     allocated = allocateUpTo(target, needed, size);
   }
 

@@ -125,7 +125,7 @@ public final class MajoritySpace {
       areMostFull = lacksMajority(known, DiskRoom.PLENTY);
     }
     if (loop.ticks() >= nextHalvingTick) {
-      nextHalvingTick = loop.ticks() + options.electionTicks() / StoreLiveness.SIGNS_PER_ELECTION;
+      nextHalvingTick = loop.ticks() + options.electionTicks() / StoreLiveness.HEARTBEATS_PER_ELECTION;
       recentBytes.updateAndGet(bytes -> bytes / 2);
     }
     reportRefusals();

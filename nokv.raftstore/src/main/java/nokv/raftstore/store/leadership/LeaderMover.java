@@ -89,7 +89,7 @@ public final class LeaderMover {
     // The first try waits for the heartbeats of the other stores, whose disks may have failed at the same moment.
     HandOver handOver = handOvers.remove(peer) instanceof HandOver running
         ? running
-        : new HandOver(now, now + electionTicks / StoreLiveness.SIGNS_PER_ELECTION + 1);
+        : new HandOver(now, now + electionTicks / StoreLiveness.HEARTBEATS_PER_ELECTION + 1);
     OwnRank.Status own = disk.rank.status();
     Decision decision = LeaderRule.decide(new Facts(own.rank(), peer.succession.voters(), Request.NONE, commitsNothing,
         now - handOver.sinceTick > (long) WAIT_ELECTIONS * electionTicks));

@@ -9,7 +9,7 @@ import nokv.spi.EventLog;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares the options that all stores must share, which their signs of life carry. A difference is only a warning,
+ * Compares the options that all stores must share, which their heartbeats carry. A difference is only a warning,
  * because a change passes through it, store by store, and leases do not rely on equal values ({@link LeasePromise}).
  * Thread-safe.
  */

@@ -17,11 +17,11 @@ import org.jspecify.annotations.Nullable;
 /*
  * How sleeping regions learn of failures
  *
- * They send no heartbeats, so their stores do: each sends a sign of life to every other, three times in an election
+ * They send no raft heartbeats, so their stores do: each sends a heartbeat to every other, three times in an election
  * timeout. Seen from here, a store is
  *
  *   PRESENT  if it takes part in the groups of its peers
- *   ABSENT   if its signs of life say that it cannot: it hears nothing from this store, cannot write, or has just
+ *   ABSENT   if its heartbeats say that it cannot: it hears nothing from this store, cannot write, or has just
  *            restarted and grants no votes yet
  *   SILENT   if nothing arrives from it
  *
@@ -33,11 +33,11 @@ import org.jspecify.annotations.Nullable;
  * need not learn it by an election each. A store whose connection has broken gets no additional time.
  */
 
-/** Exchanges signs of life with the other stores and tracks which take part. Used by the store loop only. */
+/** Exchanges heartbeats with the other stores and tracks which take part. Used by the store loop only. */
 public final class StoreLiveness {
-  public static final int SIGNS_PER_ELECTION = 3;
-  private static final int MAX_PATIENCE = 3;
-  /** Election timeouts without a further mistake after which the patience decreases. */
+  public static final int HEARTBEATS_PER_ELECTION = 3;
+  private static final int MAX_DOUBLINGS = 3;
+  /** Election timeouts without a further mistake after which the timeout is halved again. */
   private static final int CALM_ELECTIONS = 50;
   /** Election timeouts after which a store may have missed any change of its regions. */
   private static final int LONG_ABSENCE_ELECTIONS = 8;
@@ -70,8 +70,8 @@ public final class StoreLiveness {
     boolean signalledAbsent;
     /** True if a message has come only just in time since the last check. */
     boolean wasLate;
-    int patience;
-    long patienceChanged;
+    int doublings;
+    long doublingsChanged;
   }
 
   private final StoreLoop loop;
@@ -82,7 +82,7 @@ public final class StoreLiveness {
   private final long storeId;
   private final int electionTicks;
   private final long electionMillis;
-  private final int signTicks;
+  private final int heartbeatTicks;
   /** Until then, restarted peers keep the promise that they may have given for a lease. */
   private final long firstVoteTick;
   private final Map<Long, Contact> contacts = new TreeMap<>();
@@ -104,7 +104,7 @@ public final class StoreLiveness {
     storeId = identities.own().getStoreId();
     electionTicks = options.electionTicks();
     electionMillis = options.tick().toMillis() * electionTicks;
-    signTicks = electionTicks / SIGNS_PER_ELECTION;
+    heartbeatTicks = electionTicks / HEARTBEATS_PER_ELECTION;
     firstVoteTick = restarted ? Math.max(electionTicks, promise.earlierTicksLeft()) + 2L : 0;
     onStoresChanged();
   }
@@ -124,19 +124,19 @@ public final class StoreLiveness {
   public void onMessage(long store) {
     Contact contact = contact(store);
     contact.wasLate |= contact.state == State.PRESENT && contact.lost < contact.heard
-        && isQuiet(contact, electionTicks - signTicks / 2);
+        && isQuiet(contact, electionTicks - heartbeatTicks / 2);
     contact.heard = loop.ticksRun();
     if (contact.state == State.SILENT) loop.resumeTicks();
   }
 
-  public void onSignOfLife(RaftMessage sign) {
-    long store = sign.getFrom().getStoreId();
-    agreement.compare(store, sign.getOptions());
+  public void onHeartbeat(RaftMessage heartbeat) {
+    long store = heartbeat.getFrom().getStoreId();
+    agreement.compare(store, heartbeat.getOptions());
     Contact contact = contact(store);
-    if (contact.saysAbsent != sign.getAbsent()) loop.resumeTicks();
-    contact.saysAbsent = sign.getAbsent();
-    contact.room = DiskRoom.decode(sign);
-    contact.rank = Rank.decode(sign.getRank());
+    if (contact.saysAbsent != heartbeat.getAbsent()) loop.resumeTicks();
+    contact.saysAbsent = heartbeat.getAbsent();
+    contact.room = DiskRoom.decode(heartbeat);
+    contact.rank = Rank.decode(heartbeat.getRank());
   }
 
   /** Records how long the syncs of a store's log take. It may be this one. */
@@ -151,7 +151,7 @@ public final class StoreLiveness {
     ownRank = rank;
   }
 
-  /** Sets what the next signs of life say about this store's disk, see {@code MajoritySpace}. */
+  /** Sets what the next heartbeats say about this store's disk, see {@code MajoritySpace}. */
   public void setOwnRoom(DiskRoom room) {
     boolean hasHalved = room.dataBytes() < ownRoom.dataBytes() / 2 || room.removalBytes() < ownRoom.removalBytes() / 2;
     if (hasHalved) for (Contact each : contacts.values()) each.signalled = NEVER;
@@ -163,7 +163,7 @@ public final class StoreLiveness {
     contact(store).lost = loop.ticksRun();
   }
 
-  /** Called once per tick. Sends the signs of life that are due, and returns the changes since the last call. */
+  /** Called once per tick. Sends the heartbeats that are due, and returns the changes since the last call. */
   public List<Change> check(boolean writes) {
     if (identities.own().getOrigin() == Origin.UNDECIDED) return List.of();
     var changes = new ArrayList<Change>();
@@ -183,27 +183,27 @@ public final class StoreLiveness {
     return changes;
   }
 
-  /** Returns the ticks until {@link #check} has work: the next signs of life, unless one of another store is late. */
+  /** Returns the ticks until {@link #check} has work: the next heartbeats, unless one of another store is late. */
   public int ticksToNextCheck() {
     if (!present) return 1;
     long now = loop.ticksRun();
     for (Contact contact : contacts.values()) {
-      if (contact.state != State.SILENT && now - contact.heard > 2L * signTicks) return 1;
+      if (contact.state != State.SILENT && now - contact.heard > 2L * heartbeatTicks) return 1;
     }
-    return signTicks - (int) (now % signTicks);
+    return heartbeatTicks - (int) (now % heartbeatTicks);
   }
 
   private void update(Contact contact) {
     long now = loop.ticksRun();
-    boolean silent = isQuiet(contact, electionTicks + signTicks);
+    boolean silent = isQuiet(contact, electionTicks + heartbeatTicks);
     if (contact.state == State.PRESENT) contact.left = contact.heard;
     else contact.returned = now;
     boolean wasSlow = contact.wasLate || contact.state == State.SILENT && !silent && contact.left > contact.lost
         && !isLong(now - contact.left);
     contact.wasLate = false;
-    if (wasSlow || now - contact.patienceChanged > (long) CALM_ELECTIONS * electionTicks) {
-      contact.patience = Math.clamp(contact.patience + (wasSlow ? 1 : -1), 0, MAX_PATIENCE);
-      contact.patienceChanged = now;
+    if (wasSlow || now - contact.doublingsChanged > (long) CALM_ELECTIONS * electionTicks) {
+      contact.doublings = Math.clamp(contact.doublings + (wasSlow ? 1 : -1), 0, MAX_DOUBLINGS);
+      contact.doublingsChanged = now;
     }
     contact.state = silent ? State.SILENT : contact.saysAbsent ? State.ABSENT : State.PRESENT;
   }
@@ -219,19 +219,19 @@ public final class StoreLiveness {
 
   /** A store whose connection has broken is not just slow, so it gets no additional time. */
   private boolean isQuiet(Contact contact, long ticks) {
-    int patience = contact.lost >= contact.heard ? 0 : contact.patience;
-    return contact.heard == NEVER || loop.ticksRun() - contact.heard >= ticks << patience;
+    int doublings = contact.lost >= contact.heard ? 0 : contact.doublings;
+    return contact.heard == NEVER || loop.ticksRun() - contact.heard >= ticks << doublings;
   }
 
   private void signal(long store, Contact contact) {
     boolean absent = !present || contact.state == State.SILENT;
     long now = loop.ticksRun();
     // All stores get theirs in the same tick, so that an idle store needs no other.
-    boolean due = contact.signalled == NEVER || now / signTicks != contact.signalled / signTicks;
+    boolean due = contact.signalled == NEVER || now / heartbeatTicks != contact.signalled / heartbeatTicks;
     if (!due && absent == contact.signalledAbsent) return;
     contact.signalled = now;
     contact.signalledAbsent = absent;
-    messenger.sendSignOfLife(store, absent, ownRank, ownRoom, agreement.own);
+    messenger.sendHeartbeat(store, absent, ownRank, ownRoom, agreement.own);
   }
 
   // Queries
@@ -335,8 +335,8 @@ public final class StoreLiveness {
   public boolean isLate(long store) {
     if (store == storeId) return false;
     Contact contact = contact(store);
-    return contact.state == State.PRESENT && contact.patience > 0 && contact.lost < contact.heard
-        && loop.ticksRun() - contact.heard > signTicks;
+    return contact.state == State.PRESENT && contact.doublings > 0 && contact.lost < contact.heard
+        && loop.ticksRun() - contact.heard > heartbeatTicks;
   }
 
   /** Returns the ticks since the last message of another store, or since the start. */

@@ -28,8 +28,8 @@ public final class StoreMessenger {
     return message.setFromDirectory(identities.own().getDirectoryId()).build();
   }
 
-  /** Sends a sign of life, see {@link StoreLiveness}. */
-  void sendSignOfLife(long other, boolean absent, Rank rank, DiskRoom room, String options) {
+  /** Sends a heartbeat, see {@link StoreLiveness}. */
+  void sendHeartbeat(long other, boolean absent, Rank rank, DiskRoom room, String options) {
     var sign = RaftMessage.newBuilder().setFrom(Peer.newBuilder().setStoreId(identities.own().getStoreId()))
         .setTo(Peer.newBuilder().setStoreId(other)).setAbsent(absent).setRank(rank.encode()).setOptions(options);
     send(room.addTo(sign));

@@ -1,4 +1,4 @@
-/** Contact with the other stores: messages, signs of life, and the options and leases that they carry. */
+/** Contact with the other stores: messages, heartbeats, and the options and leases that they carry. */
 @NullMarked
 package nokv.raftstore.store.liveness;
 

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 /** A snapshot that a leader sends, until its receiver has caught up. Used by the store loop only. */
 public final class OutgoingSnapshot {
   /** Time without progress after which a broken transfer or a catch-up is given up. */
-  public static final Duration PATIENCE = Duration.ofMinutes(5);
+  public static final Duration RESUME_TIMEOUT = Duration.ofMinutes(5);
   /**
    * Pause after a failed stream. Without it, a store without space would be sent the beginning of a snapshot several
    * times a second.
@@ -123,7 +123,7 @@ public final class OutgoingSnapshot {
         return;
       }
       onFailure(error);
-      // Only the pauses count against the patience.
+      // Only the pauses count against the timeout.
       progressNanos += transport.nanos() - began;
       if (stream.isWorthResuming() && Stages.cause(error) instanceof UnavailableException && isWanted()) {
         loop.postLater(RETRY_DELAY, () -> ask(region));
@@ -196,7 +196,7 @@ public final class OutgoingSnapshot {
   private boolean isWanted() {
     return !ended && !leader.isClosed() && leadsInTerm()
         && RegionTransitions.contains(leader.region(), to.getPeerId())
-        && transport.nanos() - progressNanos < PATIENCE.toNanos();
+        && transport.nanos() - progressNanos < RESUME_TIMEOUT.toNanos();
   }
 
   private boolean leadsInTerm() {

@@ -31,9 +31,9 @@ import org.jspecify.annotations.Nullable;
  * which no client waits. A primary of 0.3.0 fails every probe. Thread-safe; never blocks the caller.
  */
 public final class SafeIndexClient implements FollowerReplica {
-  private static final Duration ANSWER_PATIENCE = Duration.ofMillis(100);
+  private static final Duration ANSWER_TIMEOUT = Duration.ofMillis(100);
   /** A sound follower is at most one sync behind its leader. */
-  private static final Duration APPLY_PATIENCE = Duration.ofMillis(20);
+  private static final Duration APPLY_TIMEOUT = Duration.ofMillis(20);
   /** Shorter than the time for which a leader does not spare a follower that reads. */
   private static final long PROBE_INTERVAL_NANOS = 50_000_000;
 
@@ -162,7 +162,7 @@ public final class SafeIndexClient implements FollowerReplica {
     long leading = primary.getAsLong();
     if (leading == 0) return CompletableFuture.failedFuture(new UnavailableException("no primary is known"));
     var message = Request.newBuilder().setSafeIndex(request.setStoreId(storeId)).build();
-    return network.call(leading, message, ANSWER_PATIENCE).thenApply(response -> {
+    return network.call(leading, message, ANSWER_TIMEOUT).thenApply(response -> {
       if (response.hasSafeIndex()) return response.getSafeIndex();
       throw new UnavailableException("store " + leading + " gave no safe index: " + response.getRegionError());
     });
@@ -178,7 +178,7 @@ public final class SafeIndexClient implements FollowerReplica {
     CompletableFuture<?> all = CompletableFuture.allOf(waits.toArray(CompletableFuture<?>[]::new));
     if (all.isDone()) return all;
     // It also ends when the timer stops with the store.
-    environment.timer().completeAfter(APPLY_PATIENCE).whenComplete((late, closed) -> {
+    environment.timer().completeAfter(APPLY_TIMEOUT).whenComplete((late, closed) -> {
       for (var wait : waits) wait.cancel(false);
     });
     return all;

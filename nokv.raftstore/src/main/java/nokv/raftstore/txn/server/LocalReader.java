@@ -31,7 +31,7 @@ public final class LocalReader {
   /** Stands for the result of a read that needs a request. */
   public static final Entry UNKNOWN = new Entry(new byte[0], new byte[0], 0, 0);
   /** The longest wait for a commit in progress. A request waits longer, within the deadline of its client. */
-  private static final Duration COMMIT_PATIENCE = Duration.ofMillis(100);
+  private static final Duration COMMIT_TIMEOUT = Duration.ofMillis(100);
 
   private final RegionAccess regions;
   private final MvccReader reader;
@@ -218,7 +218,7 @@ public final class LocalReader {
   }
 
   private boolean awaitRelease(MemoryLockTable.MemoryLock lock) {
-    await(lock.releasedOrLate(timer, COMMIT_PATIENCE));
+    await(lock.releasedOrLate(timer, COMMIT_TIMEOUT));
     return lock.released().isDone();
   }
 

@@ -87,10 +87,10 @@ final class MemoryLockTable {
     }
 
     /** Like {@link #released}, but also completes some time after the first call. */
-    synchronized CompletableFuture<Void> releasedOrLate(Timer timer, Duration patience) {
+    synchronized CompletableFuture<Void> releasedOrLate(Timer timer, Duration timeout) {
       if (releasedOrLate != null) return releasedOrLate;
       CompletableFuture<Void> limited = released.copy();
-      Timer.Cancellable limit = timer.schedule(patience, () -> limited.complete(null));
+      Timer.Cancellable limit = timer.schedule(timeout, () -> limited.complete(null));
       var _ = released.thenRun(limit::cancel);
       releasedOrLate = limited;
       return limited;

@@ -8,7 +8,7 @@ import java.util.concurrent.CompletionStage;
  * Measures the replication of a cluster. A frontend gets it from {@link nokv.api.KvStore#unwrap}. No method needs a
  * majority or blocks. Thread-safe.
  *
- * <p>Preview: this interface may change in a later release.
+ * <p>Preview.
  */
 public interface ClusterMonitor {
   /**

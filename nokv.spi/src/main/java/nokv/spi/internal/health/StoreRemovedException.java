@@ -6,7 +6,7 @@ import nokv.api.NoKVException;
  * An operator has removed the store of this process from its cluster. The process has nothing left to do, and should
  * not be restarted.
  *
- * <p>Preview: this class may change in a later release.
+ * <p>Preview.
  */
 public final class StoreRemovedException extends NoKVException {
   private static final long serialVersionUID = 1L;

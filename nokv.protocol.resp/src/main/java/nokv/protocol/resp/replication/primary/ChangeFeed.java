@@ -75,7 +75,7 @@ final class ChangeFeed {
   private static final Duration MAX_INTERVAL = Duration.ofSeconds(10);
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
   /** A feed that has owed a step for so long is behind. */
-  private static final Duration PATIENCE = Duration.ofSeconds(1);
+  private static final Duration MAX_WAIT = Duration.ofSeconds(1);
   /** Changes that are sent as one transaction; one key may have more. */
   private static final long GROUP_BYTES = 16 << 20;
   private static final int EXPIRIES_TOGETHER = 1000;
@@ -160,7 +160,7 @@ final class ChangeFeed {
     if (isBehind()) return;
     var reached = lag.request(server.nanos()).toCompletableFuture();
     wake();
-    var over = CompletableFuture.anyOf(reached, environment.timer().completeAfter(PATIENCE).toCompletableFuture());
+    var over = CompletableFuture.anyOf(reached, environment.timer().completeAfter(MAX_WAIT).toCompletableFuture());
     // A command that stepped aside would ask for another step each time it is repeated.
     MemoryOnly.callOutside(() -> Stages.await(over));
   }
@@ -171,7 +171,7 @@ final class ChangeFeed {
   }
 
   boolean isBehind() {
-    return lagNanos() >= PATIENCE.toNanos();
+    return lagNanos() >= MAX_WAIT.toNanos();
   }
 
   // ---- scheduling of steps

@@ -32,7 +32,7 @@ final class DataMeter {
   /** Longer than the interval at which the evictor checks whether a pass is due. */
   private static final long MIN_RECENT_NANOS = Duration.ofSeconds(2).toNanos();
   /** The data are measured again when the estimate may be wrong by this share of the limit. */
-  private static final int DRIFT = 50;
+  private static final int MAX_ERROR_DIVISOR = 50;
   /** Data within this share of the limit are near it. */
   private static final int NEAR = 16;
 
@@ -80,7 +80,8 @@ final class DataMeter {
 
   /** Returns true if a pass is needed even below the limit. */
   boolean hasDrifted() {
-    return DRIFT * Math.sqrt(variance.sum()) > settings.maxMemoryBytes() || size.shrinksMillis() == DataSize.NOW;
+    return MAX_ERROR_DIVISOR * Math.sqrt(variance.sum()) > settings.maxMemoryBytes()
+        || size.shrinksMillis() == DataSize.NOW;
   }
 
   private boolean isStale() {

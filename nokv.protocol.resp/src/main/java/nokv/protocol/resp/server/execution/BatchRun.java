@@ -50,7 +50,7 @@ final class BatchRun {
   /** After so many conflicts, a long request of a node holds the writer for a whole attempt, which then succeeds. */
   private static final int MAX_CONFLICTS_BESIDE_WRITER = 2;
   /** Far above a round trip under load, when batches are needed most. */
-  private static final Duration FETCH_PATIENCE = Duration.ofMillis(250);
+  private static final Duration FETCH_TIMEOUT = Duration.ofMillis(250);
   private static final long MIN_BACKOFF_MICROS = 200;
   private static final long MAX_BACKOFF_MICROS = 20_000;
 
@@ -123,7 +123,7 @@ final class BatchRun {
     if (slices.size() == 1 || keys().size() <= 1 || fetch.toCompletableFuture().isDone()) return fetch;
     CompletableFuture<?> limited = fetch.toCompletableFuture().copy();
     var timeout = runner.context().environment().timer()
-        .schedule(FETCH_PATIENCE, () -> limited.completeExceptionally(new RerunException(Reason.LATE_READ, fetch)));
+        .schedule(FETCH_TIMEOUT, () -> limited.completeExceptionally(new RerunException(Reason.LATE_READ, fetch)));
     return limited.whenComplete((data, failure) -> timeout.cancel());
   }
 
@@ -259,7 +259,7 @@ final class BatchRun {
       if (attempts >= MAX_ATTEMPTS) return giveUp(part, failure, turn);
       if (failure instanceof RerunException rerun && rerun.reason() == Reason.LATE_READ) {
         if (part.size() > 1) return false;
-        commands.doublePatience();
+        commands.doubleReadTimeout();
         // The read may have found its transaction rolled back. If the store is closed, the next attempt says so.
         failure = Stages.await(rerun.fetch().handle((read, error) -> Optional.ofNullable(error))).map(Stages::cause)
             .filter(cause -> !(cause instanceof ClosedException)).orElse(null);

@@ -93,7 +93,7 @@ public final class CommandBatch {
   private long startNanos;
   private int restarts;
   /** How long a script may wait for a read. Doubles when that has ended it, so that it succeeds on a slow cluster. */
-  private long patienceMillis = 500;
+  private long readTimeoutMillis = 500;
 
   public CommandBatch(StoreLocation location, Keyspace keys, BlockedClients blocked, CommandRunner runner,
       ClientMemoryLimiter memory) {
@@ -192,11 +192,12 @@ public final class CommandBatch {
     Prefetch.announceRecords(requests, keys.view.reader);
     Prefetch.announceElements(requests, keys.view.reader);
     boolean remote = store.unwrap(BatchReader.class).isPresent();
-    if (reader != null && remote && requests.stream().anyMatch(Request::runsScript)) reader.setPatience(patienceMillis);
+    if (reader != null && remote && requests.stream().anyMatch(Request::runsScript))
+      reader.setReadTimeout(readTimeoutMillis);
   }
 
-  void doublePatience() {
-    patienceMillis *= 2;
+  void doubleReadTimeout() {
+    readTimeoutMillis *= 2;
   }
 
   private List<Request> requests() {

@@ -36,7 +36,7 @@ final class SnapshotBatcher {
   private static final int MAX_PIPELINE_KEYS = 64;
   private static final int MAX_KEYS = 1024;
   private static final int MIN_BUSY_PIPELINES = 4;
-  private static final long PATIENCE_MILLIS = 250;
+  private static final long TIMEOUT_MILLIS = 250;
 
   /** @param keys the encoded keys of the metadata records to fetch first */
   private record Read(Pipeline pipeline, List<byte[]> keys) {}
@@ -112,7 +112,7 @@ final class SnapshotBatcher {
     }
     fetching += pipelines.size();
     var fetched = new CompletableFuture<@Nullable Snapshot>();
-    Future<?> patience = loop.schedule(() -> fetched.complete(null), PATIENCE_MILLIS, TimeUnit.MILLISECONDS);
+    Future<?> timeout = loop.schedule(() -> fetched.complete(null), TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     try {
       scope.run(() -> store.snapshotAsync().whenComplete((snapshot, failure) -> {
         if (snapshot == null) fetched.complete(null);
@@ -122,7 +122,7 @@ final class SnapshotBatcher {
       fetched.complete(null);
     }
     var _ = fetched.thenAccept(snapshot -> {
-      patience.cancel(false);
+      timeout.cancel(false);
       try {
         onLoop(() -> reply(pipelines, snapshot));
       } catch (RejectedExecutionException e) { // the server has stopped

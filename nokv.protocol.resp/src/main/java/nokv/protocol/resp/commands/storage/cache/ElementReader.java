@@ -79,7 +79,7 @@ public final class ElementReader extends ForwardingReader<Transaction> {
   private long bytes;
   private boolean full;
   private boolean scannedKeys;
-  private long patienceMillis;
+  private long readTimeoutMillis;
   /** Null outside {@link #arrivalOf}. */
   private @Nullable CompletionStage<?> arriving;
 
@@ -203,7 +203,7 @@ public final class ElementReader extends ForwardingReader<Transaction> {
     int prefixLength = prefixLength(family, key);
     if (prefixLength == 0) {
       if (family.equals(ColumnFamily.REDIS) && reads.size() < MAX_NOTED_READS) reads.add(key);
-      if (patienceMillis == 0) return inner.getEntry(family, key);
+      if (readTimeoutMillis == 0) return inner.getEntry(family, key);
       return FetchWaits.await(() -> await(inner.getEntryAsync(family, key)));
     }
     Touched touched = touch(key, prefixLength);
@@ -227,14 +227,14 @@ public final class ElementReader extends ForwardingReader<Transaction> {
    *
    * @param millis after that the read throws {@link RerunException}; 0 = it waits until the request's deadline
    */
-  public void setPatience(long millis) {
-    patienceMillis = millis;
+  public void setReadTimeout(long millis) {
+    readTimeoutMillis = millis;
   }
 
   private @Nullable Entry await(CompletionStage<@Nullable Entry> read) {
     CompletableFuture<@Nullable Entry> answer = read.toCompletableFuture();
     try {
-      return answer.get(patienceMillis, TimeUnit.MILLISECONDS);
+      return answer.get(readTimeoutMillis, TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
       throw new RerunException(RerunException.Reason.LATE_READ, answer);
     } catch (InterruptedException e) {

@@ -57,7 +57,7 @@ public final class Keyspace {
   /** A request with so many writes or arguments exceeds any {@link #limit}. */
   private static final int MANY_WRITES = 4096;
   /** A command that writes ahead divides a record that would take more than one in so many bytes of its commit. */
-  private static final int MAX_RECORD_SHARE = 8;
+  private static final int MAX_RECORD_DIVISOR = 8;
 
   public final StoreView view;
   public final ChangeSet changes;
@@ -523,7 +523,7 @@ public final class Keyspace {
   private void put(byte[] key, byte[] record, long givenExpiryMillis, boolean overwrites) {
     long expiryMillis = PrimaryExpiry.unambiguous(givenExpiryMillis);
     if (view.staging() instanceof StagingTransaction staging && staging.writesAhead()
-        && record.length > staging.maxBytes() / MAX_RECORD_SHARE
+        && record.length > staging.maxBytes() / MAX_RECORD_DIVISOR
         && StoredType.of(record).putInParts(this, key, record, expiryMillis)) {
       return;
     }
