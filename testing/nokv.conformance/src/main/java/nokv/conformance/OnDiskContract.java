@@ -1,7 +1,5 @@
 package nokv.conformance;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import java.util.Arrays;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -14,6 +12,7 @@ import nokv.spi.VfsProvider;
 import nokv.testkit.StoredFiles;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
+import org.opentest4j.TestAbortedException;
 
 /**
  * Common part of the contracts of parts that keep files.
@@ -62,7 +61,8 @@ public abstract class OnDiskContract<P extends Provider> extends ProviderContrac
   /** Goes on with the disk that a power loss leaves. */
   final void losePower() {
     Vfs left = afterPowerLoss(disk);
-    assumeTrue(left != null, "override newDisk and afterPowerLoss to test what a power loss leaves");
+    if (left == null)
+      throw new TestAbortedException("override newDisk and afterPowerLoss to test what a power loss leaves");
     disk = left;
   }
 

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.abort;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -29,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.opentest4j.TestAbortedException;
 
 /**
  * Contract of {@link ValueStore}. Choose small segments in {@link #options}, so that the tests, which write some 100
@@ -173,7 +173,7 @@ public abstract class ValueStoreContract extends OnDiskContract<ValueStoreProvid
     store.sync();
     assertEquals(List.of(), store.check(), "the intact store");
     String path = store.path(damaged.bucket(), damaged.segment());
-    assumeTrue(path != null, "the segments have no files of their own");
+    if (path == null) throw new TestAbortedException("the segments have no files of their own");
     StoredFiles.flipBit(disk(), path, damaged.offset() + damaged.length() / 2);
     assertFalse(store.verify(damaged), "verify");
     var e = assertThrows(CorruptException.class, () -> store.read(damaged));
@@ -212,7 +212,7 @@ public abstract class ValueStoreContract extends OnDiskContract<ValueStoreProvid
     for (int i = 0; i < 100; i++) values.put(append(bytes(3000, i)), bytes(3000, i));
     store.sync();
     Segment full = store.segments().stream().filter(Segment::sealed).findFirst().orElse(null);
-    assumeTrue(full != null, "no segment is full; choose smaller ones in options()");
+    if (full == null) throw new TestAbortedException("no segment is full; choose smaller ones in options()");
     for (ValuePointer pointer : List.copyOf(values.keySet())) {
       if (pointer.bucket() != full.bucket() || pointer.segment() != full.segment()) continue;
       store.discard(pointer);

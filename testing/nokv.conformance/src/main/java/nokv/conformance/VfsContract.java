@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -36,6 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.opentest4j.TestAbortedException;
 
 /**
  * Contract of {@link Vfs}. Each test works in an empty directory, whose path is that of a temporary directory of this
@@ -499,7 +499,7 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
   @Test
   void encryptionHidesBytesAlsoWhenTheyAreOverwritten() {
     Vfs beneath = vfs.unencrypted();
-    assumeTrue(beneath != null, "the file system does not encrypt");
+    if (beneath == null) throw new TestAbortedException("the file system does not encrypt");
     byte[] first = bytes(10_000, 17);
     byte[] second = bytes(10_000, 18);
     write(at("a"), first);
@@ -528,7 +528,7 @@ public abstract class VfsContract extends ProviderContract<VfsProvider> {
   private void losePower(double survival, VfsFile file) {
     Vfs left = afterPowerLoss(vfs, survival);
     file.close();
-    assumeTrue(left != null, "override afterPowerLoss to test what a power loss leaves");
+    if (left == null) throw new TestAbortedException("override afterPowerLoss to test what a power loss leaves");
     vfs.close();
     vfs = left;
   }
