@@ -100,6 +100,8 @@ final class BrokenPluginTest {
     String contract = "plugin \"clock\" does not keep the contract of Oracle: ";
     assertEquals(Map.of(
         "anotherTestOfTheAuthor()", "unchanged",
+        "aRealStoreRunsOnIt()",
+        "Assumption failed: add nokv:nokv-embedded with the scope test, to run a real store on the plugin",
         "storeTimeKeepsASteadyRateWhileTheClockIsSet()", contract
             + "store time keeps a steady rate while the clock is set. Instead: the clock was set by 1 hours ==> "
             + "expected: <1.NE12> but was: <1.NE12>",
