@@ -2,6 +2,7 @@ package nokv.txn.local;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -30,7 +31,9 @@ final class LocalReplicator implements Replicator {
 
   @Override
   public Register register(String name) {
-    return registers.computeIfAbsent(name, key -> new MetadataRegister(engine, key));
+    // Not computeIfAbsent: every opening would generate a class for its lambda.
+    var created = new MetadataRegister(engine, name);
+    return Objects.requireNonNullElse(registers.putIfAbsent(name, created), created);
   }
 
   @Override

@@ -38,7 +38,7 @@ final class CallbackStore extends ForwardingKvStore {
     Executor io = node.environment().io();
     boolean embedded = node.config().topology().embedded();
     KvStore ordered = embedded
-        ? new TimestampGate(store, store.unwrap(Oracle.class).orElseGet(node::oracle), io)
+        ? new TimestampGate(store, store.unwrap(Oracle.class).orElse(node.oracle()), io)
         : ClientWriteQueue.of(new ClientReadQueue(store, io), io, node.environment().clock());
     return new CallbackStore(ordered, io);
   }
