@@ -15,6 +15,8 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -156,16 +158,17 @@ final class ExamplesIT {
       throws Exception {
     String members = Stream.generate(() -> "127.0.0.1:" + FreePorts.free()).limit(3).collect(Collectors.joining(","));
     List<Integer> ports = Stream.generate(FreePorts::free).limit(3).toList();
-    var stores = new ArrayList<ServerProcess>();
-    try {
+    var stores = new ArrayList<Future<ServerProcess>>();
+    // A store is ready only when the others run.
+    try (var starts = Executors.newCachedThreadPool()) {
       for (int id = 1; id <= 3; id++) {
         var arguments = new ArrayList<>(List.of("serve", "--members", members, "--store-id", "" + id, "--workdir",
             work.resolve("store" + id).toString(), "-Dresp.listen_addr=127.0.0.1:" + ports.get(id - 1),
             "-Dmetrics.listen_addr=127.0.0.1:0"));
         arguments.addAll(selection);
-        stores.add(ServerProcess.launch(ServerProcess.DISTRIBUTION, installed, arguments));
+        stores.add(starts.submit(() -> ServerProcess.launch(ServerProcess.DISTRIBUTION, installed, arguments)));
       }
-      for (ServerProcess store : stores) store.await("NoKV");
+      for (var store : stores) store.get();
       for (int i = 0; i < 30; i++) {
         try (var writer = new Jedis("127.0.0.1", ports.get(i % 3), 30_000);
             var reader = new Jedis("127.0.0.1", ports.get((i + 1) % 3), 30_000)) {
@@ -175,7 +178,7 @@ final class ExamplesIT {
         }
       }
     } finally {
-      stores.forEach(ServerProcess::close);
+      for (var store : stores) if (store.state() == Future.State.SUCCESS) store.resultNow().close();
     }
   }
 
