@@ -167,6 +167,8 @@ public final class RaftInvariants {
         member.acknowledged = Math.max(member.acknowledged, response.index());
         probes.accept(Probe.ENTRIES_ACKNOWLEDGED, store);
       }
+      // A peer may win and lose its leadership within one round, after which its state no longer shows it.
+      case Message.Append _ -> group(envelope.getRegionId()).leaderStores.add((long) store);
       case Message.HeartbeatResponse response -> {
         Member member = member(envelope.getRegionId(), response.from());
         if (envelope.getLeaseNanos() > 1 && running(member) instanceof RegionPeer peer && !peer.log.hasState()) {
