@@ -94,8 +94,8 @@ final class FullDisks implements FullDiskProperty.Rig {
     if (!hasOtherProgram || isTaken || bytes < freeBytes / 2) return;
     isTaken = true;
     world.note("history", "another program fills the disks");
-    // It takes the same amount of each disk, so that they stay equal.
-    long capacity = disks.stream().mapToLong(SimulatedDisk::usedBytes).min().orElseThrow();
+    // It takes the same amount of each disk, so that they stay equal: all that the fullest one has left.
+    long capacity = disks.stream().mapToLong(SimulatedDisk::usedBytes).max().orElseThrow();
     disks.forEach(disk -> disk.limit(capacity - disk.usedBytes()));
   }
 
