@@ -27,7 +27,7 @@ import org.apache.kafka.streams.state.WindowBytesStoreSupplier;
  * }</pre>
  *
  * <p>Kafka Streams 3.9 or later is needed. The methods that take a {@code DslStoreFormat} need 4.3; the others have the
- * names of those in Kafka's {@code Stores}, and are a preview: they may change in any release.
+ * names of those in Kafka's {@code Stores}, and are a preview.
  *
  * <p>Stores read their options from the application's configuration, see {@code docs/guide/kafka-streams.md}. Keys have
  * at most 65,000 bytes. Thread-safe.
